@@ -48,14 +48,16 @@ def test_where_the_weight_is_0_a_frame_keeps_its_bytes(seed):
     assert np.abs(faded - exact).max() < 1
     box = random_box(rng, 40, 70)
     change = torch.from_numpy(rng.normal(0, 0.3, (3, 16, 20))).float()
-    added = add_smooth_change(source, change, weight, box)
+    added = source.copy()
+    add_smooth_change(added, change, weight, box)
     assert np.array_equal(added[weight == 0], source[weight == 0])
 
 
 def test_a_smooth_change_leaves_detail_alone():
     source = make.texture(64, 64)
-    added = add_smooth_change(
-        source, torch.full((3, 16, 16), 0.1), np.ones((64, 64), np.float32), Box(0, 0, 64, 64)
+    added = source.copy()
+    add_smooth_change(
+        added, torch.full((3, 16, 16), 0.1), np.ones((64, 64), np.float32), Box(0, 0, 64, 64)
     )
     assert np.abs(added - (source.astype(float) + 12.75).clip(0, 255)).max() <= 0.5
 

@@ -48,12 +48,12 @@ def test_parts_move_with_the_picture():
 
 
 def test_shares_depend_on_the_group_of_a_frame_alone():
-    """Frames 8 to 16 are the same whether the run begins at frame 0 or at 8."""
+    """Frames 5 to 16 are the same whether the run begins at frame 0 or at 5."""
     pictures = [meadow(horizon) for horizon in range(104, 138, 2)]
     whole = list(parse_along(pictures))
-    part = list(parse_along(pictures[8:], first=8))
+    part = list(parse_along(pictures[5:], first=5))
     assert len(whole) == len(pictures)
-    assert np.array_equal(whole[8:], part)
+    assert np.array_equal(whole[5:], part)
 
 
 def test_parts_change_at_a_cut():

@@ -1,5 +1,6 @@
 """The entry point: arguments in, exit code out."""
 
+import atexit
 import gc
 import io
 import os
@@ -85,6 +86,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     os.environ.setdefault("KMP_BLOCKTIME", "0")
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
     gc.set_threshold(NEW_OBJECTS)
+    atexit.register(gc.freeze)
     if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
         sys.stdout.reconfigure(errors="backslashreplace")
     return run_command(lambda: _run(sys.argv[1:] if argv is None else list(argv)))

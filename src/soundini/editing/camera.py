@@ -129,7 +129,7 @@ class CameraPath:
 
 def _even_light(frame: np.ndarray) -> np.ndarray:
     """Return the light of a small copy, with the same mean and contrast in every frame."""
-    small = cv2.resize(frame, COMPARED_SIZE, interpolation=cv2.INTER_AREA)
+    small = shrink(frame, COMPARED_SIZE)
     light = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY).astype(np.float32)
     contrast = CONTRAST / max(float(light.std()), 8)
     return np.clip((light - light.mean()) * contrast + 128, 0, 255).astype(np.uint8)

@@ -186,7 +186,8 @@ def _memory_need(edit: FileEdit) -> Callable[[Recipe], float]:
         step = 0 if taken is None else taken.need(together, recipe.compute, exact=exact)
         if not on_cpu:
             return step
-        native = min((together - 1) * window.stride + 1, len(edit.frames))
+        after_last = 1 if window.overlap else window.stride
+        native = min((together - 1) * window.stride + after_last, len(edit.frames))
         held = pixels * (_FRAME_BYTES * native + 1.5 * _CODEC_FRAMES)
         return held + max(step, drawing)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
 
 import cv2
 import numpy as np
@@ -49,6 +50,7 @@ def draw_frames(
     recipe: Recipe,
     box: Box,
     first: int = 0,
+    before: np.ndarray | None = None,
 ) -> list[np.ndarray]:
     """Draw the effects that are heard into whole frames, each where it belongs in the scene.
 
@@ -60,7 +62,8 @@ def draw_frames(
         masks: of the region, in [0, 1]; effects that spread may reach beyond it.
         strength: of the effects, in [0, 1]; at 0 a frame is returned as it is.
         box: bounds of the region; effects move by its height.
-        first: number of the first frame. Scenes are parsed in groups of eight frames, counted from 0.
+        first: number of the first frame. Scenes are parsed in groups of six frames, counted from 0.
+        before: the frame before the first. The parts of the scene go on from it without a jump.
     """
     height, width = frames[0].shape[:2]
     scale = _drawing_scale(recipe, box, (height, width))
@@ -79,6 +82,8 @@ def draw_frames(
         return list(frames)
     numbers = range(audible[0], audible[-1] + 1)
     pictures = [_resized(frames[i], size) for i in numbers]
+    lead = [] if before is None or numbers.start else [_resized(before, size)]
+    parsed = parse_along([*lead, *pictures], first + numbers.start - len(lead))
 
     def draw(i: int, picture: np.ndarray, parts: np.ndarray) -> np.ndarray:
         amounts = (levels[i] * motion.shares[i]).tolist()
@@ -96,7 +101,7 @@ def draw_frames(
         return blend(frames[i], drawn, opacity(levels[i], masks[i], recipe))
 
     with one_thread(), ThreadPoolExecutor(_frames_at_once(size[0] * size[1])) as pool:
-        scenes = zip(numbers, pictures, parse_along(pictures, first + numbers.start), strict=True)
+        scenes = zip(numbers, pictures, islice(parsed, len(lead), None), strict=True)
         drawings = {
             i: pool.submit(draw, i, picture, parts)
             for i, picture, parts in scenes
@@ -149,10 +154,10 @@ def _draw_effects(
     layers = Layers(parts, source)
     for name, amount, moments in effects:
         seed = stable_seed(recipe.seed, *name.encode()) & 0x7FFFFFFF
-        result = np.zeros_like(drawn)
-        for moment in moments:
-            scene = Scene(drawn, layers, matte, amount, seed, moment, stage=stage)
-            result += np.clip(EFFECTS[name](scene), 0, 1) / len(moments)
+        scenes = (Scene(drawn, layers, matte, amount, seed, at, stage=stage) for at in moments)
+        result, *others = (np.clip(EFFECTS[name](scene), 0, 1) for scene in scenes)
+        if others:
+            result = sum(others, result) / len(moments)
         spreads = recipe.region.spread and KINDS[name].spreads
         drawn = result if spreads or matte.min() == 1 else mix(drawn, result, matte)
     return cv2.convertScaleAbs(drawn, alpha=255)

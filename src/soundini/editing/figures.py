@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+import cv2
 import numpy as np
 import torch
 from torch import Tensor
@@ -100,7 +101,7 @@ class SeamMeter:
             ``source``, ``edited``: ``uint8 [H, W, 3]``, native; ``mask``: ``[H, W]`` in [0, 1].
         """
         change = _change(source, edited)
-        mask = mask[::PIXEL_STEP, ::PIXEL_STEP]
+        mask = _measured(mask)
         if self._before is not None:
             last, last_mask = self._before
             weight = mask + last_mask
@@ -123,12 +124,16 @@ class SeamMeter:
 
 def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
     """Return the mean absolute change of a frame inside a mask, in grey levels."""
-    return _weighted_mean(_change(source, edited), mask[::PIXEL_STEP, ::PIXEL_STEP])
+    return _weighted_mean(_change(source, edited), _measured(mask))
 
 
 def _change(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
     """Return what an edit adds at the measured pixels, ``int16 [h, w, 3]``."""
-    return edited[::PIXEL_STEP, ::PIXEL_STEP].astype(np.int16) - source[::PIXEL_STEP, ::PIXEL_STEP]
+    return _measured(edited).astype(np.int16) - _measured(source)
+
+
+def _measured(picture: np.ndarray) -> np.ndarray:
+    return picture[::PIXEL_STEP].take(range(0, picture.shape[1], PIXEL_STEP), 1)
 
 
 def _weighted_mean(change: np.ndarray, weight: np.ndarray) -> float:
@@ -136,8 +141,8 @@ def _weighted_mean(change: np.ndarray, weight: np.ndarray) -> float:
     total = float(weight.sum())
     if total == 0:
         return 0.0
-    size = np.abs(change).sum(-1, dtype=np.float32)
-    return float(np.vdot(size, weight)) / (change.shape[-1] * total)
+    size = cv2.transform(np.abs(change), np.ones((1, 3)))
+    return float((size * weight).sum()) / (3 * total)
 
 
 def followed(strength: np.ndarray, changes: Sequence[float]) -> float | None:

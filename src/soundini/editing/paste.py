@@ -17,6 +17,7 @@ FULL_SLOPE = 0.4
 """Slope of an edit on its source from which detail is kept in full."""
 FLAT_VARIANCE = 0.003
 """Variance of the source, over its three channels on [-1, 1], below which a place counts as flat."""
+STRIP_COLUMNS = 256
 
 
 def detail_gain(edited: torch.Tensor, source: torch.Tensor) -> torch.Tensor:
@@ -130,10 +131,10 @@ def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndar
 
 def add_smooth_change(
     frame: np.ndarray, change: torch.Tensor, weight: np.ndarray, box: Box
-) -> np.ndarray:
-    """Add the smooth part of a change to a native frame, which keeps all its detail.
+) -> None:
+    """Add the smooth part of a change to a native frame, in place. The frame keeps all its detail.
 
-    Where the weight is 0, and outside the box, the bytes are the frame's.
+    Where the weight is 0, and outside the box, nothing changes.
 
     Args:
         change: what sampling added to the crop, on the scale of [-1, 1].
@@ -144,18 +145,19 @@ def add_smooth_change(
     """
     inside = box.within(weight.shape)
     if inside is None:
-        return frame
+        return
     rows, columns = inside
     levels = 127.5 * change.detach().permute(1, 2, 0).float().cpu().numpy()
     for _ in range(3):  # three means over 7x7 pixels are close to a Gaussian of 3.5 pixels
         levels = cv2.blur(levels, (7, 7), borderType=cv2.BORDER_REFLECT)
-    native = cv2.resize(levels, (box.width, box.height), interpolation=cv2.INTER_LINEAR)
-    native = native[
-        rows.start - box.y : rows.stop - box.y, columns.start - box.x : columns.stop - box.x
-    ]
-    part = weight[rows, columns]
-    if part.min() < 1:
-        native = native * part[..., None]
-    out = frame.copy()
-    out[rows, columns] = cv2.add(frame[rows, columns], native, dtype=cv2.CV_8U)
-    return out
+    wide = cv2.resize(levels, (box.width, len(levels)))
+    wide = wide[:, columns.start - box.x : columns.stop - box.x]
+    # The whole change of a 4K frame would take 100 MB.
+    for left in range(0, wide.shape[1], STRIP_COLUMNS):
+        strip = wide[:, left : left + STRIP_COLUMNS]
+        strip = cv2.resize(strip, (strip.shape[1], box.height))
+        strip = strip[rows.start - box.y : rows.stop - box.y]
+        here = rows, slice(columns.start + left, columns.start + left + strip.shape[1])
+        if weight[here].min() < 1:
+            strip *= weight[here][..., None]
+        frame[here] = cv2.add(frame[here], strip, dtype=cv2.CV_8U)

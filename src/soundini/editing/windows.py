@@ -39,6 +39,8 @@ from soundini.soundtrack.align import SoundTrack
 
 LEAST_VISIBLE = 0.1
 """Opacity below which the previous window's edit of a frame cannot be recovered from how the frame looks."""
+TIDY_PIXELS = 50_000_000
+"""Edited pixels after which unused memory is returned to the system. Getting it back for each small window would be slow."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -181,14 +183,10 @@ class Edit:
         figures = _Figures(edit)
         batch: list[_Frame] = []
         last: _Frame | None = None
+        pixels = 0
         for number, window in enumerate(windows):
             shared = [*batch]
-            count = len(window) - len(batch)
-            fresh = yield from _take(source, count)
-            batch += [
-                _Frame(rgb, mask, rgb)
-                for rgb, mask in zip(fresh, islice(masks, count), strict=True)
-            ]
+            batch += yield from _take(source, masks, len(window) - len(batch))
             if edit.is_edited(window):
                 follows = number > 0 and edit.is_edited(windows[number - 1])
                 if last is not None and windows[number - 1].box != window.box:
@@ -199,8 +197,11 @@ class Edit:
             for index in range(window.start, stop):
                 last = batch.pop(0)  # frees the frame before it: native frames are large
                 figures.add_frame(index, last)
+                pixels += last.mask.size
                 yield FrameDone(index, last.edited)
-            return_memory()
+            if pixels > TIDY_PIXELS:
+                return_memory()
+                pixels = 0
         yield figures.done()
 
 
@@ -238,8 +239,8 @@ class _Figures:
 
 
 def _take(
-    source: Iterator[np.ndarray | EditEvent], count: int
-) -> Generator[EditEvent, None, list[np.ndarray]]:
+    source: Iterator[np.ndarray | EditEvent], masks: Iterator[np.ndarray], count: int
+) -> Generator[EditEvent, None, list[_Frame]]:
     """Take the next frames, and pass on the other events of the edit that makes them."""
     taken: list[np.ndarray] = []
     while len(taken) < count and (item := next(source, None)) is not None:
@@ -249,7 +250,7 @@ def _take(
             taken.append(item)
         else:
             yield item
-    return taken
+    return [_Frame(rgb, mask, rgb) for rgb, mask in zip(taken, islice(masks, count), strict=True)]
 
 
 @dataclass(frozen=True)
@@ -271,7 +272,7 @@ class _WindowEditor:
             shared: the first frames of the window, if the previous window edited them too.
         """
         began = time.perf_counter()
-        drawn = self._draw(batch)
+        drawn = self._draw(batch, before)
         if not METHODS[self.edit.recipe.method].samples:
             seconds = time.perf_counter() - began
             self.figures.add_window(FinishedWindow(torch.empty(0), {}, WarpSums(), seconds))
@@ -301,7 +302,7 @@ class _WindowEditor:
     def _draws(self) -> bool:
         return self.edit.motion is not None and draws_effects(self.edit.pack, self.edit.recipe)
 
-    def _draw(self, batch: Sequence[_Frame]) -> list[np.ndarray]:
+    def _draw(self, batch: Sequence[_Frame], before: _Frame | None) -> list[np.ndarray]:
         """Draw the effects into the native frames, if the method draws any."""
         edit = self.edit
         frames = [frame.rgb for frame in batch]
@@ -311,9 +312,10 @@ class _WindowEditor:
         masks = [frame.mask for frame in batch]
         strength = edit.track.strength[self._part]
         motion = edit.motion.of(self._part)
-        return draw_frames(
-            frames, masks, strength, motion, edit.recipe, self.window.box, self.window.start
-        )
+        earlier = None if before is None else before.rgb
+        box = self.window.box
+        first = self.window.start
+        return draw_frames(frames, masks, strength, motion, edit.recipe, box, first, earlier)
 
     def _sample(
         self,
@@ -440,9 +442,9 @@ class _WindowEditor:
         if self._draws:
             levels = self.edit.track.strength[self._part].tolist()
             for i, (level, frame) in enumerate(zip(levels, batch, strict=True)):
-                if level > 0:
+                if drawn[i] is not frame.rgb:
                     weight = opacity(level, frame.mask, recipe)
-                    drawn[i] = add_smooth_change(drawn[i], change[i], weight, box)
+                    add_smooth_change(drawn[i], change[i], weight, box)
             return drawn
         pasted = []
         for frame, added, shown in zip(batch, change, self._visibility().tolist(), strict=True):

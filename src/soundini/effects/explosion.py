@@ -157,7 +157,8 @@ def _cloud(scene: Scene, burst: Burst) -> tuple[np.ndarray, np.ndarray]:
     draws = scene.draws("burst", scene.moment.strike)
     size = burst.size * (1.05 - float(np.exp(-age / 0.2)) + 0.12 * age**0.8)
     column = burst.column + 0.15 * size * age * draws.between(-1, 1)
-    daylight = 0.5 * scene.picture.mean((0, 1)) + 0.5 * float(scene.picture.mean()) + 0.25
+    usual = scene.picture[::8, ::8].mean((0, 1))
+    daylight = 0.5 * usual + 0.5 * float(usual.mean()) + 0.25
     cloud = draw_billows(draws.rng, age, daylight)
     cloud *= 1 - min(1, age) * max(0, 1 - 5 * scene.amount)
     # Enlarging twice, smoothly and then linearly, is much faster than warping smoothly.

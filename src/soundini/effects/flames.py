@@ -58,15 +58,19 @@ def flame_film() -> np.ndarray:
 @lru_cache(maxsize=1)
 def _simulated() -> np.ndarray:
     gas = _Gas()
-    count = _WARM_UP + FLAME_STEPS + _OVERLAP
-    steps = np.stack([gas.step(n / 15) for n in range(count)][_WARM_UP:])
-    share = np.linspace(0, 1, _OVERLAP, dtype=np.float32)[:, None, None]
-    steps[:_OVERLAP] = share * steps[:_OVERLAP] + (1 - share) * steps[FLAME_STEPS:]
-    steps = steps[:FLAME_STEPS]
     rows = np.arange(FLAME_ROWS, dtype=np.float32)[:, None]
-    smooth = np.stack([cv2.blur(step, (1, 11)) for step in steps])  # hides bands at the foot
-    film = lerp(steps, smooth, smoothstep(rows, 90, 140)) * np.clip(rows / 50, 0, 1)
-    return np.round(255 * film).astype(np.uint8)
+    foot = smoothstep(rows, 90, 140)
+    shown = 255 * np.clip(rows / 50, 0, 1)
+    for number in range(_WARM_UP):
+        gas.step(number / 15)
+    film = np.empty((FLAME_STEPS + _OVERLAP, FLAME_ROWS, FLAME_COLUMNS), np.uint8)
+    for number in range(len(film)):
+        heat = gas.step((_WARM_UP + number) / 15)
+        smooth = cv2.blur(heat, (1, 11))  # hides bands at the foot
+        film[number] = cv2.convertScaleAbs(shown * lerp(heat, smooth, foot))
+    share = np.linspace(0, 1, _OVERLAP)[:, None, None]
+    film[:_OVERLAP] = np.round(share * film[:_OVERLAP] + (1 - share) * film[FLAME_STEPS:])
+    return film[:FLAME_STEPS]
 
 
 class _Gas:
@@ -107,14 +111,14 @@ class _Gas:
         flow[..., 0] += sharper * down
         flow[..., 1] -= sharper * right + GAS.lift * cv2.resize(self.heat, flow.shape[1::-1])
         waves = np.fft.rfft2(flow * self.held, axes=(0, 1))
-        compressed = (waves * self.waves).sum(-1, keepdims=True) / self.length
+        compressed = np.add(*np.split(waves * self.waves, 2, -1)) / self.length
         waves = waves - compressed * self.waves
         self.flow = np.fft.irfft2(waves, flow.shape[:2], axes=(0, 1)).astype(np.float32)
         return np.clip(self.heat, 0, 1)
 
 
 def _carry(values: np.ndarray, flow: np.ndarray, draught: float, how: int) -> np.ndarray:
-    rows, columns = np.mgrid[: values.shape[0], : values.shape[1]].astype(np.float32)
+    rows, columns = np.indices(values.shape[:2], np.float32, sparse=True)
     y = rows - flow[..., 1] + np.float32(draught)
     return cv2.remap(values, columns - flow[..., 0], y, how)
 

@@ -94,7 +94,7 @@ def grid_of(scene: Scene, spacing: float = GRID_STEP) -> tuple[np.ndarray, np.nd
     step = max(1, spacing * scene.unit)
     rows = max(2, round(height / step))
     columns = max(2, round(width / step))
-    y, x = np.mgrid[:rows, :columns].astype(np.float32)
+    y, x = np.indices((rows, columns), np.float32)
     return (y + 0.5) * (height / rows) - 0.5, (x + 0.5) * (width / columns) - 0.5
 
 
@@ -150,8 +150,7 @@ def overcast(scene: Scene, look: Overcast, base: np.ndarray) -> np.ndarray:
 def _grey_water(scene: Scene, faded: np.ndarray, fade: float, colour: np.ndarray) -> np.ndarray:
     """Fade blue water, because its blue is the sky's."""
     near = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
-    red, _, blue = cv2.split(scene.picture)
-    share = fade * smoothstep(blue - red, 0, 0.15)
+    share = fade * smoothstep(scene.picture[..., 2] - scene.picture[..., 0], 0, 0.15)
     share *= np.clip(2 * scene.enlarged(near), 0, 1)
     return blend(faded, tint(grey(faded), colour), share)
 
@@ -162,13 +161,14 @@ def _keep_lamps(scene: Scene, dark: np.ndarray, base: np.ndarray, usual: float) 
     if float(base.max()) < brightest - 0.2:
         return dark
     shines = smoothstep(base, brightest - 0.2, brightest + 0.1) * (1 - scene.layers.ground)
-    red, _, blue = cv2.split(scene.picture)
-    warmth = np.maximum(red - blue, 0)
+    red, _, blue = cv2.split(scene.coarse(scene.picture))
+    bright = scene.coarse(shines)
     # The middle of a flame is white, so its surroundings count.
-    warm = blur(scene.coarse(warmth * shines), 12)
-    bright = blur(scene.coarse(shines), 12)
-    shines *= scene.enlarged(smoothstep(warm / (bright + 0.005), 0.05, 0.12))
-    return blend(dark, scene.picture, shines)
+    warm = blur(np.maximum(red - blue, 0) * bright, 12)
+    lamps = smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
+    if not lamps.any():
+        return dark
+    return blend(dark, scene.picture, shines * scene.enlarged(lamps))
 
 
 def open_sky(scene: Scene) -> np.ndarray:

@@ -9,7 +9,7 @@ from functools import cached_property, lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import distance_inside, smoothstep
+from soundini.effects.canvas import distance_inside, smoothstep, wrap
 from soundini.effects.stage import Stage, View, choose_stage
 from soundini.parsing.layers import FIGURE_SHARE, PARTS, Layers
 from soundini.parsing.resize import shrink
@@ -68,8 +68,8 @@ def lattice(seed: int, name: str, number: int) -> np.ndarray:
 
 def read_lattice(values: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
     """Interpolate a lattice smoothly at rows and columns, counted in nodes. It repeats beyond its ends."""
-    y = (rows % LATTICE).astype(np.float32)
-    x = (columns % LATTICE).astype(np.float32)
+    y = wrap(rows, LATTICE)
+    x = wrap(columns, LATTICE)
     return cv2.remap(values, x, y, cv2.INTER_CUBIC, borderMode=cv2.BORDER_WRAP)
 
 

@@ -11,7 +11,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, smoothstep
+from soundini.effects.canvas import blur, smoothstep, wrap
 from soundini.effects.scene import Draws, Scene
 
 TILE = 256
@@ -217,17 +217,12 @@ def spread(
         wide = TILE // 2**k
         small = cv2.resize(tile, (wide, high), interpolation=cv2.INTER_AREA) if k else tile
         if plane.middle is None:
-            y = np.broadcast_to(_wrap(away[part] / 4**k, high)[:, None], right[part].shape)
+            y = np.broadcast_to(wrap(away[part] / 4**k, high)[:, None], right[part].shape)
         else:
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
-            y = _wrap(y / np.float32(4**k), high)
-        x = _wrap(right[part] / 2**k, wide)
+            y = wrap(y / np.float32(4**k), high)
+        x = wrap(right[part] / 2**k, wide)
         read = cv2.remap(small, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
         read *= share[part].reshape(-1, *[1] * (read.ndim - 1))
         seen[part] += read
     return seen
-
-
-def _wrap(places: np.ndarray, size: int) -> np.ndarray:
-    """Return places modulo a size. This is faster than ``%``."""
-    return places - size * np.floor(places / size)

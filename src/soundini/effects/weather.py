@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, grey, mirrored_rows, scale, smoothstep
+from soundini.effects.canvas import blur, grey, mirrored_rows, scale, smoothstep, tint
 from soundini.effects.falling import FLAKES, RAIN_DROPS, STORM_DROPS, rainfall, snowfall
 from soundini.effects.lightning import SMALL_SKY, brightness, strike
 from soundini.effects.overcast import (
@@ -375,8 +375,8 @@ def _snow_cover(
     cover_light = day * cover
     shine *= cover_light
     snow = scale(picture, 1 - cover)
-    colours = np.stack([look.colour, look.shade], 1).astype(np.float32)
-    snow += cv2.transform(cv2.merge((shine, cover_light - shine)), colours)
+    snow += tint(shine, np.array(look.colour))
+    snow += tint(cover_light - shine, np.array(look.shade))
     return snow
 
 

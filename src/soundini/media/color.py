@@ -210,7 +210,7 @@ class ColorConverter:
         for plane, part in zip(planes[1:], (blue, red), strict=True):
             part = _subsampled(part, layout)
             if reached is not None:
-                part[~reached] = 0
+                part *= reached
             _add_to(plane, part, rows.start // layout.down, left // layout.across, layout)
 
 
@@ -295,14 +295,15 @@ def _add_to(plane: np.ndarray, part: np.ndarray, top: int, left: int, layout: La
     """Add levels to a part of a plane, round them, and clip them to the range of its samples."""
     region = plane[top : top + part.shape[0], left : left + part.shape[1]]
     kind = cv2.CV_8U if layout.bits == 8 else cv2.CV_16U
-    region[:] = np.minimum(cv2.add(region, part, dtype=kind), 2**layout.bits - 1)
+    total = cv2.add(region, part, dtype=kind)
+    region[:] = total if layout.bits == 8 else np.minimum(total, 2**layout.bits - 1)
 
 
 def _reached(touched: np.ndarray, layout: Layout) -> np.ndarray:
     """Return which chroma samples have a touched pixel, ``bool [h / down, w / across]``."""
-    reached = touched[..., 0] | touched[..., 1] | touched[..., 2]
     if layout.down == 2:
-        reached = reached[0::2] | reached[1::2]
+        touched = touched[0::2] | touched[1::2]
+    reached = cv2.inRange(touched.view(np.uint8), np.zeros(3), np.zeros(3)) == 0
     return reached[:, 0::2] | reached[:, 1::2] if layout.across == 2 else reached
 
 

@@ -6,6 +6,7 @@ import contextlib
 import re
 from collections import deque
 from collections.abc import Iterable
+from concurrent.futures import Future, ThreadPoolExecutor
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
@@ -43,6 +44,8 @@ _MAX_TIMECODE_RATE = 255
 """MP4 stores the frames a second of a timecode in one byte."""
 _HELD_BACK = 2
 """Frames that wait before they are encoded, because the last ones may need another type."""
+_QUEUE_PIXELS = 8 * 1920 * 1080
+"""Pixels of the frames that the encoder may lag behind, so that it works on one window while the next is edited."""
 
 
 class VideoWriter:
@@ -116,6 +119,8 @@ class VideoWriter:
         # The encoder needs to know for each frame which field comes first.
         self._mark = None if fields is None else Filters(("setparams", f"field_mode={fields}"))
         self._waiting: deque[AvFrame] = deque()
+        self._encoder = ThreadPoolExecutor(1)
+        self._queue: deque[Future[None]] = deque()
         self._durations: dict[int, int] = {}
         self._sound: OutputSound | None = None
         self._file = PartialFile(self.path, token)
@@ -191,7 +196,10 @@ class VideoWriter:
         self._durations[pts] = ticks
         self._waiting.append(frame if self._mark is None else self._mark(frame))
         if len(self._waiting) > _HELD_BACK:
-            self._encode(self._waiting.popleft())
+            self._queue.append(self._encoder.submit(self._encode, self._waiting.popleft()))
+        longest = _QUEUE_PIXELS // (like.width * like.height)
+        while self._queue and (self._queue[0].done() or len(self._queue) > longest):
+            self._queue.popleft().result()
 
     def _encode(self, frame: AvFrame) -> None:
         try:
@@ -207,6 +215,8 @@ class VideoWriter:
                 raise MediaError(
                     "{file}: no frame was written; check the range of frames", file=self.path
                 )
+            while self._queue:
+                self._queue.popleft().result()
             nominal = 1 / Fraction(self._like.frame_rate) / self._time_base
             if len(self._waiting) == _HELD_BACK and self._last[1] > 1.5 * nominal:
                 # MP4 keeps the duration of the packet stored last, which must be that of the frame shown last.
@@ -226,6 +236,7 @@ class VideoWriter:
 
     def _abandon(self) -> None:
         """Close and remove an unfinished file."""
+        self._encoder.shutdown(cancel_futures=True)
         if self._sound is not None:
             self._sound.close()
         container = getattr(self, "_container", None)

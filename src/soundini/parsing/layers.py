@@ -22,7 +22,6 @@ PARTS = (
 )
 """Parts of a scene. Ground includes floors and roads, and plants are trees and bushes."""
 
-_LUMA = np.array([[0.299, 0.587, 0.114]], np.float32)
 _CHANNEL_SUM = np.ones((1, 3), np.float32)
 
 HORIZON_SHARE = 0.15
@@ -171,12 +170,12 @@ class Layers:
 
     @cached_property
     def _guide(self) -> "_Guide":
-        light = cv2.transform(self.picture, _LUMA)
+        light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
         height, width = light.shape
         scale = min(1.0, FIT_SIDE / max(height, width))
         size = max(1, round(width * scale)), max(1, round(height * scale))
         colours = shrink(self.picture, size)
-        small = cv2.transform(colours, _LUMA)
+        small = cv2.cvtColor(colours, cv2.COLOR_RGB2GRAY)
         mean = _local_mean(small)
         variance = _local_mean(small * small) - mean * mean
         square = cv2.transform(colours * colours, _CHANNEL_SUM)
@@ -225,13 +224,18 @@ def _local_mean(values: np.ndarray) -> np.ndarray:
     return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
 
 
+def _each_channel(values: np.ndarray) -> np.ndarray:
+    """Repeat a field for three channels. NumPy broadcasts slowly along so short an axis."""
+    return cv2.cvtColor(values, cv2.COLOR_GRAY2RGB)
+
+
 def _fit_colours(part: np.ndarray, guide: _Guide) -> np.ndarray:
     """Move the edges of a part to where the colours change."""
     if part.min() > 0.5 or part.max() < 0.5:
         return part
     grid = slice(None, None, SAMPLE_STEP), slice(None, None, SAMPLE_STEP)
     samples = part[grid]
-    colours = guide.colours[grid]
+    colours = np.ascontiguousarray(guide.colours[grid])
     square = guide.square[grid]
     # the first pass corrects the samples from which the second one learns the colours
     odds = _colour_odds(samples, colours, square)
@@ -256,7 +260,7 @@ def _colour_odds(
     other_mean, other_variance = _local_colours(1 - samples, colours, square)
     precision = 0.5 / variance
     other_precision = 0.5 / other_variance
-    linear = 2 * (mean * precision[..., None] - other_mean * other_precision[..., None])
+    linear = 2 * (mean * _each_channel(precision) - other_mean * _each_channel(other_precision))
     offset = cv2.transform(other_mean * other_mean, _CHANNEL_SUM) * other_precision
     offset -= cv2.transform(mean * mean, _CHANNEL_SUM) * precision
     offset += 1.5 * np.log(other_variance / variance)
@@ -298,7 +302,7 @@ def _local_colours(
     weight = weight * weight
     side = SAMPLE_SIDE // SAMPLE_STEP
     count = cv2.blur(weight, (side, side)) + np.float32(1e-4)
-    mean = cv2.blur(colours * weight[..., None], (side, side)) / count[..., None]
+    mean = cv2.blur(colours * _each_channel(weight), (side, side)) / _each_channel(count)
     variance = cv2.blur(square * weight, (side, side)) / count
     variance -= cv2.transform(mean * mean, _CHANNEL_SUM)
     return mean, np.maximum(variance, 0) / 3 + np.float32(COLOUR_NOISE)

@@ -30,7 +30,7 @@ CERTAINTY = 1.1
 
 DECODER_CHANNELS = 64
 
-KEYFRAME_STEP = 8
+KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
 
 MAX_DIFFERENCE = 0.08
@@ -164,6 +164,18 @@ class _Frame:
         light = cv2.cvtColor(shrink(small, (width // 2, height // 2)), cv2.COLOR_RGB2GRAY)
         return cls(small, light)
 
+    def parse(self) -> np.ndarray:
+        return _parse_once(self.picture.tobytes(), self.picture.shape)
+
+
+@lru_cache(maxsize=8)
+def _parse_once(pixels: bytes, shape: tuple[int, ...]) -> np.ndarray:
+    """Parse a picture and remember the result, because the next window goes on from the same keyframe."""
+    picture = np.frombuffer(pixels, np.uint8).reshape(shape)
+    shares = embedded_parser().parse_resized(picture.copy())
+    shares.setflags(write=False)
+    return shares
+
 
 @dataclass(frozen=True)
 class _Keyframe:
@@ -175,11 +187,11 @@ class _Keyframe:
 def parse_along(pictures: Iterable[np.ndarray], first: int = 0) -> Iterator[np.ndarray]:
     """Parse successive frames without flicker.
 
-    Only keyframes are parsed: every eighth frame of the video, and the first and the last of ``pictures``. The shares of other
-    frames are warped from both neighbouring keyframes and mixed. So they depend on no frame beyond these keyframes.
+    Only keyframes are parsed: frames 5, 11, 17 and so on of the video, and the first and the last of ``pictures``. The shares of
+    other frames are warped from both neighbouring keyframes and mixed. So they depend on no frame beyond these keyframes.
 
     Args:
-        pictures: frames as ``uint8`` or in [0, 1]. Up to eight are read ahead.
+        pictures: frames as ``uint8`` or in [0, 1]. Up to six are read ahead.
         first: number of the first picture in the video, on which the choice of keyframes depends.
 
     Yields:
@@ -188,15 +200,14 @@ def parse_along(pictures: Iterable[np.ndarray], first: int = 0) -> Iterator[np.n
     Shape:
         ``pictures``: ``[H, W, 3]``; yields ``[10, h, w]``.
     """
-    parse = embedded_parser().parse_resized
     before: _Keyframe | None = None
     waiting: list[_Frame] = []
     for number, picture in enumerate(pictures, first):
         frame = _Frame.of(picture)
-        if before is not None and number % KEYFRAME_STEP:
+        if before is not None and (number + 1) % KEYFRAME_STEP:
             waiting.append(frame)
             continue
-        after = _Keyframe(number, frame, parse(frame.picture))
+        after = _Keyframe(number, frame, frame.parse())
         if before is not None:
             yield from _between(before, waiting, after)
         yield after.shares
@@ -204,7 +215,7 @@ def parse_along(pictures: Iterable[np.ndarray], first: int = 0) -> Iterator[np.n
         waiting = []
     if before is not None and waiting:
         last = waiting.pop()
-        after = _Keyframe(before.number + len(waiting) + 1, last, parse(last.picture))
+        after = _Keyframe(before.number + len(waiting) + 1, last, last.parse())
         yield from _between(before, waiting, after)
         yield after.shares
 
@@ -218,7 +229,7 @@ def _between(before: _Keyframe, frames: list[_Frame], after: _Keyframe) -> Itera
         earlier, earlier_trust = _carry(before, frame)
         later, later_trust = _carry(after, frame)
         if np.maximum(earlier_trust, later_trust).mean() < 0.5:
-            yield embedded_parser().parse_resized(frame.picture)
+            yield frame.parse()
             continue
         time = (number - before.number) / (after.number - before.number)
         earlier_trust = (1 - time) * _same_shot(earlier_trust) * (earlier_trust + 1e-3)

@@ -84,6 +84,7 @@ def main() -> None:
     count = arguments.frames
     rows = []
     processor_seconds = []
+    sampling_seconds = []
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         clip = folder / "clip.mp4"
@@ -96,6 +97,8 @@ def main() -> None:
             command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
             command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
             alone = run_measured(command)
+            drawn = run_measured([*command, "--method", "drawn"])
+            sampling_seconds.append(alone.cpu_seconds - drawn.cpu_seconds)
             with busy_program():
                 beside = run_measured(command)
             processor_seconds.append(alone.cpu_seconds)
@@ -108,6 +111,7 @@ def main() -> None:
             )
             rows.append(f"| {kind} | {' | '.join(figures)} |")
     mean = sum(processor_seconds) / len(processor_seconds)
+    sampling_ms = 1000 * sum(sampling_seconds) / len(KINDS) / count
     x264_ms = 1000 * x264.cpu_seconds / count
     table = "\n".join(rows)
     write_section(
@@ -123,6 +127,7 @@ the processor time with what x264 takes to decode and encode the same frames, he
 {table}
 
 The mean is {1000 * mean / count:.0f} ms of processor time a frame.
+`--method drawn` takes {sampling_ms:.0f} ms less: it does not load the diffusion model or sample.
 """,
     )
 

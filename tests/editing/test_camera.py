@@ -7,7 +7,9 @@ import pytest
 import media_factory as make
 from soundini.editing import camera
 from soundini.editing.camera import CameraPath
-from soundini.parsing.layers import PARTS
+from soundini.effects.river import river
+from soundini.effects.scene import Moment, Scene
+from soundini.parsing.layers import PARTS, Layers
 
 HEIGHT, WIDTH = SIZE = 108, 192
 
@@ -32,6 +34,7 @@ def ground_below(monkeypatch):
     shares[PARTS.index("sky"), : HEIGHT // 2] = 1
     shares[PARTS.index("ground"), HEIGHT // 2 :] = 1
     monkeypatch.setattr(camera, "embedded_parser", lambda: lambda picture: shares)
+    return shares
 
 
 def test_the_path_begins_anew_at_a_cut():
@@ -82,3 +85,28 @@ def test_a_fire_grows_as_the_camera_comes_nearer(ground_below):
     assert stages[10].hearths[0].height / stages[0].hearths[0].height == pytest.approx(
         1.02**10, rel=0.08
     )
+
+
+def river_at(path, number, shares):
+    """Return the change that a river without a current makes in a frame."""
+    grey = np.full((*SIZE, 3), 0.5, np.float32)
+    moment = Moment(camera=tuple(HEIGHT * np.array(path.moved[number])))
+    matte = np.ones(SIZE, np.float32)
+    scene = Scene(grey, Layers(shares, grey), matte, 1.0, 0, moment, stage=path.stages()[number])
+    return (river(scene) - grey).mean(-1)
+
+
+def test_a_river_stays_on_the_ground_that_passes_faster_than_the_background(ground_below):
+    far, near = make.texture(*SIZE, 1), make.texture(*SIZE, 2)
+    path = path_of(np.concatenate([far[:70], np.roll(near, 3 * i, 1)[70:]]) for i in range(7))
+    before, after = (river_at(path, number, ground_below)[88:94] for number in (0, 6))
+    shift = min(range(30), key=lambda right: np.abs(np.roll(before, right, 1) - after).mean())
+    assert shift == pytest.approx(18, abs=3)
+
+
+@pytest.mark.parametrize("way", [range(120), [*range(120), *range(120, 0, -1)]])
+@pytest.mark.parametrize("speed", [-5, 5])
+def test_a_river_stays_in_sight_on_a_long_way(ground_below, way, speed):
+    picture = make.texture(*SIZE, 1)
+    path = path_of(np.roll(picture, speed * i, 1) for i in way)
+    assert (np.abs(river_at(path, 119, ground_below)[HEIGHT // 2 :]) > 0.02).mean() > 0.2

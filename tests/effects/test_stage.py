@@ -73,3 +73,7 @@ def test_fires_burn_behind_whoever_fills_the_frame(part):
 def test_maps_average_what_several_frames_show_of_a_place():
     low = choose_stage([view(), view((-0.5, 0.0), building=np.s_[54:])]).low
     assert low.at(0.9, np.array([0.2, 1.0, 2.0])) == pytest.approx([1, 0.5, 0], abs=0.01)
+
+
+def test_no_fire_hangs_in_the_trees_behind_a_portrait():
+    assert choose_stage([view(plants=np.s_[:], person=np.s_[10:, 60:130])]).behind

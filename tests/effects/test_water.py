@@ -90,12 +90,14 @@ def test_the_shore_comes_closer_with_the_amount():
 
 
 def test_waves_roll_in_from_the_horizon():
-    """The row of a white crest comes closer."""
-    crests = [
-        HORIZON + 6 + np.argmax(seen(sea, moment=Moment(t))[1][HORIZON + 6 : 95, :60].mean((1, 2)))
-        for t in (0.3, 0.9, 1.2)
-    ]
-    assert crests[0] < crests[1] < crests[2] < crests[0] + 30
+    """The white crests of a moment later fit best to rows that are a little closer."""
+    film = [seen(sea, moment=Moment(t))[1][..., 0] for t in np.arange(0, 3.4, 0.25)]
+    white = np.array(film)[:, :, :80] - np.mean(film, 0)[:, :80]
+
+    def likeness(down):
+        return (white[:-1, 62:90] * white[1:, 62 + down : 90 + down]).mean()
+
+    assert 0 < max(range(-8, 9), key=likeness) < 8
 
 
 def test_a_river_crosses_the_ground_between_banks():
@@ -149,6 +151,19 @@ def test_without_ground_water_rises_at_the_pictures_foot(effect):
     pair = seen(effect, parts=lambda _, picture: unknown(picture))
     assert change(pair, slice(0, 60)) < 0.01
     assert change(pair, slice(105, None)) > 0.05
+
+
+@pytest.mark.parametrize("effect", [sea, river])
+def test_in_a_portrait_water_is_behind_the_shoulders(effect):
+    def portrait(shares, picture):
+        shares[PARTS.index("plants")] = shares[:2].sum(0)
+        shares[:2] = 0
+        return Layers(shares, picture)
+
+    pair = seen(effect, parts=portrait)
+    shoulders = slice(80, 86)
+    assert change(pair, shoulders, slice(0, 80)) > 0.05
+    assert change(pair, shoulders, slice(94, 106)) < 0.01
 
 
 def test_the_sea_ends_before_the_edge_of_a_region():

@@ -160,3 +160,15 @@ def test_drops_and_flakes_move_with_the_effect(weather, moved):
         max(fits(round(s * moved[1]), round(s * moved[0])) for s in (0.5, 0.8, 1))
         > fits(0, 0) + 0.1
     )
+
+
+@pytest.mark.parametrize(("part", "bends"), [("plants", True), ("building", False)])
+def test_a_storm_bends_trees_but_no_walls(part, bends):
+    picture = np.full((360, 480, 3), 0.3, np.float32)
+    picture[:, 238:242] = 1
+    shares = np.zeros((len(PARTS), 36, 48), np.float32)
+    shares[PARTS.index(part)] = 1
+    scene = Scene(picture, Layers(shares, picture), np.ones((360, 480), np.float32), 1.0, 3)
+    film = [thunderstorm(replace(scene, moment=Moment(time, age=9.0))) for time in range(6)]
+    tops = [frame[40:80].mean((0, 2)).argmax() for frame in film]
+    assert (max(tops) > 243) == bends

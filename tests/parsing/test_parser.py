@@ -64,6 +64,29 @@ def test_parts_change_at_a_cut():
     assert np.abs(shares[3] - embedded_parser()(after)).mean() < 0.02
 
 
+def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatch):
+    def carry(keyframe, frame):
+        trust = np.zeros(frame.light.shape, np.float32)
+        trust[keyframe.number :: 3] = 1
+        return keyframe.shares, trust
+
+    monkeypatch.setattr("soundini.parsing.parser._carry", carry)
+    _, between, _ = parse_along(map(meadow, (100, 120, 140)))
+    assert np.array_equal(between, embedded_parser()(meadow(120)))
+
+
+def test_a_spotted_animal_has_no_rim_of_grass():
+    rows, columns = np.mgrid[:180, :320]
+    away = np.hypot(rows - 90, columns - 160)
+    fur = np.where((rows // 6 + columns // 6)[..., None] % 2, (0.3, 0.15, 0.1), (0.9, 0.9, 0.9))
+    grass = np.random.default_rng(0).uniform(0.5, 1.5, (180, 320, 1)) * (0.45, 0.55, 0.3)
+    shares = np.zeros((len(PARTS), 180, 320), np.float32)
+    shares[PARTS.index("animal")] = np.clip((50 - away) / 10, 0, 1)
+    front = Layers(shares, np.where(away[..., None] < 40, fur, grass).astype(np.float32)).front
+    assert front[away < 36].mean() > 0.95
+    assert front[(away > 42) & (away < 45)].mean() < 0.3
+
+
 def test_the_edge_of_a_part_is_where_its_colours_end():
     rows, columns = np.mgrid[:90, :160]
     away = np.hypot(rows - 45, columns - 80)

@@ -9,6 +9,8 @@ import cv2
 import numpy as np
 
 from soundini.effects.stage import Hearth, Stage, View, choose_stage
+from soundini.effects.water import HAS_GROUND, HAS_WATER
+from soundini.effects.waves import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.flow.dis import one_thread
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
@@ -33,6 +35,10 @@ VIEW_SIDE = 480
 JPEG_QUALITY = 95
 STRIP = (0.07, 0.45)
 """Deviation in height and width of the strip of ground that is followed: what is equally far away moves alike."""
+FOLLOWED_ROW = 0.85
+"""Row at which water stays exactly with the ground, frame heights."""
+LONG_WAY = 1.0
+"""Way over the ground on which the camera would lose sight of a river, frame heights."""
 OUTLIER = 0.003
 """Difference in movement, frame heights, from which a place hardly counts."""
 STEADY = 0.002
@@ -113,18 +119,28 @@ class CameraPath:
             for picture, moved in zip(pictures, path, strict=False)
         ]
         stage = choose_stage(views)
-        if not stage.hearths:
+        on_land = stage.ground > HAS_GROUND and stage.water <= HAS_WATER
+        if not stage.hearths and not on_land:
             return [stage] * (len(shot.flows) + 1)
         if step <= 2:
             free = [_free(view.shares) for view in views]
         else:  # in a long shot, people move too far from one view to the next
             free = [_free(parse(_picture(copy))) for copy in shot.copies[::2]]
         apart = VIEW_STEP * min(step, 2)
+        grounds = [np.min(free[i : i + 2], 0) for i in range(len(free))]
+        grounds = [grounds[number // apart] for number in range(len(shot.flows))]
         paths = [
-            _follow(hearth, step * VIEW_STEP * hearth.view, shot, free, apart)
-            for hearth in stage.hearths
+            _follow(each, step * VIEW_STEP * each.view, shot, grounds) for each in stage.hearths
         ]
-        return [replace(stage, hearths=hearths) for hearths in zip(*paths, strict=True)]
+        moved = self.moved[shot.first : shot.first + len(shot.flows) + 1]
+        drifts = np.zeros((len(moved), 2))
+        if on_land:
+            drifts, travel = _straightened(_drifts(shot, grounds, moved, stage.horizon), moved)
+            stage = replace(stage, travel=travel)
+        return [
+            replace(stage, hearths=tuple(hearths), drift=tuple(drift))
+            for drift, *hearths in zip(drifts.tolist(), *paths, strict=True)
+        ]
 
 
 def _even_light(frame: np.ndarray) -> np.ndarray:
@@ -173,22 +189,17 @@ def _free(shares: np.ndarray) -> np.ndarray:
     return np.clip(1 - 2 * near, 1e-3, 1)
 
 
-def _follow(
-    chosen: Hearth, seen: int, shot: _Shot, free: Sequence[np.ndarray], apart: int
-) -> list[Hearth]:
+def _follow(chosen: Hearth, seen: int, shot: _Shot, grounds: Sequence[np.ndarray]) -> list[Hearth]:
     """Return a hearth in each frame of a shot.
 
     Args:
         seen: frame in which it is at its place.
-        free: see :func:`_free`, for some frames.
-        apart: from one of these frames to the next.
+        grounds: see :func:`_free`, for each frame.
     """
 
     def move(hearth: Hearth, number: int, way: int) -> Hearth:
-        nearest = number // apart
-        ground = np.min(free[nearest : nearest + 2], 0)
         place = hearth.row, (hearth.left + hearth.right) / 2
-        right, down, growth = _movement(shot.flows[number], ground, place, shot.aspect)
+        right, down, growth = _movement(shot.flows[number], grounds[number], place, shot.aspect)
         size = (1 + way * growth) * (chosen.height / hearth.height) ** RETURN
         middle = place[1] + way * right
         half = size * (hearth.right - hearth.left) / 2
@@ -207,6 +218,39 @@ def _follow(
     for number in range(seen - 1, -1, -1):
         earlier.append(move(earlier[-1], number, -1))
     return [*earlier[:0:-1], *later]
+
+
+def _drifts(
+    shot: _Shot, grounds: Sequence[np.ndarray], moved: Sequence[tuple[float, float]], horizon: float
+) -> np.ndarray:
+    """Return the :attr:`Stage.drift` of each frame, with which a plane stays on the ground."""
+
+    def on_plane(number: int, row: float, aside: float) -> np.ndarray:
+        right, down = moved[number]
+        top = vanishing_row(horizon + down)
+        near = max((row - top) / (1 - top), 0.1)
+        turned = vanishing_shift(right, shot.aspect)
+        return np.array([(aside - turned) / near - right + turned, FOCAL_LENGTH / near])
+
+    steps = [np.zeros(2)]
+    for number, (flow, ground) in enumerate(zip(shot.flows, grounds, strict=True)):
+        right, down, _ = _movement(flow, ground, (FOLLOWED_ROW, shot.aspect / 2), shot.aspect)
+        after = on_plane(number + 1, FOLLOWED_ROW + down, right)
+        steps.append(on_plane(number, FOLLOWED_ROW, 0) - after)
+    return np.cumsum(steps, 0)
+
+
+def _straightened(
+    drifts: np.ndarray, moved: Sequence[tuple[float, float]]
+) -> tuple[np.ndarray, tuple[float, float]]:
+    """Limit how far drifts leave a straight way, and return that way too. Water should slide rather than get out of sight."""
+    places = drifts - np.array(moved) * (1, 0)
+    length = float(np.linalg.norm(places[-1]))
+    direction = places[-1] / length if length > LONG_WAY else np.zeros(2)
+    off = places - np.outer(places @ direction, direction)
+    far = np.linalg.norm(off, axis=1, keepdims=True) / LONG_WAY
+    right, forwards = (length * direction).tolist()
+    return drifts - off + off / (1 + far**4) ** 0.25, (right, forwards)
 
 
 def _movement(

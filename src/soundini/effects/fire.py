@@ -61,7 +61,7 @@ class FlameLook:
     light: tuple[float, float, float] = (1.0, 0.52, 0.18)
     spark: tuple[float, float, float] = (1.0, 0.7, 0.3)
     spacing: tuple[float, float] = (20.0, 30.0)
-    flames: int = 10
+    flames: int = 12
     depth: float = 0.16
     cover: float = 0.02
     crowded: float = 2.0
@@ -75,7 +75,7 @@ class FlameLook:
     char: tuple[float, float] = (0.08, 0.35)
     black: float = 0.8
     long: float = 2.8
-    inside: float = 0.3
+    inside: float = 0.12
     smoke: float = 0.35
     bend: float = 14.0
     mirrored: float = 0.9
@@ -116,7 +116,7 @@ def fire(scene: Scene) -> np.ndarray:
         for number, hearth in enumerate(scene.places.hearths):
             if hearth.bare:
                 draw_wood(lit, scene, hearth, number)
-    lit = blend(lit, scene.enlarged(colour), 0.93 * smoothstep(heat, 0.0, 0.6))
+    lit = blend(lit, scene.enlarged(colour), 0.93 * smoothstep(heat, 0.08, 0.55))
     lit = screen(lit, tint(_sparks(scene, flames), np.array(LOOK.spark)))
     if float(scene.veil.min()) >= 0.5:
         return lit
@@ -192,7 +192,7 @@ def _heat(scene: Scene, flames: Flames) -> np.ndarray:
     film = flame_film()
     for (row, column), high, lot in zip(flames.feet, flames.heights, flames.lots, strict=True):
         size = high / FLAME_ROWS
-        wide = max(2, round(size * FLAME_COLUMNS * (0.9 + 0.5 * lot[3])))
+        wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * lot[3])))
         step, share = divmod(scene.moment.time * (34 - 14 * lot[2]) + FLAME_STEPS * lot[3], 1)
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
@@ -316,10 +316,10 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     wide -= aside
     lots, along = _row_of_flames(scene, "vehicle", LOOK.flames)
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
-    below = lots[:, 1] < 0.3
-    aside = np.where(below, 0.8 * along, 0.25 * side + 0.6 * along)
-    feet = np.where(below, 1.0, 0.8 * lots[:, 0] - 0.6)
-    heights = np.where(below, 0.7, 2.2 - 0.8 * along**2) * (high + 0.15 * wide)
+    below = np.arange(LOOK.flames) % 3 != 1
+    aside = 0.2 * side + np.where(below, 0.8, 0.6) * along
+    feet = np.where(below, 1.05, 0.5 * lots[:, 0])
+    heights = np.where(below, 1.5 + 0.6 * side * along, 2.5 - 0.8 * along**2) * (high + 0.15 * wide)
     heights = np.minimum(heights * (0.7 + 0.6 * lots[:, 2]), 0.7 * height)
     feet = np.stack([row + high * feet, column + wide * aside], 1)
     return Flames(feet, heights * _growth(scene, lots), lots)

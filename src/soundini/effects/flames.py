@@ -118,7 +118,8 @@ class _Gas:
 
 
 def _carry(values: np.ndarray, flow: np.ndarray, draught: float, how: int) -> np.ndarray:
-    rows, columns = np.indices(values.shape[:2], np.float32, sparse=True)
+    rows = np.arange(len(values), dtype=np.float32)[:, None]
+    columns = np.arange(values.shape[1], dtype=np.float32)
     y = rows - flow[..., 1] + np.float32(draught)
     return cv2.remap(values, columns - flow[..., 0], y, how)
 

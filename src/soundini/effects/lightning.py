@@ -41,20 +41,22 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
     places = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
     then = (0.1 + 0.8 * places) * width
     clear = scene.places.open.at(0.0, (then - scene.moment.camera[0] + moved) / height)
+    clear = clear * (0.15 + np.sin(np.pi * places))  # at the sides it is soon out of sight
     column = float(then[np.argmax(clear * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
     behind = sky * scene.matte
     if scene.places.sky < SMALL_SKY or float(behind[::8, ::8].mean()) < 0.01:
         # Without sky it strikes the scene itself, behind people. In a room it is only seen through what is far.
-        far = scene.enlarged(scene.coarse_parts("building", "mountain")) * (layers.nearness == 0)
+        far = scene.enlarged(scene.coarse_parts("sky", "plants", "building", "mountain"))
+        far *= (1 - layers.front) * (layers.nearness == 0)
         behind = scene.matte * lerp(1 - layers.front, far, scene.closed)
-    foot = max(layers.horizon, 0.4 * height)
+    foot = max(layers.horizon, 0.5 * height)
     if float(behind[::8, ::8].max()) < 0.02:
         column = float(rng.choice([-0.2, 1.2]) * width)
         bolt = np.zeros(scene.size, np.float32)
     else:
         top = complex(column + rng.normal(0, 0.12) * height, -0.05 * height)
         canvas = np.zeros(scene.size, np.uint8)
-        _draw_bolt(canvas, top, complex(column, foot), BOLT_WIDTH * scene.unit, 255, rng)
+        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
         bolt = canvas / np.float32(255)
         halo = scene.enlarged(0.9 * blur(scene.coarse(bolt), 0.7))
         bolt *= 1.6

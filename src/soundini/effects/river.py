@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, lerp, mirrored_rows, scale, smoothstep
+from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint
 from soundini.effects.scene import Scene, lattice, read_lattice
-from soundini.effects.stones import draw_stones
+from soundini.effects.stones import SHAPES, Stone, wakes
 from soundini.effects.water import (
     BROAD_STEP,
     Basin,
@@ -19,14 +20,28 @@ from soundini.effects.water import (
     find_basin,
     nearest_points,
     own_water,
+    reflection,
     rim_height,
     sunlight,
+    with_foam,
 )
 from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, nearness, spread, waves
 from soundini.parsing.resize import shrink
 
 BANK_STEP = 4
 """Pixels from one place to the next at which the shape of banks is computed."""
+
+STEEPEST = 50.0
+"""Largest :attr:`Course.turn`, for a river that runs straight ahead."""
+
+STONES = 1024
+"""Stones along a river after which they repeat."""
+
+IN_WATER = 0.1
+"""Share of the stones that lie in the water."""
+
+SMALLEST_STONE = 0.009
+"""Radius below which a stone is left out, picture heights."""
 
 
 @dataclass(frozen=True)
@@ -40,34 +55,38 @@ class RiverLook:
         standing: length and strength of waves that stand in the stream.
         running: length and strength of ripples that run with it.
         foam: length of the pattern of foam.
+        rapids: length of the pattern of rapids.
         turns: how much farther away it is for each step to the right, if it runs towards the camera or aside.
         starts: distances at which it can cross the middle of the picture.
         winding: how far it winds, and the length of a bend.
         uneven: how far its banks wind in and out, and the length of that.
         steep: how fast it gets deep from the banks.
         deep: colour of deep water, relative to daylight.
-        lost: share of red, green and blue light that is lost in a unit of depth.
-        bend: how far waves bend what is seen through them, units.
-        shake: how far waves shake reflections near the horizon, and how much more at the picture's foot, units.
+        clear: depth at which a third of the ground's light is left, units.
+        high: height of the waves at 1.
+        stones: distance from one stone to the next along the river.
+        radius: of the smallest and the largest stone.
         wet: share of the light that wet banks swallow.
     """
 
     width: float = 1.1
-    narrowest: float = 0.08
+    narrowest: float = 0.16
     speed: float = 4.0
-    standing: tuple[float, float] = (0.5, 0.5)
-    running: tuple[float, float] = (0.3, 0.5)
-    foam: float = 0.45
+    standing: tuple[float, float] = (1.3, 0.5)
+    running: tuple[float, float] = (0.42, 0.55)
+    foam: float = 0.7
+    rapids: float = 7.0
     turns: tuple[float, float] = (1.6, 0.1)
     starts: tuple[float, ...] = (0.5, 0.7, 1.0, 1.4)
     winding: tuple[float, float] = (0.12, 0.45)
     uneven: tuple[float, float] = (0.14, 0.22)
     steep: float = 0.3
-    deep: tuple[float, float, float] = (0.16, 0.36, 0.42)
-    lost: tuple[float, float, float] = (0.05, 0.032, 0.03)
-    bend: float = 5.0
-    shake: tuple[float, float] = (5.0, 26.0)
-    wet: float = 0.15
+    deep: tuple[float, float, float] = (0.22, 0.25, 0.18)
+    clear: float = 14.0
+    high: float = 0.012
+    stones: float = 0.03
+    radius: tuple[float, float] = (0.035, 0.16)
+    wet: float = 0.35
 
 
 LOOK = RiverLook()
@@ -102,69 +121,96 @@ class Course:
 
 def river(scene: Scene) -> np.ndarray:
     """Let a river run through the scene: a brook at a small amount, white water at 1."""
-    height, width = scene.size
-    unit = scene.unit
-    basin = find_basin(scene)
+    opacity = min(1.0, 6 * scene.amount)
+    # Banks must not move with the loudness.
+    basin = find_basin(replace(scene, amount=opacity))
     first = basin.first
-    count = height - first
+    count = scene.size[0] - first
     if count < 4:
         return scene.picture
     light = daylight(scene)
-    course = _course(scene, basin)
     plane = Plane(scene, basin.near[:count], scene.layers.step)
-    plane.middle = course.away(plane.across)
-    if basin.own:
-        water, _ = own_water(scene, basin, light)
-        depth = 0.3 * LOOK.steep * height * water[:count]
-    else:
-        depth = _channel(scene, basin, course, plane)
+    course = _course(scene, basin)
+    depth = _channel(scene, basin, course, plane)
     right, down = scene.moment.heading or (0.0, 1.0)
-    run = LOOK.speed * float(np.hypot(*scene.moment.moved))
-    run = float(np.copysign(run, right if abs(right) > abs(down) else -course.turn))
-    surface, white = _running(scene, plane, course, run)
+    downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
+    lift, surface = _running(scene, plane, course, downstream)
+    lift *= smoothstep(depth / scene.unit, -10, 30)
+    if not basin.own and not basin.in_front:
+        lift += 0.3 * np.maximum(depth, 0)
+    rows = np.arange(count, dtype=np.float32)[:, None]
+    lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
+    seen = nearest_points(rows - lift * plane.near[:, None])
+    surface = as_seen(surface, seen)
+    depth = as_seen(depth, seen) / scene.unit
+    cover = covered(scene, basin, seen, smoothstep(depth, 0, 4))
 
-    near = plane.near[:, None]
-    seen = np.broadcast_to(np.arange(count, dtype=np.float32)[:, None], depth.shape)
-    if not basin.own:
-        seen = nearest_points(seen - 0.5 * np.maximum(depth, 0) * near)
-        depth = as_seen(depth, seen)
-    depth = depth / unit + 1.5 * surface[..., 0]
-    cover = covered(scene, basin, seen, smoothstep(depth, 0, 5))
-    size = width, count
+    size = cover.shape[::-1]
+    stones = _stones(scene, basin, course, plane)
+    broken = cv2.resize(wakes(scene, stones, downstream), (depth.shape[1], scene.size[0]))
+    surface[..., 2] += 0.4 * scene.amount * broken[first:]
+    damp = LOOK.wet * scene.amount * smoothstep(depth, -40, 0)
+    ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
+    look = _shaded(scene, ground, depth, surface, light, cover)
     filled = scene.picture.copy()
-    damp = LOOK.wet * min(1, 3 * scene.amount) * smoothstep(depth, -22, 0)
-    ground = scale(filled[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
-    stones, broken = draw_stones(
-        scene,
-        plane,
-        course.away,
-        depth * unit * near,
-        cv2.max(cover, scene.ground[first:]),
-        ground,
-        sunlight(light),
-        float(np.sign(run)),
-    )
-    if basin.own:
-        # It has its own colour and reflections.
-        look = scale(ground, cv2.resize(1 + 0.3 * scene.amount * surface[..., 1], size))
-    else:
-        look = _shaded(scene, first, ground, depth, surface, light, cover)
-    cover *= 1 - stones
-    white += 2 * shrink(broken, white.shape[::-1]) + 0.5 * smoothstep(depth, 14, 3)
-    foam = cv2.resize(0.9 * smoothstep(white, -0.1, 1.1), size)
-    look = blend(look, np.clip(1.3 * sunlight(light), 0, 1), foam)
-    filled[first:] = blend(ground, look, cover)
+    filled[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
+    standing = _standing(scene, basin, cover)
+    colour = 0.8 * sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
+    for stone in stones:
+        stone.draw(filled, colour, opacity, standing)
     return filled
+
+
+def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:
+    """Return the row on which each thing stands, and 0 for the ground and the water: ``[H, W]``."""
+    if basin.in_front:
+        return (scene.layers.front > 0.5) * np.float32(basin.level)
+    rows = cv2.resize(scene.contact, scene.size[::-1], interpolation=cv2.INTER_NEAREST)
+    rows *= scene.ground < 0.5
+    rows[basin.first :] *= cover < 0.5
+    return rows
+
+
+def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[Stone]:
+    """Return the stones in sight, the farthest first. Most lie along the banks of the full river."""
+    height, width = scene.size
+    stretch = float(np.hypot(1, course.turn))
+    spacing = LOOK.stones * height / stretch
+    passed = (course.turn * plane.advanced - plane.slid) / stretch**2
+    numbers = np.arange(-STONES, STONES) + round(passed / spacing)
+    lots = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
+    on_bank = lots[0] > IN_WATER
+    aside = np.where(on_bank, np.sign(lots[0] - 0.5) * (0.85 + 0.4 * lots[1]), 2 * lots[1] - 1)
+    aside *= LOOK.width * height
+    across = numbers * spacing - aside * course.turn / stretch
+    away = course.away(across) + aside * stretch
+    if basin.in_front:
+        end = plane.away[min(int(basin.end), len(plane.away) - 1)]
+        away = end * np.where(on_bank, 0.8 + 0.3 * lots[1], lots[1])
+    rows, columns, near = plane.project(away, across)
+    rows += basin.first
+    radii = height * near * lerp(*LOOK.radius, np.where(on_bank, lots[2] ** 4, lots[2]))
+    shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
+    shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
+    feet = rows.clip(0, height - 1).astype(int), columns.clip(0, width - 1).astype(int)
+    shown &= (scene.matte[feet] > 0.5) & ~(on_bank & basin.own)
+    chosen = sorted(np.flatnonzero(shown), key=rows.__getitem__)
+    return [Stone(rows[i], columns[i], radii[i], int(SHAPES * lots[3, i])) for i in chosen]
 
 
 def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
     """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
     height = scene.size[0]
+    if basin.own:
+        water, _ = own_water(scene, basin, np.array(LOOK.deep, np.float32))
+        return 0.1 * LOOK.steep * height * water[: len(plane.away)]
+    if basin.in_front:
+        return 3 * basin.below_end[: len(plane.away)] + np.zeros_like(plane.across)
     aside = np.abs(plane.away[:, None] - course.away(plane.across))
     aside /= LOOK.width * height * float(np.hypot(1, course.turn))
     aside += min(1, 2 * scene.amount) * _uneven(scene, plane)
     # It comes into sight where it is wide enough to look like a river.
-    wide = LOOK.narrowest + (1 - LOOK.narrowest) * scene.amount**1.3
+    wide = LOOK.narrowest + (1 - LOOK.narrowest) * scene.amount**1.6
     wide = lerp(-0.4, wide, smoothstep(plane.near, 0.06, 0.12))
     depth = np.clip(wide[:, None] - aside, -0.4, 0.35) * (LOOK.steep * height)
     depth -= rim_height(scene, basin)
@@ -172,100 +218,67 @@ def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.nda
 
 
 def _running(
-    scene: Scene, plane: Plane, course: Course, run: float
+    scene: Scene, plane: Plane, course: Course, downstream: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the waves of a stream, as :func:`soundini.effects.waves.waves` does, and how white it is: from -1 to 2.
+    """Return the height of a river's waves in pixels of the lowest row, ``[r, w]``, and its surface, ``[r, w, 4]``.
+
+    The surface has the slopes downwards and to the right, how white it is, and the pattern of its foam.
 
     Args:
-        run: how far the water has run to the right, pixels.
+        downstream: 1 if it runs to the right, -1 if it runs to the left.
     """
     height = scene.size[0]
-    standing = _turned(waves(scene.seed, 0.35 * scene.moment.time))
-    running = _turned(waves(scene.seed + 1, 0.25 * scene.moment.time))
+    run = downstream * LOOK.speed * float(np.hypot(*scene.moment.moved) / np.hypot(1, course.turn))
+    moved = run, -course.turn * run
+    tile = waves(scene.seed, 0.4 * scene.moment.time)
 
-    def spread_along(tile: np.ndarray, length: float, stretch: float, run: float) -> np.ndarray:
-        """Spread a tile over the stream, stretched along it."""
-        wide = length * height
-        return spread(tile, plane, (wide, stretch * wide), (run, 0.0))
+    def size(length: float, stretch: float = 1.0) -> tuple[float, float]:
+        return length * height, stretch * length * height
 
-    surface = LOOK.standing[1] * spread_along(standing, LOOK.standing[0], 1.5, 0)
-    surface += LOOK.running[1] * spread_along(running, LOOK.running[0], 2.5, run)
-    foam = spread_along(lace(scene.seed), LOOK.foam, 2.2, run)
+    standing = LOOK.standing[1] * spread(tile, plane, size(LOOK.standing[0]))
+    running = LOOK.running[1] * spread(tile, plane, size(LOOK.running[0], 1.5), moved)
+    pattern = spread(lace(scene.seed), plane, size(LOOK.foam), moved)
     coarse = Plane(scene, plane.near, BROAD_STEP * plane.step)
-    coarse.middle = course.away(coarse.across)
-    rapids = np.ascontiguousarray(standing[..., 0])
-    rapids = spread(rapids, coarse, (1.8 * height, 3.6 * height))
-    rapids = cv2.resize(rapids, foam.shape[::-1]) + 0.5 * surface[..., 0]
-    least = 1.2 - 1.2 * scene.amount
-    return surface, 1.7 * smoothstep(rapids, least, least + 1.8) + 1.2 * foam - 1.5
+    rapids = spread(_bed(scene.seed), coarse, size(LOOK.rapids))
+    rapids = cv2.resize(rapids, pattern.shape[::-1])
+    rough = 0.3 + 0.7 * scene.amount
+    lift = LOOK.high * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
+    raised, down, right = cv2.split(rough * (standing + running))
+    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.5
+    return lift, cv2.merge((down, right, white, pattern))
 
 
-def _turned(tile: np.ndarray) -> np.ndarray:
-    """Turn waves that come towards the camera, so that they run along the rows."""
-    return np.ascontiguousarray(np.swapaxes(tile, 0, 1)[..., [0, 2, 1]])
+@lru_cache(maxsize=8)
+def _bed(seed: int) -> np.ndarray:
+    """Return a tile with the heights of a river's bed. The water is white where it is high."""
+    return waves(seed + 1, 0)[..., 0].copy()
 
 
 def _shaded(
     scene: Scene,
-    first: int,
     ground: np.ndarray,
     depth: np.ndarray,
     surface: np.ndarray,
     light: np.ndarray,
     cover: np.ndarray,
 ) -> np.ndarray:
-    """Return the colour of clear water, ``[r, W, 3]``. The ground is bent by its waves, and gets darker with the depth.
+    """Return the colour of a river, ``[r, w, 3]``.
 
     Args:
-        first: row where the water begins.
-        ground: the picture from there on, which is seen through the water.
+        ground: the picture that is seen through shallow water, ``[r, W, 3]``.
         depth: units at the picture's foot.
+        surface: see :func:`_running`.
         cover: how much of each pixel is water.
     """
-    size = cover.shape[::-1]
+    down, _, white, pattern = cv2.split(surface)
     near = np.linspace(0, 1, len(depth), dtype=np.float32)[:, None]
-    steep = surface[..., 1:] * np.float32(0.25 + 0.75 * scene.amount)
-    bend = LOOK.bend * scene.unit * near * np.clip(depth / 12, 0, 1)
-    rows = cv2.resize(bend * steep[..., 0], size)
-    rows += np.arange(size[1], dtype=np.float32)[:, None]
-    columns = cv2.resize(bend * steep[..., 1], size)
-    columns += np.arange(size[0], dtype=np.float32)
-    look = cv2.remap(ground, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
-    facing = np.clip(0.08 + 0.16 * near - 0.25 * steep[..., 0], 0, 1)
-    gloss = np.minimum(0.04 + 0.96 * np.square(np.square(1 - facing)), 0.85)
-    clear = cv2.exp(cv2.merge([-lost * np.maximum(depth, 0) for lost in LOOK.lost]))
-    body = (1 - gloss) * (1 - 0.5 * np.clip(steep[..., 0], -1, 1))
-    added = scale((1 - clear) * light * np.array(LOOK.deep, np.float32), body)
-    added += scale(_mirrored(scene, first, shrink(cover, depth.shape[::-1]), steep, light), gloss)
-    look *= cv2.resize(scale(clear, 0.8 * (1 - gloss)), size)
-    look += cv2.resize(added, size)
-    return look
-
-
-def _mirrored(
-    scene: Scene, first: int, cover: np.ndarray, steep: np.ndarray, light: np.ndarray
-) -> np.ndarray:
-    """Return what stands above the water, upside down and shaken by the waves: ``[r, w, 3]``."""
-    unit = scene.unit
-    step = scene.layers.step
-    height, width = scene.size
-    still = np.zeros((height, cover.shape[1]), np.float32)
-    still[first:] = cover
-    rows = cv2.blur(mirrored_rows(still)[first:], (2 * round(12 * unit / step) + 1, 1))
-    picture = shrink(scene.picture, (max(1, width // 2), max(1, height // 2)))
-    picture = cv2.GaussianBlur(picture, (0, 0), 0.6 * unit, sigmaY=2.5 * unit)
-    # What is higher than the picture is taken for open sky.
-    above = height // 4
-    picture = cv2.copyMakeBorder(picture, above, 0, 0, 0, cv2.BORDER_REPLICATE)
-    fades = np.linspace(1.5, 0, 2 * above, dtype=np.float32).clip(0, 1)[:, None, None]
-    picture[: 2 * above] += fades * (light - picture[: 2 * above])
-    near = np.linspace(0, 1, len(cover), dtype=np.float32)[:, None]
-    shake = unit * (LOOK.shake[0] + LOOK.shake[1] * near) * scene.amount**0.5
-    rows += shake * steep[..., 0] + 2 * above
-    columns = np.arange(0, width, step, dtype=np.float32) + 0.3 * shake * steep[..., 1]
-    return cv2.remap(
-        picture, columns / 2, rows / 2, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT
-    )
+    murk = 1 - cv2.exp(np.maximum(depth, 0) / -LOOK.clear)
+    deep = tint(1 + 0.3 * down, sunlight(light) * np.array(LOOK.deep))
+    look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
+    mirrored = reflection(scene, cover, surface[..., :2], light)
+    mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))
+    gloss = 0.1 + 0.7 * smoothstep(down - 0.4 * near, -1.0, 0.7)
+    return with_foam(blend(look, mirrored, gloss), white, pattern, light)
 
 
 def _uneven(scene: Scene, plane: Plane) -> np.ndarray:
@@ -296,6 +309,10 @@ def _course(scene: Scene, basin: Basin) -> Course:
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:
         return Course(LOOK.starts[0] * height, turn / 4, winds * height, bend * height, phase)
+    aside, forwards = scene.places.travel
+    if aside or forwards:  # it runs along the camera's way, to stay in sight
+        turn = forwards / float(np.copysign(max(abs(aside), abs(forwards) / STEEPEST), aside))
+        return Course(LOOK.starts[1] * height, turn, winds * height, bend * height, phase)
     courses = [
         Course(start * height, side * turn, winds * height, bend * height, phase)
         for side in ((1, -1) if draws.between(0, 1) < 0.5 else (-1, 1))

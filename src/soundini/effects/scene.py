@@ -206,6 +206,7 @@ class Scene:
         own = np.arange(height, dtype=np.float32)[:, None]
         ground = self.ground[:, :: self.layers.step]
         front = self.layers.front[:, :: self.layers.step]
+        # Along outlines and between legs, figures cover a share of the pixel, so ground needs half of the rest.
         seen = (ground > 0.5 * (1 - front)) & (front < 0.5)
         rows = np.where(seen, own, np.float32(height))
         return np.minimum.accumulate(rows[::-1], 0)[::-1]

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, scale, smoothstep, tint
+from soundini.effects.canvas import blend, scale, smoothstep, tint, wrap
 from soundini.effects.scene import Scene
 from soundini.effects.water import (
     BROAD_STEP,
@@ -22,11 +22,12 @@ from soundini.effects.water import (
     find_basin,
     nearest_points,
     own_water,
+    reflection,
     rim_height,
-    sunlight,
+    with_foam,
     with_rows_below,
 )
-from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, spread, waves
+from soundini.effects.waves import FOCAL_LENGTH, TILE, Plane, lace, spread, waves
 
 
 @dataclass(frozen=True)
@@ -40,27 +41,31 @@ class SeaLook:
         shore: row of the shore at 1, as a share of the way from the horizon to the picture's foot.
         beach: how steeply the ground falls from the shore.
         length: from one wave to the next.
+        slant: how much nearer a wave is for each step to the right.
         period: seconds from one wave to the next.
         high: height of the waves at 1.
         uneven: length of the pattern by which waves differ, away from the camera and to the right.
         chop: length of the waves between, away from the camera and to the right.
         ripples: length of the finest waves.
         foam: length of the pattern of foam.
+        tumble: how far the foam of breakers falls in a second.
         wet: share of the light that wet ground swallows.
     """
 
-    deep: tuple[float, float, float] = (0.08, 0.34, 0.5)
-    clear: tuple[float, float, float] = (0.3, 0.62, 0.66)
+    deep: tuple[float, float, float] = (0.06, 0.27, 0.37)
+    clear: tuple[float, float, float] = (0.3, 0.6, 0.56)
     flood: float = 0.16
     shore: float = 0.9
     beach: float = 0.25
     length: float = 1.5
+    slant: float = 0.25
     period: float = 3.4
     high: float = 0.2
-    uneven: tuple[float, float] = (16.0, 24.0)
-    chop: tuple[float, float] = (0.9, 1.3)
-    ripples: float = 0.3
-    foam: float = 0.5
+    uneven: tuple[float, float] = (16.0, 13.0)
+    chop: tuple[float, float] = (2.2, 2.2)
+    ripples: float = 0.55
+    foam: float = 0.6
+    tumble: float = 0.08
     wet: float = 0.35
 
 
@@ -89,11 +94,11 @@ def sea(scene: Scene) -> np.ndarray:
     rows = np.arange(len(lift), dtype=np.float32)[:, None]
     seen = nearest_points(rows - lift * basin.near[:, None])[:count]
     fields = as_seen(cv2.merge([depth / (LOOK.flood * height), *fields]), seen)
-    look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields)
 
     size = width, count
     depth = fields[..., 0]
     cover = covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
+    look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)
     filled = scene.picture.copy()
@@ -109,7 +114,8 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     flood = LOOK.flood * height
     columns = len(range(0, width, scene.layers.step))
     if basin.in_front:
-        return np.full((len(basin.near), columns), flood, np.float32)
+        depth = np.where(basin.below_end > 0, flood, -3 * flood)
+        return np.repeat(depth.astype(np.float32), columns, 1)
     rows = scene.box[0]
     horizon = scene.places.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
@@ -150,7 +156,8 @@ def _roll(
     chop = spread(heights, coarse, (deep * height, wide * height), scene.moment.moved)
     chop = cv2.resize(chop, plane.across.shape[::-1])
 
-    behind = 0.25 * broad + 0.02 * chop
+    behind = 0.2 * broad + 0.02 * chop
+    behind += plane.across * np.float32(LOOK.slant / (LOOK.length * height))
     behind += plane.away[:, None] / np.float32(LOOK.length * height)
     behind += np.float32(scene.moment.time / LOOK.period % 1)
     behind -= np.floor(behind)
@@ -170,7 +177,8 @@ def _roll(
     crest = np.maximum(smoothstep(behind, 0.86, 0.95), smoothstep(behind, 0.12, 0.0))
     white = resolved * np.maximum(1.25 * crest, 0.7 * smoothstep(behind, 0.8, 0.0))
     white *= smoothstep(broad + 1.4 * near, 0.3 - 1.2 * amount, 1.6 - 1.2 * amount)
-    return depth, raised / height, face, white
+    white *= 1 + 0.25 * chop
+    return depth, raised / height, face + 0.25 * chop, white
 
 
 def _shaded(
@@ -180,12 +188,14 @@ def _shaded(
     light: np.ndarray,
     deep: np.ndarray,
     fields: np.ndarray,
+    cover: np.ndarray,
 ) -> np.ndarray:
     """Return the colour of the surface, ``[r, w, 3]``.
 
     Args:
         deep: colour of deep water, ``[3]`` or ``[r, w, 3]``.
         fields: those of :func:`_roll` as each pixel shows them, ``[r, w, 4]``. The depth is relative to that of the flood.
+        cover: how much of each pixel is water.
     """
     height = scene.size[0]
     depth, raised, face, white = cv2.split(fields)
@@ -198,9 +208,9 @@ def _shaded(
     ripples = spread_evenly(tile, LOOK.ripples)
     pattern = spread_evenly(lace(scene.seed), LOOK.foam)
     # A face mirrors little, so that light from inside the wave is seen.
-    facing = 0.06 + 0.22 * near + 0.2 * face - 0.12 * ripples[..., 1]
+    facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
     gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))
-    thin = np.clip(raised / 0.14, 0, 1) ** 1.5 * face
+    thin = np.clip(raised / 0.14, 0, 1) ** 1.5 * face.clip(0, 1)
     thin += 0.5 * np.exp(-4 * np.maximum(depth, 0))
     if deep.ndim == 1:
         look = tint(1 - thin, deep)
@@ -209,8 +219,14 @@ def _shaded(
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
     look += tint(thin, light * np.array(LOOK.clear, np.float32))
     look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
-    look += tint(gloss, 0.9 * light)
-    foam = white + 0.9 * smoothstep(depth, 0.9, 0) + 0.15 * near - 1.2 + 1.4 * pattern
-    shade = 0.75 + 0.25 * np.clip(pattern + 0.4 * ripples[..., 0], 0, 1)
-    bright = np.clip(1.4 * sunlight(light), 0, 1)
-    return blend(look, tint(shade, bright), 0.95 * smoothstep(foam, 0, 0.6))
+    mirrored = reflection(scene, cover, ripples[..., 1:], light)
+    look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
+    # The foam of a breaker stands upright and tumbles down.
+    rows, columns = np.indices(depth.shape, np.float32)
+    rows -= LOOK.tumble * height * scene.moment.time + scene.moment.camera[1]
+    columns = plane.step * columns - scene.moment.camera[0]
+    x, y = (wrap(at / scene.unit, TILE) for at in (0.8 * columns, 1.2 * rows))
+    froth = cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
+    white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
+    return with_foam(look, white, pattern, light)

@@ -48,6 +48,7 @@ class FuelLook:
         followed: share of the frames that must show it at one place.
         needs_wood: how well a place burns, below which nothing grows there.
         outdoors: share of ground, plants and slopes below which a fire finds no place.
+        portrait: share of people and animals from which only the ground counts for that.
     """
 
     bare: float = 0.2
@@ -59,6 +60,7 @@ class FuelLook:
     followed: float = 0.8
     needs_wood: float = 0.35
     outdoors: float = 0.1
+    portrait: float = 0.25
 
 
 FUEL = FuelLook()
@@ -147,6 +149,9 @@ class Stage:
         hearths: places on the ground that burn. Usually one of them is in sight.
         vehicle: row and column in the picture of a vehicle that burns instead, frame heights.
         behind: whether fires burn behind people instead, because hardly any ground or plants are seen.
+        drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
+            are frame heights at the picture's foot.
+        travel: how far it comes over the ground in the whole shot, if that is a long way.
     """
 
     horizon: float
@@ -158,6 +163,8 @@ class Stage:
     hearths: tuple[Hearth, ...] = ()
     vehicle: tuple[float, float] | None = None
     behind: bool = False
+    drift: tuple[float, float] = (0.0, 0.0)
+    travel: tuple[float, float] = (0.0, 0.0)
 
 
 def choose_stage(views: Sequence[View]) -> Stage:
@@ -175,6 +182,9 @@ def choose_stage(views: Sequence[View]) -> Stage:
     ]
     vehicle = _followed_vehicle(parts)
     outdoors = _usual_share(views, "ground", "plants", "mountain") >= FUEL.outdoors
+    # The trees behind a portrait show nothing that a fire could stand on.
+    if _usual_share(views, "person", "animal") > FUEL.portrait:
+        outdoors = _usual_share(views, "ground") >= FUEL.outdoors
     hearths = _hearths(views, parts, shifts) if outdoors and vehicle is None else ()
     if vehicle is None and _usual_share(views, "water") > FUEL.outdoors:
         hearths = hearths or _hearths(views, parts, shifts, afloat=True)
@@ -327,12 +337,12 @@ class _Sites:
         return self._read(self.seen, place)
 
     def hearth(self, place: np.ndarray) -> Hearth:
-        """Return the fire at a place. It is as wide as what burns there, and never wider than its flames are high."""
+        """Return the fire at a place. It spreads as far as what burns there, the farther the better it burns."""
         row, column = place.tolist()
         high = float(self.heights[row])
         burns = cv2.blur(self.fuel, (3, 3))[row]
         poor = np.flatnonzero(burns < 0.6 * burns[column])
-        reach = GRID_ROWS * high * (0.3 + 0.6 * float(min(burns[column], 1)))
+        reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
         left = max([column - reach, *poor[poor < column]])
         right = min([column + reach, *poor[poor > column]])
         return Hearth(

@@ -1,135 +1,119 @@
-"""Stones that stand in a stream."""
+"""Stones in a river and along its banks."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
+from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, smoothstep, tint
-from soundini.effects.scene import Scene, lattice, read_lattice
-from soundini.effects.waves import Plane
+from soundini.effects.canvas import blur, smoothstep, tint
+from soundini.effects.scene import Draws, Scene, lattice, read_lattice
+
+SHAPES = 16
+"""Number of different stones."""
+
+SIDE = 96
+"""Side in pixels of the picture of a stone. Its foot is in the middle."""
+
+REACH = 1.5
+"""Distance from the middle of that picture to its sides, in radii of the stone."""
+
+FACES = 22
+"""Flat faces of a stone."""
+
+SUN = np.array([-0.4, -0.8, 0.45], np.float32)
+"""Direction of the light: right, down, and towards the camera."""
 
 
 @dataclass(frozen=True)
-class StonesLook:
-    """The look of stones.
+class Stone:
+    """A stone in the picture. Row and column are those of its foot, and all lengths are pixels."""
+
+    row: float
+    column: float
+    radius: float
+    shape: int
+
+    def draw(
+        self, picture: np.ndarray, light: np.ndarray, opacity: float, depth: np.ndarray
+    ) -> None:
+        """Draw the stone and its shadow into a picture.
+
+        Args:
+            light: on white things, ``[3]``.
+            depth: row on which each thing stands, ``[H, W]``. Those that stand lower hide the stone.
+        """
+        reach = REACH * self.radius
+        top = max(0, int(self.row - reach))
+        left = max(0, int(self.column - reach))
+        bottom = max(0, int(self.row + reach / 2) + 1)
+        part = np.s_[top:bottom, left : max(0, int(self.column + reach) + 1)]
+        behind = picture[part]
+        if not behind.size:
+            return
+        halvings = min(3, max(0, round(np.log2(SIDE / (2 * reach)))))
+        source = _picture(self.shape, halvings)
+        size = 2 * reach / len(source)
+        corner = size / 2 - reach
+        way = np.array([[size, 0, self.column + corner - left], [0, size, self.row + corner - top]])
+        stone = cv2.warpAffine(source, way, behind.shape[1::-1])
+        stone[depth[part] > self.row] = 0
+        stone = cv2.multiply(stone, (*light.tolist(), 1), scale=opacity)
+        behind *= cv2.cvtColor(1 - stone[..., 3], cv2.COLOR_GRAY2RGB)
+        behind += cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB)
+
+
+def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:
+    """Return where water breaks on stones and runs on white, in [0, 1] at each coarse place.
 
     Args:
-        count: stones in a stream.
-        every: width of the ground in which they are, heights of the picture at its foot.
-        aside: how far they are from the middle of the stream, at most.
-        radius: of the smallest stone, and how much more the largest has, units at the picture's foot.
-        colour: relative to sunlight.
+        downstream: 1 if the river runs to the right, -1 if it runs to the left.
     """
-
-    count: int = 18
-    every: float = 3.0
-    aside: float = 0.85
-    radius: tuple[float, float] = (9.0, 42.0)
-    colour: tuple[float, float, float] = (1.0, 0.96, 0.9)
-
-
-LOOK = StonesLook()
-
-
-def draw_stones(
-    scene: Scene,
-    plane: Plane,
-    middle: Callable[[np.ndarray], np.ndarray],
-    level: np.ndarray,
-    free: np.ndarray,
-    ground: np.ndarray,
-    sunlight: np.ndarray,
-    downstream: float,
-) -> tuple[np.ndarray, np.ndarray]:
-    """Draw stones into the ground, in and next to a stream.
-
-    Args:
-        plane: of the ground.
-        middle: returns how far away the middle of the stream is at places to the right.
-        level: how deep the ground is below the water, pixels: ``[H, w]``.
-        free: where nobody stands in front of the stones: ``[H, W]``, in [0, 1].
-        downstream: 1 if the stream runs to the right, -1 if it runs to the left.
-
-    Returns:
-        where they are, and where water breaks on them.
-
-    Shape:
-        ``ground``: ``[H, W, 3]``; returns ``[H, W]`` twice.
-    """
-    unit = scene.unit
-    step = plane.step
-    grain = lattice(scene.seed, "stone", 0)
-    colour = sunlight * np.array(LOOK.colour, np.float32)
-    solid = np.zeros(free.shape, np.float32)
-    broken = np.zeros(free.shape, np.float32)
-    drawn = scene.draws("stones").rng.random((LOOK.count, 6))
-    height = scene.size[0]
-    # The same stones come again beyond the sides of the picture.
-    every = LOOK.every * height
-    across = every * drawn[:, 0]
-    across += every * np.round((plane.across[-1].mean() - across) / every)
-    away = middle(across) + LOOK.aside * height * np.sin(np.pi * (drawn[:, 1] - 0.5))
-    for number in np.argsort(-away).tolist():
-        large, *turns = drawn[number, 2:].tolist()
-        row = int(np.searchsorted(-plane.away, -away[number]))
-        if away[number] < 0 or not 0 < row < len(plane.near):
-            continue
-        place = int(np.searchsorted(plane.across[row], across[number]))
-        column = step * place
-        near = unit * float(plane.near[row])
-        wet = float(smoothstep(level[row, min(place, len(level[0]) - 1)] / near, -25, 0))
-        radius = near * (LOOK.radius[0] + LOOK.radius[1] * large**2)
-        radius *= min(1, 4 * scene.amount) * wet * (1 - scene.closed)
-        if radius < 1:
-            continue
-        part, y, x = _around(row, column, radius, (1.1, 0.6, 1.5), free.shape)
-        if not min(free[part].shape):
-            continue
-
-        def texture(
-            cells: float, y: np.ndarray = y, x: np.ndarray = x, turns: list[float] = turns
-        ) -> np.ndarray:
-            rows, columns = np.broadcast_arrays(
-                cells * y + 50 * turns[2], cells * x + 50 * turns[1]
-            )
-            return read_lattice(grain, rows, columns)
-
-        coarse = texture(5)
-        rough = 0.6 * coarse + 0.4 * texture(17)
-        # The lower half of a stone is in the water.
-        low = np.where(y < 0, 1.25, 3.2).astype(np.float32) * y
-        outline = 0.85 + 0.15 * np.sin(2.4 * x + 6 * turns[0]) + 0.2 * coarse
-        out = cv2.sqrt(x * x + low * low) / outline
-        lit = 0.2 + 0.75 * np.clip(0.7 * (rough - 0.4) - y - 0.25 * x, 0, 1) + 0.15 * rough
-        cover = np.clip((1 - out) * radius, 0, 1) * free[part]
-        ground[part] = blend(ground[part], tint(lit, colour), cover)
-        solid[part] = np.maximum(solid[part], cover)
-
-        part, y, x = _around(row, column, radius, (0.5, 1.2, 5), free.shape)
-        down = downstream * x
-        wake = np.exp(-np.square((y - 0.25) / 0.35)) * smoothstep(down, 5, 0.5) * (down > 0)
-        breaks = smoothstep(np.hypot(x, 3 * y), 1.8, 1.0) * smoothstep(down, 0.9, -0.6)
-        broken[part] += 0.8 * (breaks + wake)
-    return solid, broken
+    white = np.zeros(scene.coarse_places[0].shape, np.float32)
+    # OpenCV takes eighths of a place here.
+    eighths = 8 * len(white) / scene.size[0]
+    for stone in stones:
+        radius = eighths * stone.radius
+        centre = round(eighths * stone.column + downstream * radius), round(eighths * stone.row)
+        cv2.ellipse(
+            white, centre, (round(2.2 * radius), round(0.4 * radius)), 0, 0, 360, 1, -1, shift=3
+        )
+    return cv2.blur(white, (5, 3))
 
 
-def _around(
-    row: int, column: int, radius: float, reach: tuple[float, float, float], size: tuple[int, ...]
-) -> tuple[tuple[slice, slice], np.ndarray, np.ndarray]:
-    """Return a part of a picture, and its rows and columns counted from a place in radii.
+@lru_cache(maxsize=4 * SHAPES)
+def _picture(shape: int, halvings: int) -> np.ndarray:
+    """Return the colours of a stone times its cover, and its cover: ``[side, side, 4]``."""
+    if halvings:
+        return cv2.resize(_picture(shape, halvings - 1), None, fx=0.5, fy=0.5)
+    rng = Draws(shape, "stone").rng
+    y, x = (np.indices((SIDE, SIDE), np.float32) + 0.5) * (2 * REACH / SIDE) - REACH
+    values = lattice(shape, "grain", 0)
+    coarse, medium, fine = (read_lattice(values, n * y, n * x) - 0.5 for n in (2.5, 7, 19))
+    front, back = _block(rng, (y + 0.08 * coarse) * rng.uniform(1.1, 1.9) + 0.15, x)
+    above = 0.3 * front - y
+    cover = smoothstep(front - back, 0, 0.2) * smoothstep(above, 0, 0.05)
+    relief = blur(front, 1.2) + 0.12 * coarse + 0.05 * medium
+    down, right = np.gradient(relief, 2 * REACH / SIDE)
+    sunny = (SUN[2] - SUN[0] * right - SUN[1] * down) / np.sqrt(1 + right**2 + down**2)
+    lit = (0.2 + 0.62 * np.maximum(sunny, 0) ** 1.5) * (1 + 0.3 * (coarse + medium + fine))
+    dry = 0.45 + 0.55 * smoothstep(above + 0.2 * coarse, 0.08, 0.3)
+    colour = rng.uniform(0.5, 1.0) * (1 - rng.uniform(0.3, 1.3) * np.array([0, 0.08, 0.2]))
+    shadow = 0.6 * smoothstep(np.hypot(x, 2.4 * (y - 0.14)), 1.3, 0.6)
+    return np.dstack([tint(lit * dry * cover, colour), cover + shadow * (1 - cover)])
 
-    Args:
-        reach: of the part above, below and next to the place, radii.
-    """
-    above, below, aside = (far * radius for far in reach)
-    top = max(0, int(row - above))
-    left = max(0, int(column - aside))
-    bottom = min(size[0], int(row + below) + 1)
-    right = min(size[1], int(column + aside) + 1)
-    y = ((np.arange(top, bottom) - row) / radius).astype(np.float32)[:, None]
-    x = ((np.arange(left, right) - column) / radius).astype(np.float32)
-    return (slice(top, max(top, bottom)), slice(left, max(left, right))), y, x
+
+def _block(rng: np.random.Generator, y: np.ndarray, x: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Cut flat faces from a ball, and return how near its front and its back are at some places."""
+    front = np.sqrt(np.maximum(1.5 - x * x - y * y, 0))
+    back = -front
+    for normal in rng.normal(size=(FACES, 3)):
+        right, down, near = (normal / np.linalg.norm(normal)).tolist()
+        face = (rng.uniform(0.7, 1.0) - right * x - down * y) / near
+        if near > 0:
+            front = np.minimum(front, face)
+        else:
+            back = np.maximum(back, face)
+    return front.clip(-1, 2), np.maximum(back, -1)

@@ -156,11 +156,11 @@ def _distance(scene: Scene) -> np.ndarray:
     figures = layers.figures
     # The place of contact is hidden behind and above figures. It is taken from next to them.
     own = np.where(figures.labels > 0, np.arange(height, dtype=np.float32)[:, None], height)
-    visible = np.minimum.accumulate(own[::-1], 0)[::-1] >= layers.contact
+    visible = np.minimum.accumulate(own[::-1], 0)[::-1] >= scene.contact
     small = (max(1, width // 8), max(1, height // 8))
     soft = 0.004 * height
     known = shrink(visible.astype(np.float32), small)
-    behind = shrink(at[layers.contact.astype(np.int32)], small)
+    behind = shrink(at[scene.contact.astype(np.int32)], small)
     nearby = blur(behind * known, 5 * soft) + 1e-4 * behind
     behind = lerp(nearby / (blur(known, 5 * soft) + 1e-4), behind, known)
     distance = scene.enlarged(blur(behind, soft))

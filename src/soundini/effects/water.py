@@ -12,7 +12,15 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import distance_inside, grey, lerp, smoothstep
+from soundini.effects.canvas import (
+    blend,
+    distance_inside,
+    grey,
+    lerp,
+    mirrored_rows,
+    smoothstep,
+    tint,
+)
 from soundini.effects.scene import Scene
 from soundini.effects.stage import WHITE
 from soundini.effects.waves import FARTHEST, nearness, nearness_below
@@ -24,14 +32,26 @@ HAS_WATER = 0.2
 HAS_GROUND = 0.1
 """Share of the region that must be ground for water to cover it."""
 
-IN_FRONT = 0.34
+IN_FRONT = 0.38
 """Share of a region without ground that water in front of it covers at 1."""
+
+CLOSE_UP_LEVEL = 0.88
+"""Row at which people stand in water in front, picture heights. The rest of it is behind them."""
 
 BELOW = 0.22
 """Height below the picture from which waves can rise into it, picture heights."""
 
+ABOVE = 0.14
+"""Height above the end of water in front that its waves can reach, picture heights."""
+
+OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)
+"""Colour of a sky that is not seen, relative to the bright parts of the picture."""
+
 BROAD_STEP = 8
 """Columns from one place to the next at which the places of breakers and rapids are computed."""
+
+SHAKE = (0.04, 0.16)
+"""How far waves shake reflections far away and at the picture's foot, picture heights."""
 
 WADE = 0.35
 """Share of a figure that water covers at most."""
@@ -48,13 +68,22 @@ class Basin:
         first: row of the picture where it begins.
         near: size of things at each row from there on, relative to the lowest row of the picture: ``[R]``.
         own: whether the scene has water there.
-        in_front: whether no ground is seen, so that the water is in front of everything.
+        in_front: whether no ground is seen, so that the water is in front of everything but figures.
+        end: row where water in front ends, counted from ``first``.
+        level: row of the picture at which figures stand in water in front.
     """
 
     first: int
     near: np.ndarray
     own: bool = False
     in_front: bool = False
+    end: float = 0.0
+    level: float = 0.0
+
+    @property
+    def below_end(self) -> np.ndarray:
+        """How far each row is below :attr:`end`, pixels: ``[R, 1]``."""
+        return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
 def find_basin(scene: Scene) -> Basin:
@@ -62,18 +91,20 @@ def find_basin(scene: Scene) -> Basin:
     height = scene.size[0]
     own = _has_water(scene)
     in_front = not own and not _has_ground(scene)
+    rows = scene.box[0]
+    line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
     if in_front:
-        rows = scene.box[0]
-        line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
         near = nearness_below(line - 0.3 * height, height)
-        first = min(int(line), height - 1)
+        first = min(max(0, int(line - ABOVE * height)), height - 1)
     else:
         near = nearness(scene)
         first = max(0, int(np.argmax(near > FARTHEST)) - round(0.02 * height))
     # A shore or a bank is in front of other water.
     below = np.arange(1, (own or in_front) * round(BELOW * height) + 1)
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
-    return Basin(first, near[first:], own, in_front)
+    # In a chosen region, figures get wet like everything else.
+    level = CLOSE_UP_LEVEL * height if scene.matte.min() > 0.5 else 0.0
+    return Basin(first, near[first:], own, in_front, line - first, level)
 
 
 def _has_water(scene: Scene) -> bool:
@@ -181,7 +212,9 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
     """
     size = scene.size[1], len(seen)
     if basin.in_front:
-        return cv2.resize(wet, size)
+        behind = np.clip(basin.level - basin.first - seen, 0, 1)
+        figures = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
+        return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * figures)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]
     ground = contact <= level + 1
@@ -201,15 +234,54 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
     return cover
 
 
+def reflection(scene: Scene, cover: np.ndarray, slopes: np.ndarray, sky: np.ndarray) -> np.ndarray:
+    """Return what stands above the water, upside down and shaken by the waves. Steep waves mirror the sky.
+
+    Shape:
+        ``cover``: ``[r, W]``; ``slopes``: down and right, ``[r, w, 2]``; ``sky``: ``[3]``; returns ``[r, w, 3]``.
+    """
+    picture = shrink(scene.picture, (max(2, scene.size[1] // 4), max(2, scene.size[0] // 4)))
+    height, width = picture.shape[:2]
+    count = max(1, len(cover) // 4)
+    water = np.pad(shrink(cover, (width, count)), ((height - count, 0), (0, 0)))
+    rows = np.where(water[:1] > 0.5, np.float32(-height), mirrored_rows(water))[-count:]
+    rows = cv2.resize(cv2.blur(rows, (width // 24 | 1, 1)), slopes.shape[1::-1])
+    # What is higher than the picture is taken for open sky.
+    fades = np.linspace(1, -3, height, dtype=np.float32).clip(0, 1)[:, None, None]
+    picture = picture + fades * (sky - picture)
+    shake = height * np.linspace(*SHAKE, len(cover), dtype=np.float32)[:, None]
+    rows += shake * slopes[..., 0]
+    columns = np.linspace(0, width - 1, rows.shape[1], dtype=np.float32)
+    columns = columns + 0.2 * shake * slopes[..., 1]
+    return cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+
+
+def with_foam(
+    look: np.ndarray, white: np.ndarray, pattern: np.ndarray, light: np.ndarray
+) -> np.ndarray:
+    """Cover water with foam: thin threads where ``white`` is near 0, and a blanket from 1 on.
+
+    Args:
+        pattern: see :func:`soundini.effects.waves.lace`.
+    """
+    bright = np.clip(1.25 * sunlight(light), 0, 1)
+    # Bubbles below the surface make the water milky.
+    milk = 0.25 * np.clip(white, 0, 1)
+    thick = smoothstep(white + pattern, 0.95, 1.6)
+    return blend(look, tint(0.78 + 0.22 * pattern, bright), milk + (0.97 - milk) * thick)
+
+
 def daylight(scene: Scene) -> np.ndarray:
     """Return the colour of the daylight, ``[3]``: the sky's, or that of the picture's bright parts if no sky is seen."""
     small = shrink(scene.picture, (64, 36))
     bright = grey(small)
     lit = bright >= np.quantile(bright, 0.8)
-    weight = shrink(scene.coarse_parts("sky"), (64, 36)) + 0.02 * lit
-    light = (small * weight[..., None]).sum((0, 1)) / weight.sum()
+    usual = small[lit].mean(0)
+    unseen = lerp(usual, usual.max() ** 0.7 * OPEN_SKY, 0.8)
+    sky = shrink(scene.coarse_parts("sky"), (64, 36))[..., None]
+    light = ((small * sky).mean((0, 1)) + 0.03 * unseen) / (sky.mean() + 0.03)
     # A dark background can be taken for sky.
-    return np.maximum(light, 0.7 * small[lit].mean(0)).astype(np.float32)
+    return np.maximum(light, 0.8 * unseen).astype(np.float32)
 
 
 def sunlight(light: np.ndarray) -> np.ndarray:

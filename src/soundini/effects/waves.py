@@ -11,7 +11,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, smoothstep, wrap
+from soundini.effects.canvas import blur, wrap
 from soundini.effects.scene import Draws, Scene
 
 TILE = 256
@@ -25,8 +25,8 @@ MAX_TURN = 0.3
 FARTHEST = 0.02
 """Nearness at the horizon, and of everything above it."""
 
-FOAM_HOLES = 520
-"""Holes of the foam in a tile."""
+FOAM_HOLES = (90, 700)
+"""Large and small holes of the foam in a tile."""
 
 LIGHT_BEND = 9.0
 """Places of the tile by which waves bend light aside on its way down."""
@@ -105,14 +105,26 @@ def caustics(seed: int, time: float) -> np.ndarray:
 
 @lru_cache(maxsize=8)
 def lace(seed: int) -> np.ndarray:
-    """Return foam with holes of many sizes: ``[TILE, TILE]``, 0 in the middle of a hole, 1 where it is thickest."""
-    full = np.ones((TILE, TILE), np.uint8)
-    full[tuple(Draws(seed, "cells").rng.integers(0, TILE, (2, FOAM_HOLES)))] = 0
-    away = cv2.distanceTransform(np.tile(full, (3, 3)), cv2.DIST_L2, 5)[TILE:-TILE, TILE:-TILE]
-    around = away / np.quantile(away, 0.97)
-    rough = _soft(Draws(seed, "lace").rng.normal(size=(TILE, TILE)).astype(np.float32), 5)
-    fine = np.tile(cv2.resize(around, (TILE // 4, TILE // 4), interpolation=cv2.INTER_AREA), (4, 4))
-    return smoothstep(0.6 * around + 0.5 * fine + 0.2 * rough / rough.std(), 0.1, 1.3)
+    """Return a net of foam with holes of many sizes: ``[TILE, TILE]``, evenly spread from 0 to 1 where it is thickest."""
+    rng = Draws(seed, "lace").rng
+
+    def noise(sigma: float) -> np.ndarray:
+        field = _soft(rng.standard_normal((TILE, TILE), np.float32), sigma)
+        return field / field.std()
+
+    thick = 0.2 * noise(10) + 0.16 * noise(3) + 0.16 * noise(0.7)
+    for holes in FOAM_HOLES:
+        full = np.ones((TILE, TILE), np.uint8)
+        full[tuple(rng.integers(0, TILE, (2, holes)))] = 0
+        _, cells = cv2.distanceTransformWithLabels(np.tile(full, (3, 3)), cv2.DIST_L2, 5)
+        walls = cv2.Laplacian(cells.astype(np.float32), -1)[TILE:-TILE, TILE:-TILE] != 0
+        net = _soft(walls.astype(np.float32), 14 / holes**0.5)
+        y, x = (at + 3 * noise(8) + noise(2) for at in np.indices(net.shape, np.float32))
+        thick += (
+            3 * holes**-0.3 * cv2.remap(net, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+        )
+    ranks = thick.argsort(None).argsort().reshape(thick.shape)
+    return (ranks / ranks.size).astype(np.float32)
 
 
 def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:
@@ -128,8 +140,18 @@ def nearness(scene: Scene) -> np.ndarray:
     The horizon is at the height of the camera, which is above the row where the ground comes into sight.
     """
     height = scene.size[0]
-    horizon = scene.places.horizon * height + scene.moment.camera[1] - 0.04 * height
-    return nearness_below(float(np.clip(horizon, 0, 0.6 * height)), height)
+    horizon = vanishing_row(scene.places.horizon + scene.moment.camera[1] / height)
+    return nearness_below(horizon * height, height)
+
+
+def vanishing_row(horizon: float) -> float:
+    """Return the row of the vanishing point for ground that begins at a row, both in picture heights."""
+    return min(max(horizon - 0.04, 0.0), 0.6)
+
+
+def vanishing_shift(camera: float, width: float) -> float:
+    """Return how far the vanishing point follows a shift of the scene to the right. It never leaves the picture."""
+    return MAX_TURN * width * float(np.tanh(camera / (MAX_TURN * width)))
 
 
 def nearness_below(horizon: float, height: int) -> np.ndarray:
@@ -150,21 +172,32 @@ class Plane:
         across: how far to the right each place is: ``[R, W]``.
         middle: how far away tiles begin at each place, if not at the lowest row: ``[R, W]``.
         slid: how far the camera has left what was in the middle behind.
+        advanced: how far it has come forwards. ``away`` includes it.
     """
 
     def __init__(self, scene: Scene, near: np.ndarray, step: int = 1) -> None:
         height, width = scene.size
         camera = scene.moment.camera[0]
-        # A camera that turns moves near and far things alike. The vanishing point never leaves the picture.
-        turned = MAX_TURN * width * float(np.tanh(camera / (MAX_TURN * width)))
+        # A camera that turns moves near and far things alike.
+        turned = vanishing_shift(camera, width)
+        right, forwards = scene.places.drift if scene.matte.min() > 0.5 else (0.0, 0.0)
         self.near = near
         self.step = step
-        self.slid = camera - turned
+        self.slid = camera - turned - right * height
+        self.advanced = forwards * height
         self.focal_length = np.float32(FOCAL_LENGTH * height)
-        self.away = (self.focal_length * (1 / near - 1)).astype(np.float32)
+        self.away = (self.focal_length * (1 / near - 1) + self.advanced).astype(np.float32)
         self.middle: np.ndarray | None = None
         columns = np.arange(0, width, step, dtype=np.float32) - np.float32(width / 2 + turned)
         self.across = columns / near[:, None].astype(np.float32) - np.float32(self.slid)
+
+    def project(self, away: np.ndarray, across: np.ndarray) -> tuple[np.ndarray, ...]:
+        """Return the row of the plane, the column of the picture and the nearness of places on the plane."""
+        near = self.focal_length / np.maximum(self.focal_length + away - self.advanced, 1)
+        last = self.near[-1]
+        rows = len(self.near) - 1 + (near - last) / (last - self.near[-2])
+        first_column = (self.across[-1, 0] + self.slid) * last
+        return rows, (across + self.slid) * near - first_column, near
 
     def seen_at(self, rows: np.ndarray) -> Plane:
         """Return the places that pixels show if each shows another row of the plane: ``[r, w]``."""

@@ -125,6 +125,15 @@ class SnowCover:
 STORM_SLANT = 0.55
 """Columns that the rain of a storm is driven to the right for each row that it falls."""
 
+GUST_SPEED = 450.0
+"""Units in a second."""
+
+GUST_BEND = 18.0
+"""Units by which the strongest gust moves the top of a tree."""
+
+TREE_HEIGHT = 0.25
+"""Height from which plants bend fully, picture heights."""
+
 LOW_CLOUDS = 0.42
 """Share of a picture without sky into which clouds hang down."""
 
@@ -184,6 +193,7 @@ def thunderstorm(scene: Scene) -> np.ndarray:
     dark = overcast(scene, STORM, base_light(scene))
     if float(scene.layers.ground.max()) > 0.3:
         _wet_ground(dark, scene)
+    dark, sky = _bend_plants(scene, dark, sky)
     air = Air(scene.size)
     ceiling = _ceiling(scene, sky)
     bolt = glow = np.zeros((1, 1), np.float32)
@@ -207,6 +217,26 @@ def thunderstorm(scene: Scene) -> np.ndarray:
     driven = replace(scene, moment=replace(scene.moment, moved=fallen, heading=fallen))
     air.cover(rainfall(driven, STORM_DROPS, STORM_SLANT), (0.5 + 0.5 * flash) * day)
     return limit_to_region(air.over(dark, STORM.colour), scene)
+
+
+def _bend_plants(scene: Scene, *pictures: np.ndarray) -> tuple[np.ndarray, ...]:
+    """Let gusts push trees and bushes to the right, the more the higher they are. What is rigid stays."""
+    if share_of(scene, "plants") < 0.01:
+        return pictures
+    plants = scene.coarse_parts("plants")
+    soft = cv2.erode(plants + scene.coarse_parts("sky"), np.ones((3, 3)))
+    tall = np.cumsum(plants[::-1], 0)[::-1] / (TREE_HEIGHT * len(plants))
+    rows, columns = scene.coarse_places
+    passing = rows, columns - GUST_SPEED * scene.unit * scene.moment.time
+    gusts = scene.noise("gusts", 300 * scene.unit, passing, octaves=2)
+    twigs = scene.noise("twigs", 30 * scene.unit, scene.coarse_places, period=0.15, octaves=1)
+    bend = blur(smoothstep(soft, 0.5, 0.9), 1) * blur(tall.clip(0, 1), 2) * gusts
+    rows, columns = np.indices(scene.size, np.float32)
+    columns -= scene.enlarged(GUST_BEND * scene.unit * scene.amount * bend * (0.75 + 0.5 * twigs))
+    return tuple(
+        cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+        for picture in pictures
+    )
 
 
 def _ceiling(scene: Scene, sky: np.ndarray) -> np.ndarray:

@@ -22,8 +22,6 @@ PARTS = (
 )
 """Parts of a scene. Ground includes floors and roads, and plants are trees and bushes."""
 
-_CHANNEL_SUM = np.ones((1, 3), np.float32)
-
 HORIZON_SHARE = 0.15
 """Share of a row that must be ground or water, or sky, for the row to count as such."""
 
@@ -33,8 +31,8 @@ DEFAULT_HORIZON = 0.45
 FIGURE_SHARE = 0.15
 """Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
 
-CONTACT_COLUMNS = 480
-"""Approximate number of columns of :attr:`Layers.contact` and :attr:`Layers.figures`."""
+FIGURE_COLUMNS = 480
+"""Approximate number of columns of :attr:`Layers.figures`."""
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -45,20 +43,26 @@ FILTER_SIDE = 9
 FLAT_VARIANCE = 1e-3
 """Variance of the luminance below which the guided filter sees no edge."""
 
-SAMPLE_STEP = 3
+SAMPLE_STEP = 2
 """Distance between the pixels whose colours are compared."""
-
-SAMPLE_SIDE = 29
-"""Side of the squares in which colours are compared."""
 
 MAX_EDGE_SHIFT = 17
 """Side of the squares within which an edge can move."""
 
-DISTINCT_COLOURS = 3.0
-"""Squared distance between the mean colours of two sides, in variances, from which colour alone separates them."""
+LIGHT_BINS = 6
+CHROMA_BINS = 20
+"""Steps of each of the two chroma channels in which colours are counted."""
 
-COLOUR_NOISE = 2e-3
-"""Added to the variance of the colours on one side."""
+CHROMA_RANGE = 0.4
+"""Range of the chroma around grey that these steps cover."""
+
+RARE_COLOUR = 3e-4
+"""Share of the pixels below which a colour says little."""
+
+EVIDENCE = (-6.0, 2.5)
+"""Least and most log odds that a colour adds. A part shrinks more easily than it grows, because the parser leaves rims."""
+
+FIT_ROUNDS = 3
 
 
 @dataclass(frozen=True)
@@ -139,23 +143,8 @@ class Layers:
 
     @property
     def step(self) -> int:
-        """Step between the columns of :attr:`contact` and :attr:`figures`."""
-        return max(1, round(max(self.picture.shape[:2]) / CONTACT_COLUMNS))
-
-    @cached_property
-    def contact(self) -> np.ndarray:
-        """Nearest row at or below each pixel that shows ground.
-
-        It is ``[H, w]``, and the picture's height if there is none. This is where an object at the pixel stands on the ground.
-        """
-        height = len(self.picture)
-        rows = np.arange(height, dtype=np.float32)[:, None]
-        # along outlines and between legs, figures cover a share of the pixel, so ground needs half of the rest
-        ground = self.ground[:, :: self.step]
-        front = self.front[:, :: self.step]
-        is_ground = (ground > 0.5 * (1 - front)) & (front < 0.5)
-        ground_rows = np.where(is_ground, rows, np.float32(height))
-        return np.minimum.accumulate(ground_rows[::-1], 0)[::-1]
+        """Step between the columns of :attr:`figures`."""
+        return max(1, round(max(self.picture.shape[:2]) / FIGURE_COLUMNS))
 
     @cached_property
     def figures(self) -> Figures:
@@ -178,8 +167,9 @@ class Layers:
         small = cv2.cvtColor(colours, cv2.COLOR_RGB2GRAY)
         mean = _local_mean(small)
         variance = _local_mean(small * small) - mean * mean
-        square = cv2.transform(colours * colours, _CHANNEL_SUM)
-        return _Guide(light, colours, square, small, mean, variance + np.float32(FLAT_VARIANCE))
+        return _Guide(
+            light, _colour_bins(colours), small, mean, variance + np.float32(FLAT_VARIANCE)
+        )
 
     def _fit(self, coarse: np.ndarray) -> np.ndarray:
         """Fit a part to the picture's edges.
@@ -189,7 +179,8 @@ class Layers:
         """
         guide = self._guide
         part = cv2.resize(coarse, guide.small.shape[::-1])
-        part = _fit_colours(part, guide)
+        for _ in range(FIT_ROUNDS):
+            part = _fit_colours(part, guide.bins)
         average = _local_mean(part)
         slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
         offset = _local_mean(average - slope * guide.mean)
@@ -205,16 +196,14 @@ class _Guide:
 
     Args:
         light: luminance of the picture.
-        colours: the small picture. All other fields have its size.
-        square: sum of the squares of its channels.
+        bins: number of the colour of each pixel of the small picture. All other fields have its size.
         small: its luminance.
         mean: local mean of its luminance.
         variance: local variance of its luminance, plus :data:`FLAT_VARIANCE`.
     """
 
     light: np.ndarray
-    colours: np.ndarray
-    square: np.ndarray
+    bins: np.ndarray
     small: np.ndarray
     mean: np.ndarray
     variance: np.ndarray
@@ -224,88 +213,34 @@ def _local_mean(values: np.ndarray) -> np.ndarray:
     return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
 
 
-def _each_channel(values: np.ndarray) -> np.ndarray:
-    """Repeat a field for three channels. NumPy broadcasts slowly along so short an axis."""
-    return cv2.cvtColor(values, cv2.COLOR_GRAY2RGB)
+def _colour_bins(picture: np.ndarray) -> np.ndarray:
+    light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
+    bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
+    for channel in chroma:
+        steps = np.rint(CHROMA_BINS * ((channel - 0.5) / CHROMA_RANGE + 0.5))
+        bins = CHROMA_BINS * bins + steps.clip(0, CHROMA_BINS - 1)
+    return bins.astype(np.intp)
 
 
-def _fit_colours(part: np.ndarray, guide: _Guide) -> np.ndarray:
-    """Move the edges of a part to where the colours change."""
+def _fit_colours(part: np.ndarray, bins: np.ndarray) -> np.ndarray:
+    """Move the edges of a part, by how often each colour is seen inside it and around it."""
     if part.min() > 0.5 or part.max() < 0.5:
         return part
-    grid = slice(None, None, SAMPLE_STEP), slice(None, None, SAMPLE_STEP)
-    samples = part[grid]
-    colours = np.ascontiguousarray(guide.colours[grid])
-    square = guide.square[grid]
-    # the first pass corrects the samples from which the second one learns the colours
-    odds = _colour_odds(samples, colours, square)
-    samples = _weigh(samples, odds, colours, square, MAX_EDGE_SHIFT // SAMPLE_STEP)
-    odds = _colour_odds(samples, colours, square)
-    odds = [cv2.resize(values, part.shape[::-1]) for values in odds]
-    return _weigh(part, odds, guide.colours, guide.square, MAX_EDGE_SHIFT)
+    samples = np.s_[::SAMPLE_STEP, ::SAMPLE_STEP]
+    sampled = bins[samples].ravel()
 
+    def frequencies(weights: np.ndarray) -> np.ndarray:
+        counts = np.bincount(sampled, weights.ravel(), LIGHT_BINS * CHROMA_BINS**2)
+        return counts / (counts.sum() + 1) + RARE_COLOUR
 
-def _colour_odds(
-    samples: np.ndarray, colours: np.ndarray, square: np.ndarray
-) -> tuple[np.ndarray, ...]:
-    """Fit the log odds of a part as a function of the colour.
-
-    There is a separate fit around each sample. The model is a normal distribution of the colours on each side of the edge, with
-    one variance for all channels. So the log odds are a quadratic function of the colour.
-
-    Returns:
-        The quadratic, linear and constant coefficients, and how well colours separate the two sides, in [0, 1].
-    """
-    mean, variance = _local_colours(samples, colours, square)
-    other_mean, other_variance = _local_colours(1 - samples, colours, square)
-    precision = 0.5 / variance
-    other_precision = 0.5 / other_variance
-    linear = 2 * (mean * _each_channel(precision) - other_mean * _each_channel(other_precision))
-    offset = cv2.transform(other_mean * other_mean, _CHANNEL_SUM) * other_precision
-    offset -= cv2.transform(mean * mean, _CHANNEL_SUM) * precision
-    offset += 1.5 * np.log(other_variance / variance)
-    distance = cv2.transform(np.square(mean - other_mean), _CHANNEL_SUM) / (
-        variance + other_variance
-    )
-    return other_precision - precision, linear, offset, np.minimum(distance / DISTINCT_COLOURS, 1)
-
-
-def _weigh(
-    part: np.ndarray,
-    odds: tuple[np.ndarray, ...] | list[np.ndarray],
-    colours: np.ndarray,
-    square: np.ndarray,
-    reach: int,
-) -> np.ndarray:
-    """Correct the shares of a part by colour, near its edges.
-
-    Args:
-        odds: result of :func:`_colour_odds`.
-        reach: side in pixels of the squares within which an edge can move.
-    """
-    quadratic, linear, offset, separable = odds
-    by_colour = quadratic * square
-    by_colour += cv2.transform(linear * colours, _CHANNEL_SUM)
-    by_colour += offset
-    np.clip(by_colour, -6, 2, out=by_colour)
-    nearby = cv2.blur(part, (reach, reach))
-    by_colour *= np.minimum(6 * nearby * (1 - nearby), 1)
-    by_colour *= separable
+    nearby = cv2.blur(part, (MAX_EDGE_SHIFT, MAX_EDGE_SHIFT))
+    inside = frequencies(np.square(np.square(_local_mean(part)[samples])))
+    around = frequencies(np.square(1 - part[samples]) * np.clip(8 * nearby[samples], 0, 1))
+    odds = np.clip(2 * np.log(inside / around), *EVIDENCE).astype(np.float32)
+    odds = cv2.blur(odds.take(bins), (3, 3))
+    odds *= np.clip(6 * nearby * (1 - nearby), 0, 1)
     likely = np.clip(part, 4e-3, 1 - 4e-3)
-    return likely / (likely + (1 - likely) * cv2.exp(-by_colour))
-
-
-def _local_colours(
-    weight: np.ndarray, colours: np.ndarray, square: np.ndarray
-) -> tuple[np.ndarray, np.ndarray]:
-    """Return the mean and variance of colours around each sample, on one side of the edge."""
-    weight = weight * weight
-    side = SAMPLE_SIDE // SAMPLE_STEP
-    count = cv2.blur(weight, (side, side)) + np.float32(1e-4)
-    mean = cv2.blur(colours * _each_channel(weight), (side, side)) / _each_channel(count)
-    variance = cv2.blur(square * weight, (side, side)) / count
-    variance -= cv2.transform(mean * mean, _CHANNEL_SUM)
-    return mean, np.maximum(variance, 0) / 3 + np.float32(COLOUR_NOISE)
+    return likely / (likely + (1 - likely) * cv2.exp(-odds))
 
 
 def unknown(picture: np.ndarray) -> Layers:

@@ -228,7 +228,8 @@ def _between(before: _Keyframe, frames: list[_Frame], after: _Keyframe) -> Itera
     for number, frame in enumerate(frames, before.number + 1):
         earlier, earlier_trust = _carry(before, frame)
         later, later_trust = _carry(after, frame)
-        if np.maximum(earlier_trust, later_trust).mean() < 0.5:
+        same_shot = _same_shot(earlier_trust) + _same_shot(later_trust)
+        if not same_shot or np.maximum(earlier_trust, later_trust).mean() < 0.5:
             yield frame.parse()
             continue
         time = (number - before.number) / (after.number - before.number)

@@ -124,6 +124,14 @@ def test_a_stream_runs_through_any_region_on_the_ground():
     assert change(seen(river, matte=matte), slice(60, 74), slice(60, 140)) > 0.02
 
 
+def test_a_speck_in_the_region_does_not_move_the_river():
+    matte = np.zeros((HEIGHT, WIDTH), np.float32)
+    matte[HORIZON:] = 1
+    clean = seen(river, matte=matte.copy())[1]
+    matte[:2, :2] = 1
+    assert change((clean, seen(river, matte=matte)[1])) < 0.003
+
+
 def test_water_runs_between_stones_that_stay():
     runs = [
         seen(river, moment=Moment(t, (0.0, 60 * t), (0.0, 1.0)))[1][60:, 50:150].mean(-1)

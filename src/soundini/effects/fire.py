@@ -426,7 +426,7 @@ def _fuel(scene: Scene) -> tuple[np.ndarray, np.ndarray, bool]:
         low = np.cumsum(matte, 0) / np.maximum(matte.sum(0), 1)
         dry = 1 - 0.9 * scene.coarse_parts("sky") - 0.7 * scene.coarse_parts("water")
         dry += 0.6 * scene.coarse_parts("vehicle", "plants")
-        return 4 * matte * low**3 * dry, _centre(scene, matte), False
+        return 4 * matte * low**3 * dry, scene.centre, False
     right, down = scene.moment.camera
     behind = cv2.erode(scene.coarse_parts("person", "animal"), np.ones((5, 15)))
     behind[: len(matte) // 2] = 0
@@ -441,12 +441,6 @@ def _distance_to_sides(inside: np.ndarray) -> np.ndarray:
     left = np.maximum.accumulate(np.where(inside, -count, columns), 1)
     right = np.minimum.accumulate(np.where(inside, 2 * count, columns)[:, ::-1], 1)[:, ::-1]
     return np.minimum(columns - left, right - columns).astype(np.float32)
-
-
-def _centre(scene: Scene, field: np.ndarray) -> np.ndarray:
-    """Return the row and column of the centre of a coarse field, pixels."""
-    total = max(float(field.sum()), 1e-3)
-    return np.array([float((field * place).sum()) / total for place in scene.coarse_places])
 
 
 def _read_coarse(scene: Scene, field: np.ndarray, places: np.ndarray) -> np.ndarray:

@@ -155,6 +155,7 @@ def river(scene: Scene) -> np.ndarray:
     filled = scene.picture.copy()
     filled[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
     standing = _standing(scene, basin, cover)
+    standing[scene.matte < 0.05] = np.inf  # no stones outside the region
     colour = 0.8 * sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
     for stone in stones:
         stone.draw(filled, colour, opacity, standing)
@@ -192,10 +193,9 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     radii = height * near * lerp(*LOOK.radius, np.where(on_bank, lots[2] ** 4, lots[2]))
     shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
     shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
-    feet = rows.clip(0, height - 1).astype(int), columns.clip(0, width - 1).astype(int)
-    shown &= (scene.matte[feet] > 0.5) & ~(on_bank & basin.own)
-    chosen = sorted(np.flatnonzero(shown), key=rows.__getitem__)
-    return [Stone(rows[i], columns[i], radii[i], int(SHAPES * lots[3, i])) for i in chosen]
+    shown &= ~(on_bank & basin.own)
+    stones = np.stack([rows, columns, radii, SHAPES * lots[3]], 1)[shown].tolist()
+    return [Stone(row, column, radius, int(shape)) for row, column, radius, shape in sorted(stones)]
 
 
 def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
@@ -302,9 +302,9 @@ def _course(scene: Scene, basin: Basin) -> Course:
     turn = LOOK.turns[abs(right) > abs(down)]
     winds, bend = LOOK.winding
     if scene.matte.min() < 0.5:
-        rows, columns = scene.box
-        near = nearness(scene)[min(height - 1, round(rows.start + 0.6 * (rows.stop - rows.start)))]
-        across = ((columns.start + columns.stop - width) / 2) / near
+        row, column = scene.centre
+        near = np.interp(row, np.arange(height), nearness(scene))
+        across = (column - width / 2) / near
         start = FOCAL_LENGTH * height * (1 / near - 1) - turn * across
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:

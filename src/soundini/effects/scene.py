@@ -171,6 +171,13 @@ class Scene:
         rows, columns = self.box
         return rows.stop - rows.start, columns.stop - columns.start
 
+    @property
+    def centre(self) -> np.ndarray:
+        """Row and column of the region's centre of mass. Unlike :attr:`box`, it does not jump when a speck joins the region."""
+        matte = self.coarse(self.matte)
+        total = max(float(matte.sum()), 1e-3)
+        return np.array([float((matte * place).sum()) / total for place in self.coarse_places])
+
     def coarse(self, field: np.ndarray) -> np.ndarray:
         """Shrink a field of any size to an eighth of the picture's, for what has no fine edge: light, smoke."""
         height, width = self.size

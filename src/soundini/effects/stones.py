@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -53,13 +54,13 @@ class Stone:
         behind = picture[part]
         if not behind.size:
             return
-        halvings = min(3, max(0, round(np.log2(SIDE / (2 * reach)))))
+        halvings = min(3, max(0, round(math.log2(SIDE / (2 * reach)))))
         source = _picture(self.shape, halvings)
         size = 2 * reach / len(source)
         corner = size / 2 - reach
         way = np.array([[size, 0, self.column + corner - left], [0, size, self.row + corner - top]])
         stone = cv2.warpAffine(source, way, behind.shape[1::-1])
-        stone[depth[part] > self.row] = 0
+        stone = cv2.copyTo(stone, (depth[part] <= self.row).view(np.uint8))
         stone = cv2.multiply(stone, (*light.tolist(), 1), scale=opacity)
         behind *= cv2.cvtColor(1 - stone[..., 3], cv2.COLOR_GRAY2RGB)
         behind += cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB)

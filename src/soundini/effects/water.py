@@ -53,6 +53,9 @@ BROAD_STEP = 8
 SHAKE = (0.04, 0.16)
 """How far waves shake reflections far away and at the picture's foot, picture heights."""
 
+SLIVER = 30.0
+"""Width below which ground outside the region does not push the water back, units."""
+
 WADE = 0.35
 """Share of a figure that water covers at most."""
 
@@ -160,7 +163,10 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray | float:
     if region.all():
         return 0.0
     ground = scene.ground
-    inside = region | (ground < 0.5)
+    # Slivers of ground along legs and walls are no rim. They come and go from frame to frame.
+    side = round(SLIVER * scene.unit) | 1
+    outside = (~region & (ground > 0.5)).view(np.uint8)
+    inside = cv2.morphologyEx(outside, cv2.MORPH_OPEN, np.ones((side, side))) == 0
     if inside.all():
         return 0.0
     noise = scene.noise("rim", 60 * scene.unit, scene.coarse_places)

@@ -1,6 +1,6 @@
 """Measure how well the embedded models recognise recordings of origins that were held out of the training.
 
-    python bench/hearing.py DATA [--speech FOLDER] [-o build/hearing.md]
+    python bench/hearing.py DATA [--all] [--speech FOLDER] [-o build/hearing.md]
 
 Each recording is judged whole, by the mean over its moments, as `soundini hear` prints it. With a folder of speech (WAV files),
 speech is judged alone, and laid over the recordings at the same power. Writes the page and a reliability diagram.
@@ -324,11 +324,16 @@ def draw_reliability(heard: Heard, path: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("data", type=Path)
+    parser.add_argument(
+        "--all", action="store_true", help="judge every recording: no training has used the folder"
+    )
     parser.add_argument("--speech", type=Path, help="a folder of WAV files in which people speak")
     parser.add_argument("-o", "--output", type=Path, default=Path("build/hearing.md"))
     given = parser.parse_args()
     joint = joint_of(load_encoders("embedded"))
     recordings = load_recordings(given.data, joint.mel, side="held_out")
+    if given.all:
+        recordings += load_recordings(given.data, joint.mel, side="train")
     heard = hear_held_out(joint, recordings, load_speech(given.speech, joint))
     page = report(heard, len({recording.group for recording in recordings}))
     given.output.write_text(page)

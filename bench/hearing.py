@@ -23,13 +23,12 @@ from soundini.joint.listening import STRIDE
 from soundini.joint.spectrogram import mel_power
 from soundini.kinds import NO_EFFECT
 from soundini.lab.data import CLASSES
-from soundini.lab.evaluation import joint_of
 from soundini.lab.metrics import Confusion
 from soundini.lab.recordings import Recording, coloured_noise, load_recordings
 from soundini.lab.report import markdown_table
 from soundini.lab.sound_tower import listen_to
 from soundini.media.sound import load_sound, resample
-from soundini.packs.loading import load_encoders
+from soundini.packs.pack import embedded_folder
 
 SURE = 0.6
 """Share from which an effect that is heard in a recording without one counts as a false alarm."""
@@ -330,7 +329,7 @@ def main() -> None:
     parser.add_argument("--speech", type=Path, help="a folder of WAV files in which people speak")
     parser.add_argument("-o", "--output", type=Path, default=Path("build/hearing.md"))
     given = parser.parse_args()
-    joint = joint_of(load_encoders("embedded"))
+    joint = EmbeddedJointSpace.from_folder(embedded_folder() / "joint")
     recordings = load_recordings(given.data, joint.mel, side="held_out")
     if given.all:
         recordings += load_recordings(given.data, joint.mel, side="train")

@@ -124,7 +124,7 @@ def readme(looks: Looks) -> None:
         sheet([("", after[i]) for _, after in made], size, len(made)) for i in range(first, last)
     ]
     # Every frame is complete, because differences between frames would leave blocks on still parts.
-    how = {"quality": 40, "method": 6, "kmax": 1}
+    how = {"quality": 37, "method": 6, "kmax": 1}
     path = looks.output / "readme.webp"
     moving[0].save(path, save_all=True, append_images=moving[1:], duration=90, loop=0, **how)
 

@@ -333,7 +333,7 @@ def _row_of_flames(scene: Scene, name: str, count: int) -> tuple[np.ndarray, np.
 
 def _growth(scene: Scene, lots: np.ndarray) -> np.ndarray:
     """Return the share of their full height that flames have at an amount."""
-    lit = smoothstep(scene.amount - 0.5 * lots[:, 3], 0, 0.5)
+    lit = smoothstep(scene.amount - 0.5 * lots[:, 3] ** 2, 0, 0.25)
     return lit * lerp(0.45, 1, scene.amount)
 
 

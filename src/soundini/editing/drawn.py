@@ -63,7 +63,7 @@ def draw_frames(
         strength: of the effects, in [0, 1]; at 0 a frame is returned as it is.
         box: bounds of the region; effects move by its height.
         first: number of the first frame. Scenes are parsed in groups of six frames, counted from 0.
-        before: the frame before the first. The parts of the scene go on from it without a jump.
+        before: the frame before the first. The parts of the scene continue from it without a jump.
     """
     height, width = frames[0].shape[:2]
     scale = _drawing_scale(recipe, box, (height, width))

@@ -40,7 +40,7 @@ from soundini.soundtrack.align import SoundTrack
 LEAST_VISIBLE = 0.1
 """Opacity below which the previous window's edit of a frame cannot be recovered from how the frame looks."""
 TIDY_PIXELS = 50_000_000
-"""Edited pixels after which unused memory is returned to the system. Getting it back for each small window would be slow."""
+"""Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -42,7 +42,7 @@ def lerp(a: np.ndarray | float, b: np.ndarray | float, share: np.ndarray | float
 
 
 def wrap(places: np.ndarray, size: int) -> np.ndarray:
-    """Return places modulo a size, in a tenth of the time of ``%``."""
+    """Return places modulo a size. This is faster than ``%``."""
     return np.asarray(places - size * np.floor(places / size), np.float32)
 
 

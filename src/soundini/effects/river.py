@@ -38,7 +38,7 @@ STONES = 1024
 """Stones along a river after which they repeat."""
 
 IN_WATER = 0.1
-"""Share of the stones that lie in the water."""
+"""Share of the stones that are in the water."""
 
 SMALLEST_STONE = 0.009
 """Radius below which a stone is left out, picture heights."""
@@ -173,7 +173,7 @@ def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:
 
 
 def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[Stone]:
-    """Return the stones in sight, the farthest first. Most lie along the banks of the full river."""
+    """Return the stones in sight, the farthest first. Most are along the banks of the full river."""
     height, width = scene.size
     stretch = float(np.hypot(1, course.turn))
     spacing = LOOK.stones * height / stretch
@@ -202,7 +202,7 @@ def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.nda
     """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
     height = scene.size[0]
     if basin.own:
-        water, _ = own_water(scene, basin, np.array(LOOK.deep, np.float32))
+        water = own_water(scene, basin)
         return 0.1 * LOOK.steep * height * water[: len(plane.away)]
     if basin.in_front:
         return 3 * basin.below_end[: len(plane.away)] + np.zeros_like(plane.across)
@@ -220,12 +220,14 @@ def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.nda
 def _running(
     scene: Scene, plane: Plane, course: Course, downstream: float
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the height of a river's waves in pixels of the lowest row, ``[r, w]``, and its surface, ``[r, w, 4]``.
-
-    The surface has the slopes downwards and to the right, how white it is, and the pattern of its foam.
+    """Compute the waves and foam of a river.
 
     Args:
         downstream: 1 if it runs to the right, -1 if it runs to the left.
+
+    Returns:
+        The height of the waves in pixels of the lowest row, ``[r, w]``, and the surface, ``[r, w, 4]``. Its channels are the
+        slopes downwards and to the right, the amount of foam, and the pattern of foam.
     """
     height = scene.size[0]
     run = downstream * LOOK.speed * float(np.hypot(*scene.moment.moved) / np.hypot(1, course.turn))

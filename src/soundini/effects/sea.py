@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, scale, smoothstep, tint, wrap
+from soundini.effects.canvas import blend, blur, lerp, scale, smoothstep, tint, wrap
 from soundini.effects.scene import Scene
 from soundini.effects.water import (
     BROAD_STEP,
@@ -83,8 +83,9 @@ def sea(scene: Scene) -> np.ndarray:
     light = daylight(scene)
     deep = light * np.array(LOOK.deep, np.float32)
     if basin.own:
-        water, deep = own_water(scene, basin, deep)
-        still = LOOK.flood * height * water
+        still = LOOK.flood * height * own_water(scene, basin)
+        colour = lerp(deep, blur(scene.coarse(scene.picture), 1), 0.75)
+        deep = cv2.resize(colour, (still.shape[1], height))[first:]
     else:
         still = _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)

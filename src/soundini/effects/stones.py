@@ -19,7 +19,7 @@ SIDE = 96
 """Side in pixels of the picture of a stone. Its foot is in the middle."""
 
 REACH = 1.5
-"""Distance from the middle of that picture to its sides, in radii of the stone."""
+"""Half the side of a stone's picture, in radii of the stone."""
 
 FACES = 22
 """Flat faces of a stone."""
@@ -107,7 +107,7 @@ def _picture(shape: int, halvings: int) -> np.ndarray:
 
 
 def _block(rng: np.random.Generator, y: np.ndarray, x: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Cut flat faces from a ball, and return how near its front and its back are at some places."""
+    """Return depth maps of the front and back of a stone: a ball with random flat faces."""
     front = np.sqrt(np.maximum(1.5 - x * x - y * y, 0))
     back = -front
     for normal in rng.normal(size=(FACES, 3)):

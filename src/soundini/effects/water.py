@@ -51,7 +51,7 @@ BROAD_STEP = 8
 """Columns from one place to the next at which the places of breakers and rapids are computed."""
 
 SHAKE = (0.04, 0.16)
-"""How far waves shake reflections far away and at the picture's foot, picture heights."""
+"""Shift of reflections by waves, far away and at the picture's foot, picture heights."""
 
 SLIVER = 30.0
 """Width below which ground outside the region does not push the water back, units."""
@@ -85,7 +85,7 @@ class Basin:
 
     @property
     def below_end(self) -> np.ndarray:
-        """How far each row is below :attr:`end`, pixels: ``[R, 1]``."""
+        """Distance of each row below :attr:`end`, pixels: ``[R, 1]``."""
         return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
@@ -94,11 +94,13 @@ def find_basin(scene: Scene) -> Basin:
     height = scene.size[0]
     own = _has_water(scene)
     in_front = not own and not _has_ground(scene)
-    rows = scene.box[0]
-    line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
+    end = 0.0
     if in_front:
+        rows = scene.box[0]
+        line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
         near = nearness_below(line - 0.3 * height, height)
         first = min(max(0, int(line - ABOVE * height)), height - 1)
+        end = line - first
     else:
         near = nearness(scene)
         first = max(0, int(np.argmax(near > FARTHEST)) - round(0.02 * height))
@@ -107,7 +109,7 @@ def find_basin(scene: Scene) -> Basin:
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, figures get wet like everything else.
     level = CLOSE_UP_LEVEL * height if scene.matte.min() > 0.5 else 0.0
-    return Basin(first, near[first:], own, in_front, line - first, level)
+    return Basin(first, near[first:], own, in_front, end, level)
 
 
 def _has_water(scene: Scene) -> bool:
@@ -129,23 +131,15 @@ def _has_ground(scene: Scene) -> bool:
     return float(ground.sum()) > HAS_GROUND * float(matte.sum())
 
 
-def own_water(scene: Scene, basin: Basin, deep: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return where the scene has water, and its colour without waves.
-
-    Args:
-        deep: colour of deep water, which is mixed in: ``[3]``.
-
-    Shape:
-        returns ``[R, w]``, from -1 on land to 1, and ``[r, w, 3]``.
-    """
+def own_water(scene: Scene, basin: Basin) -> np.ndarray:
+    """Return where the scene has water: ``[R, w]``, from -1 on land to 1."""
     height, width = scene.size
     size = len(range(0, width, scene.layers.step)), height
     # Spray and thin things make no holes in the water.
     free = cv2.blur(1 - scene.coarse_parts("person", "animal", "vehicle"), (9, 3))
     water = cv2.blur(scene.coarse_parts("water"), (9, 3)) / np.maximum(free, 0.05)
     water = cv2.resize(np.clip(3 * water - 1.5, -1, 1), size)[basin.first :]
-    colour = cv2.GaussianBlur(scene.coarse(scene.picture), (0, 0), 1)
-    return with_rows_below(water, basin), cv2.resize(lerp(deep, colour, 0.75), size)[basin.first :]
+    return with_rows_below(water, basin)
 
 
 def with_rows_below(field: np.ndarray, basin: Basin) -> np.ndarray:
@@ -163,7 +157,7 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray | float:
     if region.all():
         return 0.0
     ground = scene.ground
-    # Slivers of ground along legs and walls are no rim. They come and go from frame to frame.
+    # Slivers of ground along legs and walls do not count as rim. They come and go from frame to frame.
     side = round(SLIVER * scene.unit) | 1
     outside = (~region & (ground > 0.5)).view(np.uint8)
     inside = cv2.morphologyEx(outside, cv2.MORPH_OPEN, np.ones((side, side))) == 0
@@ -241,7 +235,7 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
 
 
 def reflection(scene: Scene, cover: np.ndarray, slopes: np.ndarray, sky: np.ndarray) -> np.ndarray:
-    """Return what stands above the water, upside down and shaken by the waves. Steep waves mirror the sky.
+    """Return what stands above the water, upside down and shaken by the waves.
 
     Shape:
         ``cover``: ``[r, W]``; ``slopes``: down and right, ``[r, w, 2]``; ``sky``: ``[3]``; returns ``[r, w, 3]``.

@@ -126,7 +126,7 @@ STORM_SLANT = 0.55
 """Columns that the rain of a storm is driven to the right for each row that it falls."""
 
 GUST_SPEED = 450.0
-"""Units in a second."""
+"""Speed at which gusts cross the picture, units per second."""
 
 GUST_BEND = 18.0
 """Units by which the strongest gust moves the top of a tree."""

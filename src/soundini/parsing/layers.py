@@ -57,7 +57,7 @@ CHROMA_RANGE = 0.4
 """Range of the chroma around grey that these steps cover."""
 
 RARE_COLOUR = 3e-4
-"""Share of the pixels below which a colour says little."""
+"""Frequency that is added to every colour, so that rare colours hardly move an edge."""
 
 EVIDENCE = (-6.0, 2.5)
 """Least and most log odds that a colour adds. A part shrinks more easily than it grows, because the parser leaves rims."""

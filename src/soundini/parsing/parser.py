@@ -170,7 +170,7 @@ class _Frame:
 
 @lru_cache(maxsize=8)
 def _parse_once(pixels: bytes, shape: tuple[int, ...]) -> np.ndarray:
-    """Parse a picture and remember the result, because the next window goes on from the same keyframe."""
+    """Parse a picture and remember the result, because the next window starts from the same keyframe."""
     picture = np.frombuffer(pixels, np.uint8).reshape(shape)
     shares = embedded_parser().parse_resized(picture.copy())
     shares.setflags(write=False)
@@ -228,13 +228,15 @@ def _between(before: _Keyframe, frames: list[_Frame], after: _Keyframe) -> Itera
     for number, frame in enumerate(frames, before.number + 1):
         earlier, earlier_trust = _carry(before, frame)
         later, later_trust = _carry(after, frame)
-        same_shot = _same_shot(earlier_trust) + _same_shot(later_trust)
+        earlier_weight = _same_shot(earlier_trust)
+        later_weight = _same_shot(later_trust)
+        same_shot = earlier_weight + later_weight > 0
         if not same_shot or np.maximum(earlier_trust, later_trust).mean() < 0.5:
             yield frame.parse()
             continue
         time = (number - before.number) / (after.number - before.number)
-        earlier_trust = (1 - time) * _same_shot(earlier_trust) * (earlier_trust + 1e-3)
-        later_trust = time * _same_shot(later_trust) * (later_trust + 1e-3)
+        earlier_trust = (1 - time) * earlier_weight * (earlier_trust + 1e-3)
+        later_trust = time * later_weight * (later_trust + 1e-3)
         yield earlier + later_trust / (earlier_trust + later_trust) * (later - earlier)
 
 

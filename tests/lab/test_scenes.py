@@ -1,5 +1,7 @@
 """Training of the scene parser: it learns, and the command writes weights that the product loads."""
 
+from importlib import resources
+
 import cv2
 import numpy as np
 import pytest
@@ -8,7 +10,7 @@ from soundini.cli import main
 from soundini.errors import MediaError
 from soundini.lab.scenes import UNKNOWN, LabelledScenes
 from soundini.parsing.layers import PARTS
-from soundini.parsing.parser import SceneParser
+from soundini.parsing.parser import SceneNetwork, SceneParser
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
 
@@ -49,3 +51,25 @@ def test_the_command_trains_a_parser(data, tmp_path, capsys):
 def test_a_folder_without_label_maps_is_refused(tmp_path):
     with pytest.raises(MediaError, match=r"has no NAME\.jpg"):
         LabelledScenes(tmp_path)
+
+
+def test_pasted_figures_bring_their_labels(tmp_path):
+    person = PARTS.index("person")
+    labels = cv2.circle(np.full((400, 400), GROUND, np.uint8), (50, 50), 40, person, -1)
+    picture = np.where(labels[..., None] == person, (255, 255, 255), 0).astype(np.uint8)
+    cv2.imwrite(str(tmp_path / "a.jpg"), picture)
+    cv2.imwrite(str(tmp_path / "a_labels.png"), labels)
+    scenes = LabelledScenes(tmp_path)
+    _, plain = scenes.crops(16, 96, np.random.default_rng(0))
+    pictures, pasted = scenes.crops(16, 96, np.random.default_rng(0), pasted=2)
+    assert (pasted == person).sum() > 3 * (plain == person).sum()
+    assert pictures[:, 1][pasted == person].mean() > 0.4
+    assert pictures[:, 1][pasted == GROUND].mean() < -0.9
+
+
+def test_training_can_start_from_a_parser(data, tmp_path):
+    shipped = resources.files("soundini.packs") / "embedded" / "scene"
+    settings = [f"--set={s}" for s in ("steps=1", "batch=2", "size=64", "lr=1e-9")]
+    command = ["train", "scene-parser", str(data), "--run", str(tmp_path / "run"), *settings]
+    assert main([*command, "--start", str(shipped), "-o", str(tmp_path)]) == 0
+    assert SceneNetwork.load(tmp_path).last.weight.equal(SceneNetwork.load(shipped).last.weight)

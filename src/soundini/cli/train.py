@@ -249,17 +249,19 @@ class TrainSceneParser(RunOptions):
     8 vehicle, 9 other, 255 unknown."""
     output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))]
     """Folder for scene.safetensors."""
+    start: Annotated[Path | None, arg(metavar="FOLDER")] = None
+    """Folder with the scene.safetensors to start from. Default: weights of ImageNet."""
 
     def run(self) -> int:
         """Train to the end, resuming an interrupted run."""
         from soundini.lab.loop import write_half
         from soundini.lab.recipes import SceneRecipe
         from soundini.lab.scenes import LabelledScenes, begin_parser, train_parser
-        from soundini.parsing.parser import WEIGHTS_FILE
+        from soundini.parsing.parser import WEIGHTS_FILE, SceneNetwork
 
         recipe = self.settings(SceneRecipe)
         scenes = LabelledScenes(self.data)
-        network = begin_parser(recipe.seed)
+        network = SceneNetwork.load(self.start) if self.start else begin_parser(recipe.seed)
         events = train_parser(network, scenes, recipe, self.run_folder)
         watch(events, self.run_folder, "scene parser")
         write_half(network.state_dict(), self.output / WEIGHTS_FILE)

@@ -152,6 +152,8 @@ class SceneRecipe(TrainRecipe):
     """Learning rate of the backbone, in units of ``lr``."""
     warmup: int = Field(default=40, ge=1)
     """Steps over which the learning rate rises."""
+    pasted: float = Field(default=0.0, ge=0, le=10)
+    """Mean number of people, animals and vehicles from other photographs that are pasted into a crop."""
 
 
 class JointRecipe(PictureRecipe):

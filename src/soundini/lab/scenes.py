@@ -22,8 +22,12 @@ UNKNOWN = 255
 _LABELS_SUFFIX = "_labels.png"
 _FROZEN_STAGES = 3
 """Number of the backbone's stages, up to stride 8, that keep their ImageNet weights. This halves the time."""
-_LOSS_WEIGHTS = {"person": 2.0, "animal": 2.0, "vehicle": 1.5}
-"""Loss weights of rare parts. All others have a weight of 1."""
+_LOSS_WEIGHTS = {"person": 1.4, "animal": 1.4, "vehicle": 1.4}
+"""Loss weights of rare parts. All others have a weight of 1. Larger ones leave a rim around figures."""
+_FIGURE_PARTS = [PARTS.index(part) for part in ("person", "animal", "vehicle")]
+_MIN_FIGURE_PIXELS = 4000
+_PASTED_SIDE = (0.15, 0.8)
+"""Range of the longer side of a pasted figure, as a share of the crop's."""
 
 
 class LabelledScenes:
@@ -46,18 +50,61 @@ class LabelledScenes:
             raise MediaError(
                 "{folder} has no NAME.jpg with a NAME_labels.png next to it", folder=folder
             )
+        self._figures = [figure for scene in self._scenes for figure in _whole_figures(*scene)]
 
-    def crops(self, count: int, size: int, rng: np.random.Generator) -> tuple[Tensor, Tensor]:
+    def crops(
+        self, count: int, size: int, rng: np.random.Generator, pasted: float = 0.0
+    ) -> tuple[Tensor, Tensor]:
         """Draw random crops, augmented by rotation, blur and light.
+
+        Args:
+            pasted: mean number of figures from other photographs in a crop.
 
         Returns:
             Pictures ``[B, 3, S, S]`` in [-1, 1], and labels ``[B, S, S]``.
         """
         chosen = (self._scenes[rng.integers(len(self._scenes))] for _ in range(count))
         crops = [_crop(*scene, size, rng) for scene in chosen]
+        if pasted and self._figures:
+            for crop in crops:
+                for number in rng.integers(len(self._figures), size=rng.poisson(pasted)):
+                    _paste(self._figures[number], *crop, rng)
         pictures = np.stack([_relit(_blurred(picture, rng), rng) for picture, _ in crops])
         labels = np.stack([labels for _, labels in crops])
         return torch.from_numpy(pictures).movedim(-1, 1) * 2 - 1, torch.from_numpy(labels).long()
+
+
+def _whole_figures(picture: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarray]:
+    """Cut out the large people, animals and vehicles that do not touch the border.
+
+    Yields:
+        ``uint8 [h, w, 4]``: the colours, and the labels, which are unknown around the figure.
+    """
+    solid = np.isin(labels, _FIGURE_PARTS).astype(np.uint8)
+    _, numbers, boxes, _ = cv2.connectedComponentsWithStats(solid)
+    cut_off = np.concatenate([numbers[0], numbers[-1], numbers[:, 0], numbers[:, -1]])
+    for number, (left, top, width, height, area) in enumerate(boxes[1:], 1):
+        if area >= _MIN_FIGURE_PIXELS and number not in cut_off:
+            box = np.s_[top : top + height, left : left + width]
+            yield np.dstack([picture[box], np.where(numbers[box] == number, labels[box], UNKNOWN)])
+
+
+def _paste(
+    figure: np.ndarray, picture: np.ndarray, labels: np.ndarray, rng: np.random.Generator
+) -> None:
+    """Paste a figure into a square crop, in place (Ghiasi et al., CVPR 2021)."""
+    side = len(labels)
+    scale = side * np.exp(rng.uniform(*np.log(_PASTED_SIDE))) / max(figure.shape[:2])
+    height, width = (max(1, round(scale * length)) for length in figure.shape[:2])
+    figure = figure[:, :: rng.choice((-1, 1))]
+    parts = cv2.resize(figure[..., 3], (width, height), interpolation=cv2.INTER_NEAREST_EXACT)
+    rgba = np.dstack([figure[..., :3] / np.float32(255), figure[..., 3] != UNKNOWN])
+    rgba = cv2.resize(rgba, (width, height), interpolation=cv2.INTER_AREA)
+    top = rng.integers((side - height) // 3, side - height)
+    left = rng.integers(side - width)
+    box = np.s_[top : top + height, left : left + width]
+    picture[box] += rgba[..., 3:] * (rgba[..., :3] - picture[box])
+    labels[box] = np.where(parts == UNKNOWN, labels[box], parts)
 
 
 def _crop(
@@ -132,7 +179,7 @@ def train_parser(
 
     A run resumes from ``folder``. The backbone's batch norms keep their statistics from ImageNet.
     """
-    network.train()
+    network.train().to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
     backbone = network.backbone.eval()
     backbone.conv_stem.requires_grad_(False)
     backbone.bn1.requires_grad_(False)
@@ -143,7 +190,7 @@ def train_parser(
     weight = torch.tensor([_LOSS_WEIGHTS.get(part, 1.0) for part in PARTS])
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
-        pictures, labels = scenes.crops(recipe.batch, recipe.size, rng)
+        pictures, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
         logits = F.interpolate(network(pictures), scale_factor=2.0, mode="bilinear")
         target = labels[:, 1::2, 1::2]
         loss = F.cross_entropy(logits, target, weight, ignore_index=UNKNOWN, label_smoothing=0.03)

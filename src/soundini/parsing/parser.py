@@ -61,6 +61,17 @@ class SceneNetwork(nn.Module):
         self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS) for _ in skips)
         self.last = nn.Conv2d(DECODER_CHANNELS, parts, 1)
 
+    @classmethod
+    def load(cls, folder: Path) -> "SceneNetwork":
+        """Load the weights in a folder with ``scene.safetensors``."""
+        path = folder / WEIGHTS_FILE
+        state = {name: value.float() for name, value in read_state(path).items()}
+        with torch.device("meta"):  # leaves the global random state unchanged
+            network = cls(len(PARTS))
+        with naming(path):
+            load_weights(network, state, "this version's scene parser")
+        return network
+
     def forward(self, frames: Tensor) -> Tensor:
         """Compute the logits."""
         _, *features, deepest = self.backbone(frames)
@@ -93,12 +104,7 @@ class SceneParser:
     @classmethod
     def load(cls, folder: Path) -> "SceneParser":
         """Load a parser from a folder with ``scene.safetensors``."""
-        path = folder / WEIGHTS_FILE
-        state = {name: value.float() for name, value in read_state(path).items()}
-        with torch.device("meta"):  # leaves the global random state unchanged
-            network = SceneNetwork(len(PARTS))
-        with naming(path):
-            load_weights(network, state, "this version's scene parser")
+        network = SceneNetwork.load(folder)
         _fold_norms(network.eval())
         return cls(network)
 

@@ -148,16 +148,17 @@ def _draw_effects(
     stage: Stage | None,
 ) -> np.ndarray:
     """Draw effects into one picture. Each is a name, an amount, and the moments to average."""
-    source = picture.astype(np.float32) / 255
-    matte = matte_of(np.minimum(1, FULL_MASK * mask), recipe.seed)
+    source = np.divide(picture, 255, dtype=np.float32)
+    matte = mask if mask.min() == 1 else matte_of(np.minimum(1, FULL_MASK * mask), recipe.seed)
     drawn = source
     layers = Layers(parts, source)
     for name, amount, moments in effects:
         seed = stable_seed(recipe.seed, *name.encode()) & 0x7FFFFFFF
         scenes = (Scene(drawn, layers, matte, amount, seed, at, stage=stage) for at in moments)
-        result, *others = (np.clip(EFFECTS[name](scene), 0, 1) for scene in scenes)
-        if others:
-            result = sum(others, result) / len(moments)
+        exposures = (np.clip(EFFECTS[name](scene), 0, 1) for scene in scenes)
+        result = next(exposures)
+        for count, exposure in enumerate(exposures, 2):
+            cv2.accumulateWeighted(exposure, result, 1 / count)
         spreads = recipe.region.spread and KINDS[name].spreads
         drawn = result if spreads or matte.min() == 1 else mix(drawn, result, matte)
     return cv2.convertScaleAbs(drawn, alpha=255)

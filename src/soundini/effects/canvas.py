@@ -1,5 +1,7 @@
 """Arithmetic on pictures, float32 ``[H, W, 3]`` in [0, 1], and on fields, float32 ``[H, W]``."""
 
+import math
+
 import cv2
 import numpy as np
 
@@ -20,6 +22,9 @@ _FIRE_RAMP = np.array(
 _FIRE_COLOURS = np.stack(
     [np.interp(np.linspace(0, 1, 1024), _FIRE_RAMP[:, 0], _FIRE_RAMP[:, k]) for k in (1, 2, 3)], -1
 ).astype(np.float32)
+
+_BLUR_REACH = 2.5
+"""Standard deviations at which a blur is cut off. OpenCV's own 4 take longer and look the same."""
 
 _DISTANCE_SIDE = 480
 """Longer side in pixels of the grid on which distances are computed."""
@@ -48,13 +53,13 @@ def wrap(places: np.ndarray, size: int) -> np.ndarray:
 
 def scale(picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
     """Multiply a picture by a field."""
-    factors = cv2.merge((factor, factor, factor))
+    factors = cv2.cvtColor(factor, cv2.COLOR_GRAY2RGB)
     return cv2.multiply(picture, factors, factors)
 
 
 def tint(light: np.ndarray, colour: np.ndarray) -> np.ndarray:
     """Turn a field of light into a picture of one colour."""
-    channels = cv2.merge((light, light, light))
+    channels = cv2.cvtColor(light, cv2.COLOR_GRAY2RGB)
     return cv2.multiply(channels, (*colour.tolist(), 0), channels)
 
 
@@ -83,7 +88,10 @@ def grey(picture: np.ndarray) -> np.ndarray:
 
 def blur(x: np.ndarray, sigma: float) -> np.ndarray:
     """Blur with a Gaussian of ``sigma`` pixels. Below a tenth of a pixel nothing changes."""
-    return x if sigma < 0.1 else cv2.GaussianBlur(x, (0, 0), float(sigma))
+    if sigma < 0.1:
+        return x
+    side = 2 * math.ceil(_BLUR_REACH * sigma) + 1
+    return cv2.GaussianBlur(x, (side, side), float(sigma))
 
 
 def heat_colour(heat: np.ndarray) -> np.ndarray:

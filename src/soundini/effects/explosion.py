@@ -70,7 +70,7 @@ def explosion(scene: Scene) -> np.ndarray:
     pale *= scene.enlarged(shone.astype(np.float32))
     lit = scale(scene.picture, scene.enlarged(kept.astype(np.float32)))
     lit += scale(pale, 0.7 + 0.3 * behind)
-    np.minimum(lit, 1, out=lit)
+    np.clip(lit, 0, 1, out=lit)
 
     colour, cover = _cloud(scene, burst)
     cover *= behind
@@ -101,7 +101,7 @@ def _place(scene: Scene) -> Burst:
     height, width = scene.size
     rows, columns = scene.box
     high, wide = scene.box_size
-    in_region = bool(scene.matte.min() < 0.5)
+    in_region = scene.has_region
     right, down = (0.0, 0.0) if in_region else scene.moment.since
     # The places as they were when it struck.
     y = scene.coarse_places[0] - down
@@ -139,7 +139,7 @@ def _nearer(scene: Scene, row: float) -> np.ndarray:
     figures = scene.layers.figures
     near = smoothstep(figures.bottom - row, -25 * scene.unit, -10 * scene.unit)
     near[0] = 0
-    parts = ("person", "animal") if scene.matte.min() < 0.5 else ("person", "animal", "vehicle")
+    parts = ("person", "animal") if scene.has_region else ("person", "animal", "vehicle")
     # Closing fills the gaps between stripes.
     square = np.ones((5, 5), np.uint8)
     front = cv2.morphologyEx(scene.layers.of(*parts), cv2.MORPH_CLOSE, square)

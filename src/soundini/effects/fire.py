@@ -112,7 +112,7 @@ def fire(scene: Scene) -> np.ndarray:
     colour = heat_colour(
         0.3 + 0.75 * shrink(heat, (max(1, width // 2), max(1, height // 2))) ** 1.4
     )
-    if scene.matte.min() > 0.5:
+    if not scene.has_region:
         for number, hearth in enumerate(scene.places.hearths):
             if hearth.bare:
                 draw_wood(lit, scene, hearth, number)
@@ -232,7 +232,7 @@ def _heat(scene: Scene, flames: Flames) -> np.ndarray:
 
 def _burning_vehicle(scene: Scene) -> bool:
     """Return whether the stage has chosen a vehicle."""
-    return bool(scene.matte.min() > 0.5) and scene.places.vehicle is not None
+    return not scene.has_region and scene.places.vehicle is not None
 
 
 def _smoke(scene: Scene, heat: np.ndarray) -> np.ndarray:
@@ -263,7 +263,7 @@ def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
 
 def _flames(scene: Scene) -> Flames:
     """Choose the flames: in the region if there is one, otherwise where the stage says."""
-    if scene.matte.min() > 0.5 and not scene.places.behind:
+    if not scene.has_region and not scene.places.behind:
         vehicle = scene.places.vehicle
         flames = _on_ground(scene) if vehicle is None else _on_vehicle(scene, vehicle)
     else:
@@ -344,7 +344,7 @@ def _in_region(scene: Scene) -> Flames:
     that grows with the amount.
     """
     feet, heights, lots, worth = _places(scene)
-    most = LOOK.crowded if scene.matte.min() > 0.5 else LOOK.region_cover
+    most = LOOK.region_cover if scene.has_region else LOOK.crowded
     room = float(scene.matte.sum() * lerp(LOOK.cover, most, scene.amount))
     # Find the worth from which places burn. The soft threshold keeps flames from jumping up when another one dies.
     low = 0.25

@@ -27,6 +27,9 @@ GRID_STEP = 4
 USUAL_BRIGHTNESS = 0.42
 """Mean of a picture taken on a usual day."""
 
+DUSK = (0.28, 0.38)
+"""Mean light of a picture up to which bright, warm places are lamps, and from which they are sunlit."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class Overcast:
@@ -156,16 +159,18 @@ def _grey_water(scene: Scene, faded: np.ndarray, fade: float, colour: np.ndarray
 
 
 def _keep_lamps(scene: Scene, dark: np.ndarray, base: np.ndarray, usual: float) -> np.ndarray:
-    """Keep the light of fires and lamps in a dark scene: what is bright and warm, unlike snow, shirts and sunny ground."""
+    """Keep the light of fires and lamps in a dark scene: what is bright and warm, unlike snow, shirts and sunny rocks."""
     brightest = max(0.6, 2.2 * usual)
-    if float(base.max()) < brightest - 0.2:
+    dusk = 1 - float(smoothstep(usual, *DUSK))
+    if dusk == 0 or float(base.max()) < brightest - 0.2:
         return dark
-    shines = smoothstep(base, brightest - 0.2, brightest + 0.1) * (1 - scene.layers.ground)
+    shines = smoothstep(base, brightest - 0.2, brightest + 0.1)
+    shines *= scene.enlarged(1 - scene.coarse_parts("ground", "water", "mountain"))
     red, _, blue = cv2.split(scene.coarse(scene.picture))
     bright = scene.coarse(shines)
     # The middle of a flame is white, so its surroundings count.
     warm = blur(np.maximum(red - blue, 0) * bright, 12)
-    lamps = smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
+    lamps = dusk * smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
     if not lamps.any():
         return dark
     return blend(dark, scene.picture, shines * scene.enlarged(lamps))

@@ -303,7 +303,7 @@ def _course(scene: Scene, basin: Basin) -> Course:
     right, down = scene.moment.heading or (0.0, 1.0)
     turn = LOOK.turns[abs(right) > abs(down)]
     winds, bend = LOOK.winding
-    if scene.matte.min() < 0.5:
+    if scene.has_region:
         row, column = scene.centre
         near = np.interp(row, np.arange(height), nearness(scene))
         across = (column - width / 2) / near

@@ -148,6 +148,11 @@ class Scene:
         return self.size[0] / 540
 
     @cached_property
+    def has_region(self) -> bool:
+        """Whether the effect is meant for a part of the picture only."""
+        return bool(self.matte.min() <= 0.5)
+
+    @cached_property
     def veil(self) -> np.ndarray:
         """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
         region = self.matte > _REGION_LEVEL

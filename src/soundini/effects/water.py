@@ -108,13 +108,13 @@ def find_basin(scene: Scene) -> Basin:
     below = np.arange(1, (own or in_front) * round(BELOW * height) + 1)
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, figures get wet like everything else.
-    level = CLOSE_UP_LEVEL * height if scene.matte.min() > 0.5 else 0.0
+    level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
     return Basin(first, near[first:], own, in_front, end, level)
 
 
 def _has_water(scene: Scene) -> bool:
     """Return whether there is much water in the region, or usually in the clip."""
-    if scene.matte.min() > 0.5:
+    if not scene.has_region:
         return scene.places.water > HAS_WATER
     matte = scene.coarse(scene.matte)
     darkest = scene.coarse(scene.picture).min(-1)
@@ -124,7 +124,7 @@ def _has_water(scene: Scene) -> bool:
 
 def _has_ground(scene: Scene) -> bool:
     """Return whether there is ground in the region, or usually in the clip."""
-    if scene.matte.min() > 0.5:
+    if not scene.has_region:
         return scene.places.ground > HAS_GROUND
     matte = scene.coarse(scene.matte)
     ground = scene.coarse_parts("ground", "water") * matte

@@ -180,7 +180,7 @@ class Plane:
         camera = scene.moment.camera[0]
         # A camera that turns moves near and far things alike.
         turned = vanishing_shift(camera, width)
-        right, forwards = scene.places.drift if scene.matte.min() > 0.5 else (0.0, 0.0)
+        right, forwards = (0.0, 0.0) if scene.has_region else scene.places.drift
         self.near = near
         self.step = step
         self.slid = camera - turned - right * height

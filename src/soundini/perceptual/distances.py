@@ -34,8 +34,16 @@ def pad_same(x: Tensor, kernel: tuple[int, ...], stride: tuple[int, ...]) -> Ten
 
 
 class _Strided(nn.Conv2d):
+    """A convolution with the uneven padding of ``SAME`` in TensorFlow."""
+
     def forward(self, x: Tensor) -> Tensor:
-        return super().forward(pad_same(x, self.kernel_size, self.stride))
+        kernel = self.kernel_size[0]
+        stride = self.stride[0]
+        height, width = (-(-side // stride) for side in x.shape[2:])
+        # Padding by one more stride, and cropping the result, is faster than making a padded copy.
+        padding = [stride + (kernel - 1 - (side - 1) % stride) // 2 for side in x.shape[2:]]
+        result = F.conv2d(x, self.weight, self.bias, stride, padding, groups=self.groups)
+        return result[..., 1 : 1 + height, 1 : 1 + width]
 
 
 def _layer(

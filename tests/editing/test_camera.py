@@ -110,3 +110,14 @@ def test_a_river_stays_in_sight_on_a_long_way(ground_below, way, speed):
     picture = make.texture(*SIZE, 1)
     path = path_of(np.roll(picture, speed * i, 1) for i in way)
     assert (np.abs(river_at(path, 119, ground_below)[HEIGHT // 2 :]) > 0.02).mean() > 0.2
+
+
+def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):
+    parsed = []
+    monkeypatch.setattr(
+        camera, "embedded_parser", lambda: lambda p: parsed.append(p) or ground_below
+    )
+    stages = path_of([*pan(1), *pan(2), *pan(3)]).stages()
+    assert len(stages) == 15
+    assert stages[5].low is stages[9].low
+    assert len(parsed) == 1

@@ -5,7 +5,6 @@ import pytest
 
 import media_factory as make
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
-from soundini.web import edit_requests
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.limits import MissingError, field_of
 
@@ -55,7 +54,7 @@ def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, form_for):
 
 def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path, monkeypatch):
     """In what is heard along a part, and in a preview of one frame of it."""
-    monkeypatch.setattr(edit_requests, "_READ_WHOLE", 0)
+    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 0)
     path = make.write_video(
         tmp_path / "own.mp4", 48, audio=make.clicks(2.0, (0.25, 1.5)), options={"g": "12"}
     )

@@ -2,15 +2,20 @@
 
 import io
 import struct
+from contextlib import closing
 
 import numpy as np
 import pytest
 from PIL import Image
 
 import media_factory as make
+from soundini.config.recipe import Recipe
 from soundini.demo.sounds import crackle
+from soundini.editing.files import prepare_edit
+from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.service import EditService
+from soundini.web.small_copies import on_small_copy, with_original_places
 
 from .conftest import ME, painted, serving, wait
 
@@ -135,3 +140,23 @@ def test_a_large_video_is_drawn_on_a_small_copy(service, form, tmp_path):
     small = np.asarray(Image.fromarray(field).resize((800, 458)))
     change = np.abs(rgb(pictures[4]) - small).mean(-1)
     assert change[:, 440:].mean() > 5 * change[:, :330].mean()
+
+
+@pytest.mark.parametrize("kind", ["fire", "thunderstorm"])
+def test_effects_on_a_small_copy_are_where_they_are_in_the_original(tmp_path, kind):
+    field = np.asarray(Image.fromarray(make.field()).resize((1024, 576)))
+    frames = [np.roll(field, 9 * number, 1) for number in range(6)]
+    original = EditRequest(
+        video=make.write_video(tmp_path / "large.mp4", frames),
+        sound=str(make.write_sound(tmp_path / "sound.wav", crackle(1.0).samples, 44_100)),
+        output=tmp_path / "out.mp4",
+        start="2",
+        recipe=Recipe().replace(method="drawn", sound__heard_as=kind),
+    )
+    request, first = on_small_copy(original, tmp_path / "small")
+    with closing(prepare_edit(original)) as large, closing(prepare_edit(request)) as small:
+        assert small.stages[-1].hearths != large.stages[-1].hearths
+        for _ in ("chosen", "read from the file"):
+            played = with_original_places(small, original, first)
+            assert played.stages[-1].hearths == large.stages[-1].hearths
+            assert played.motion.strikes.equal(large.motion.strikes)

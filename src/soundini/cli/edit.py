@@ -144,6 +144,8 @@ class Preview(EditOptions):
     """One frame, where the sound is strongest, or eight spread over the part."""
     force: Force = False
     """Replace a picture that soundini did not write."""
+    exact: FlagCreatePairsOff[bool] = False
+    """Read all of a long video, so that effects are at the same places as in the edit."""
 
     def run(self) -> int:
         """Edit the frames and place them side by side."""
@@ -155,17 +157,21 @@ class Preview(EditOptions):
             from soundini.editing.preview import preview_requests
 
             try:
-                shown = self._edited(preview_requests(request, self.frames))
+                shown = self._edited(
+                    preview_requests(request, self.frames, exact=self.exact), request
+                )
             except MaskError:  # the mask may be empty around the loudest moments
-                shown = self._edited([request])
+                shown = self._edited([request], request)
         frames, edited, numbers = zip(*shown, strict=True)
         write_png(output, strip([frames, edited]))
         names = ", ".join(map(str, numbers))
         print(f"{output}: frame {names} of {request.video}, the source above the edit")
         return 0
 
-    def _edited(self, requests: Sequence[EditRequest]) -> list[tuple[np.ndarray, np.ndarray, int]]:
-        """Return source, edit and number of the frames to show."""
+    def _edited(
+        self, requests: Sequence[EditRequest], whole: EditRequest
+    ) -> list[tuple[np.ndarray, np.ndarray, int]]:
+        """Return source, edit and number of the frames to show, from some parts of a whole edit."""
         from soundini.cli.job import prepare, print_sounds
         from soundini.events import FrameDone
 
@@ -175,6 +181,7 @@ class Preview(EditOptions):
             with closing(edit):
                 if not shown:
                     print_sounds(edit)
+                    _warn_of_places(edit, whole)
                 wanted = self.frames if len(requests) == 1 else 1
                 few = edit.cut(choose(edit, wanted), neighbours=False)
             with closing(few):
@@ -182,6 +189,15 @@ class Preview(EditOptions):
                 edited = [event.rgb for event in few.run(frames) if isinstance(event, FrameDone)]
             shown += zip(frames, edited, few.frames, strict=True)
         return shown
+
+
+def _warn_of_places(edit: FileEdit, whole: EditRequest) -> None:
+    is_part = (edit.request.start, edit.request.end) != (whole.start, whole.end)
+    if is_part and any(alone.stages and not alone.request.mask.has_region for alone in edit.each):
+        print_warning(
+            "only a few seconds were read, so the edit may put the effect at another place; "
+            "--exact reads the whole video"
+        )
 
 
 def choose(edit: FileEdit, wanted: int) -> list[int]:

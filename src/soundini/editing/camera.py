@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
@@ -105,42 +106,67 @@ class CameraPath:
         path = np.array(self.moved)
         return path - path[np.maximum(begins, frames)]
 
-    def stages(self) -> list[Stage]:
-        """Choose the places of effects in each shot, and return where they are in each frame."""
-        return [stage for shot in self._shots for stage in self._stages_of(shot)]
+    def stages(self) -> Sequence[Stage]:
+        """Return the places of effects in each frame."""
+        return _Stages(self._shots, self.moved)
 
-    def _stages_of(self, shot: _Shot) -> list[Stage]:
-        parse = embedded_parser()
-        step = -(-len(shot.copies) // MAX_VIEWS)
-        path = self.moved[shot.first :: step * VIEW_STEP]
-        pictures = map(_picture, shot.copies[::step])
-        views = [
-            View(picture, parse(picture), moved)
-            for picture, moved in zip(pictures, path, strict=False)
-        ]
-        stage = choose_stage(views)
-        on_land = stage.ground > HAS_GROUND and stage.water <= HAS_WATER
-        if not stage.hearths and not on_land:
-            return [stage] * (len(shot.flows) + 1)
-        if step <= 2:
-            free = [_free(view.shares) for view in views]
-        else:  # in a long shot, people move too far from one view to the next
-            free = [_free(parse(_picture(copy))) for copy in shot.copies[::2]]
-        apart = VIEW_STEP * min(step, 2)
-        grounds = [np.min(free[i : i + 2], 0) for i in range(len(free))]
-        grounds = [grounds[number // apart] for number in range(len(shot.flows))]
-        paths = [
-            _follow(each, step * VIEW_STEP * each.view, shot, grounds) for each in stage.hearths
-        ]
-        moved = self.moved[shot.first : shot.first + len(shot.flows) + 1]
-        drifts = np.zeros((len(moved), 2))
-        if on_land:
-            drifts, travel = _straightened(_drifts(shot, grounds, moved, stage.horizon), moved)
-            stage = replace(stage, travel=travel)
-        return [
-            replace(stage, hearths=tuple(hearths), drift=tuple(drift))
-            for drift, *hearths in zip(drifts.tolist(), *paths, strict=True)
-        ]
+
+class _Stages(Sequence[Stage]):
+    """The stage of each frame. The places of a shot are chosen when one of its frames is needed."""
+
+    def __init__(self, shots: Sequence[_Shot], moved: Sequence[tuple[float, float]]) -> None:
+        self._firsts = [shot.first for shot in shots]
+        self._shots: list[_Shot | list[Stage]] = [*shots]
+        self._moved = moved
+
+    def __len__(self) -> int:
+        return len(self._moved)
+
+    def __getitem__(self, frame: int) -> Stage:  # pyright: ignore[reportIncompatibleMethodOverride]
+        frame = range(len(self))[frame]
+        number = bisect_right(self._firsts, frame) - 1
+        first = self._firsts[number]
+        shot = self._shots[number]
+        if isinstance(shot, _Shot):
+            shot = _stages_of(shot, self._moved[first : first + len(shot.flows) + 1])
+            self._shots[number] = shot
+        return shot[frame - first]
+
+
+def _stages_of(shot: _Shot, moved: Sequence[tuple[float, float]]) -> list[Stage]:
+    """Choose the places of effects in a shot, and return where they are in each of its frames."""
+    parse = embedded_parser()
+    step = -(-len(shot.copies) // MAX_VIEWS)
+    pictures = map(_picture, shot.copies[::step])
+    views = [
+        View(picture, parse(picture), shift)
+        for picture, shift in zip(pictures, moved[:: step * VIEW_STEP], strict=True)
+    ]
+    stage = choose_stage(views)
+    on_land = stage.ground > HAS_GROUND and stage.water <= HAS_WATER
+    if not stage.hearths and not on_land:
+        return [stage] * len(moved)
+    grounds = _grounds(shot, views, step)
+    paths = [_follow(each, step * VIEW_STEP * each.view, shot, grounds) for each in stage.hearths]
+    drifts = np.zeros((len(moved), 2))
+    if on_land:
+        drifts, travel = _straightened(_drifts(shot, grounds, moved, stage.horizon), moved)
+        stage = replace(stage, travel=travel)
+    return [
+        replace(stage, hearths=tuple(hearths), drift=tuple(drift))
+        for drift, *hearths in zip(drifts.tolist(), *paths, strict=True)
+    ]
+
+
+def _grounds(shot: _Shot, views: Sequence[View], step: int) -> list[np.ndarray]:
+    """Return :func:`_free` for each movement of a shot, given the views of every ``step``-th copy."""
+    if step <= 2:
+        free = [_free(view.shares) for view in views]
+    else:  # in a long shot, people move too far from one view to the next
+        free = [_free(embedded_parser()(_picture(copy))) for copy in shot.copies[::2]]
+    apart = VIEW_STEP * min(step, 2)
+    grounds = [np.min(free[i : i + 2], 0) for i in range(len(free))]
+    return [grounds[number // apart] for number in range(len(shot.flows))]
 
 
 def _even_light(frame: np.ndarray) -> np.ndarray:

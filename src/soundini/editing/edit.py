@@ -16,6 +16,7 @@ from soundini.editing.methods import METHODS
 from soundini.editing.plan import Window, plan_windows
 from soundini.editing.window import check_settings, heard_keyframes, stride_of
 from soundini.editing.windows import Edit, WindowStore, run_in_turn
+from soundini.effects.stage import Stage
 from soundini.errors import Message, Option, SoundiniError
 from soundini.events import EditEvent, MaskMade
 from soundini.joint.listening import mean_names
@@ -66,6 +67,11 @@ class FileEdit(Edit):
         effects = tuple(map(Effect.model_validate, asked))
         request = self.request.model_copy(update={"also": effects})
         return replace(self, request=request, also=tuple(also))
+
+    @property
+    def stages(self) -> Sequence[Stage]:
+        """The places of the first sound's effects in each frame. It is empty if they need none."""
+        return (self.motion and self.motion.stages) or ()
 
     @property
     def steps(self) -> int:

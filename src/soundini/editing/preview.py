@@ -10,7 +10,7 @@ from soundini.editing.inputs import load_sounds
 from soundini.editing.methods import preview_recipe
 from soundini.media.video import Video
 from soundini.request.edit import SELF, EditRequest
-from soundini.request.part import part_bounds
+from soundini.request.part import is_quick_to_read, part_bounds
 from soundini.soundtrack.align import align_strength
 
 LEAD = 3.0
@@ -19,13 +19,16 @@ TAIL = 0.5
 """Seconds that are read after it."""
 
 
-def preview_requests(request: EditRequest, count: int) -> list[EditRequest]:
+def preview_requests(request: EditRequest, count: int, *, exact: bool = False) -> list[EditRequest]:
     """Return requests for short parts of an edit, around its loudest moments.
 
     The edit is divided into ``count`` equal stretches, and each gives one part.
 
-    A short edit, and one whose masks are tracked from frame to frame, is returned as it is. So is its sound: it stays where it is
-    in the video. Effects are only drawn, if the models can draw them.
+    A short edit, and one whose masks are tracked from frame to frame, is returned whole. The sound stays where it is in the
+    video. Effects are only drawn, if the models can draw them.
+
+    Args:
+        exact: whether to return a long edit whole too.
     """
     recipe = preview_recipe(request.models, request.recipe)
     request = request.model_copy(update={"recipe": recipe})
@@ -33,7 +36,11 @@ def preview_requests(request: EditRequest, count: int) -> list[EditRequest]:
         first, stop = part_bounds(reader, request.start, request.end)
         times = [float(time) for time in islice(reader.times(), first, stop)]
         tracked = any(alone.recipe.region.track for alone in request.each)
-        if tracked or len(times) < 2 or times[-1] - times[0] < 2 * count * (LEAD + TAIL):
+        short = len(times) < 2 or times[-1] - times[0] < 2 * count * (LEAD + TAIL)
+        # Without a region, the places of effects depend on their whole shot.
+        if not all(alone.mask.has_region for alone in request.each):
+            short |= is_quick_to_read(len(times), reader.info.width, reader.info.height)
+        if exact or tracked or short:
             return [request]
         times.append(2 * times[-1] - times[-2])
         began = times[0]

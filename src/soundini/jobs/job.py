@@ -24,6 +24,7 @@ from soundini.editing.methods import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.files import files_in, home_folder, take_lock, write_durably, write_error
+from soundini.jobs.places import with_stored_places
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
 from soundini.packs.pack import Encoders
@@ -396,6 +397,7 @@ class Job:
                     seconds_between_states,
                     lambda sentence: log.report("damaged", what=sentence),
                 )
+                edit = self._with_places(edit)
                 with closing(run_edit(edit, files, self.record.token)) as events:
                     for event in events:
                         if isinstance(event, StepDone):
@@ -410,6 +412,14 @@ class Job:
                 if not (stopped and self.record.state == "done"):
                     self._note_end(log, None if stopped else error)
                 raise
+
+    def _with_places(self, edit: FileEdit) -> FileEdit:
+        """Return the edit with the places of effects that the job's first run chose."""
+        first, *others = (
+            with_stored_places(alone, self.folder / WINDOWS / f"places-{number}.safetensors")
+            for number, alone in enumerate(edit.each)
+        )
+        return replace(first, also=tuple(others))
 
     def _note_end(self, log: JobLog, error: BaseException | None) -> None:
         """Record how an attempt ended, if possible."""

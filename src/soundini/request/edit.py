@@ -46,6 +46,11 @@ class MaskRequest(Section):
     whole_frame: bool = False
     region: str | None = None
 
+    @property
+    def has_region(self) -> bool:
+        """Whether a part of the picture is chosen."""
+        return any((self.paths, self.box, self.ellipse, self.polygon, self.region))
+
     @field_validator("box", "ellipse", "polygon", "region", mode="before")
     @classmethod
     def _as_text(cls, numbers: Any) -> Any:

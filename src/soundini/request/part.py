@@ -9,6 +9,15 @@ from soundini.errors import ConfigError, Option
 from soundini.media.video import Video
 from soundini.settings_files import parse_seconds
 
+QUICK_FRAMES = 900
+QUICK_PIXELS = 10**9
+"""Pixels of all frames that are read in a few seconds."""
+
+
+def is_quick_to_read(frames: int, width: int, height: int) -> bool:
+    """Return whether a preview can read all of a part, so that its effects are where they are in the edit."""
+    return frames <= QUICK_FRAMES and frames * width * height <= QUICK_PIXELS
+
 
 def part_bounds(reader: Video, start: str | None, end: str | None) -> tuple[int, int | None]:
     """Return the frames ``(first, stop)`` of a part given in frames or seconds.

@@ -18,7 +18,7 @@ from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.media.video import Video
 from soundini.request.edit import SELF, EditRequest, Effect, MaskRequest
-from soundini.request.part import part_bounds
+from soundini.request.part import is_quick_to_read, part_bounds
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile
@@ -27,8 +27,6 @@ _SECONDS_BEFORE = 0.8
 """Seconds of sound before a preview that its loudness depends on."""
 _SECONDS_AFTER = 0.3
 """Seconds after it."""
-_READ_WHOLE = 3 * 10**8
-"""Pixels of all frames of a part up to which a preview reads all of it. Its effect is then where it is in the whole edit."""
 _EIGHT = 8
 
 
@@ -122,7 +120,7 @@ def _preview_request(
     for alone in forms:
         low, high = _with_keyframes(alone, first, low, high, begin, end)
     followed = any(alone.tracks for alone in forms)
-    if not followed and count * facts.width * facts.height <= _READ_WHOLE:
+    if not followed and is_quick_to_read(count, facts.width, facts.height):
         low, high = 0, count
     part = first + low, first + high
     moved = [

@@ -27,7 +27,7 @@ from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.job_runner import cut_edit
 from soundini.web.limits import MIB
-from soundini.web.small_copies import on_small_copy
+from soundini.web.small_copies import on_small_copy, with_original_places
 from soundini.web.uploads import folder_bytes
 
 MAX_SIDE = 960
@@ -143,8 +143,11 @@ class FramePlayer:
 
     def _prepare(self, make_request: Callable[[], EditRequest], folder: Path) -> _NumberedEdit:
         with self._working:
-            request, first = on_small_copy(make_request(), folder.parent.parent / "small")
+            original = make_request()
+            request, first = on_small_copy(original, folder.parent.parent / "small")
             edit = finish(preparing_edit(request, self._models.open(request)))
+            if request is not original:
+                edit = with_original_places(edit, original, first)
             return _NumberedEdit(edit, [first + frame for frame in edit.frames])
 
     def _draw(

@@ -1,19 +1,28 @@
 """Make small copies of large videos, so that their edits are drawn about as fast as they are played."""
 
 import hashlib
+from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from itertools import islice
 from pathlib import Path
 
 import cv2
 
 from soundini.config.section import with_values
+from soundini.editing.edit import FileEdit
+from soundini.editing.files import preparing_edit
+from soundini.effects.stage import Stage
 from soundini.files import write_whole
+from soundini.generators import finish
+from soundini.jobs.places import with_stored_places
 from soundini.masks.masks import read_mask_image
 from soundini.masks.pictures import mask_png
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
+from soundini.packs.pack import Encoders
 from soundini.request.edit import SELF, EditRequest, Effect
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path
@@ -78,6 +87,30 @@ def on_small_copy(request: EditRequest, folder: Path) -> tuple[EditRequest, int]
         )
     changes = {"video": copy, "start": None, "end": None, "also": tuple(effects[1:])}
     return request.model_copy(update={**dict(effects[0]), **changes}), first
+
+
+def with_original_places(edit: FileEdit, original: EditRequest, first: int) -> FileEdit:
+    """Move the effects of an edit on a small copy to the places that they have in the original video.
+
+    Args:
+        first: number in the video of the copy's first frame.
+    """
+    path = edit.request.video.with_suffix(".places")
+    edits = []
+    for alone, request in zip(edit.each, original.each, strict=True):
+        if not request.mask.has_region:
+            alone = with_stored_places(alone, path, partial(_stages, request, edit.pack))
+        if alone.motion is not None:  # the place of a bolt or burst depends on its frame's number
+            strikes = alone.motion.strikes
+            strikes = strikes.where(strikes < 0, strikes + first)
+            alone = replace(alone, motion=replace(alone.motion, strikes=strikes))
+        edits.append(alone)
+    return edits[0].followed_by(edits[1:])
+
+
+def _stages(request: EditRequest, pack: Encoders) -> Sequence[Stage]:
+    with closing(finish(preparing_edit(request, pack))) as edit:
+        return edit.stages
 
 
 def _small_mask(

@@ -11,6 +11,7 @@ import argparse
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
@@ -19,9 +20,12 @@ from pathlib import Path
 import av
 from measuring import machine, run_measured, write_section
 
+from soundini.config.recipe import Recipe
 from soundini.demo import demo_clip
 from soundini.demo.sounds import bubbles, crackle, shower, surf, thunder, wind, write_wav
 from soundini.kinds import KINDS
+from soundini.media.video import Video
+from soundini.media.writer import VideoWriter
 
 SOUNDS = {
     "fire": crackle,
@@ -63,6 +67,18 @@ def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] =
         out.mux(stream.encode(None))
 
 
+def time_encoding(path: Path) -> float:
+    """Return the processor seconds that it takes to write the frames of an edit again."""
+    preset = Recipe().output.x264_preset
+    with Video(path) as video:
+        frames = list(video.frames())
+        began = time.process_time()
+        with VideoWriter(path.with_stem("again"), video.info, preset=preset) as writer:
+            for frame in frames:
+                writer.write(frame.rgb, frame.time, frame.duration)
+    return time.process_time() - began
+
+
 @contextmanager
 def busy_program() -> Iterator[None]:
     """Keep one core busy with another program."""
@@ -85,6 +101,8 @@ def main() -> None:
     rows = []
     processor_seconds = []
     sampling_seconds = []
+    encoding_seconds = []
+    start_seconds = []
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         clip = folder / "clip.mp4"
@@ -97,6 +115,9 @@ def main() -> None:
             command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
             command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
             alone = run_measured(command)
+            encoding_seconds.append(time_encoding(folder / f"{kind}.mp4"))
+            one_frame = [*command, "--end", "1", "--set", "sound.envelope=off"]
+            start_seconds.append(run_measured(one_frame).cpu_seconds)
             drawn = run_measured([*command, "--method", "drawn"])
             sampling_seconds.append(alone.cpu_seconds - drawn.cpu_seconds)
             with busy_program():
@@ -112,6 +133,8 @@ def main() -> None:
             rows.append(f"| {kind} | {' | '.join(figures)} |")
     mean = sum(processor_seconds) / len(processor_seconds)
     sampling_ms = 1000 * sum(sampling_seconds) / len(KINDS) / count
+    encoding_ms = 1000 * sum(encoding_seconds) / len(KINDS) / count
+    start = sum(start_seconds) / len(KINDS)
     x264_ms = 1000 * x264.cpu_seconds / count
     table = "\n".join(rows)
     write_section(
@@ -126,7 +149,8 @@ the processor time with what x264 takes to decode and encode the same frames, he
 |---|---:|---:|---:|---:|---:|
 {table}
 
-The mean is {1000 * mean / count:.0f} ms of processor time a frame.
+The mean is {1000 * mean / count:.0f} ms of processor time a frame, of which encoding takes {encoding_ms:.0f} ms.
+An edit of one frame takes {start:.1f} s, mostly to start, and each further frame {1000 * (mean - start) / (count - 1):.0f} ms.
 `--method drawn` takes {sampling_ms:.0f} ms less: it does not load the diffusion model or sample.
 """,
     )

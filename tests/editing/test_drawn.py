@@ -124,3 +124,17 @@ def test_frames_between_keyframes_have_drops_of_their_own(pack):
     )
     for own, between in zip(every[1:3], third[1:3], strict=True):
         assert np.corrcoef(own.ravel(), between.ravel())[0, 1] > 0.8
+
+
+@pytest.mark.parametrize("size", [(2, 1000), (200, 2)])
+@pytest.mark.parametrize("kind", ["fire", "river", "underwater"])
+def test_a_very_thin_video_is_edited(pack, size, kind):
+    rng = np.random.default_rng(0)
+    frames = np.stack([rng.integers(0, 255, (*size, 3), np.uint8)] * 2)
+    recipe = load_preset("fast").replace(
+        method="drawn", sound__heard_as=kind, sound__envelope="off"
+    )
+    sound = rng.uniform(-0.5, 0.5, 8000)
+    edited = SoundEditor(pack)(frames, sound, sample_rate=16_000, frame_rate=RATE, recipe=recipe)
+    assert edited.frames.shape == frames.shape
+    assert (edited.frames != frames).any()

@@ -172,3 +172,16 @@ def test_a_storm_bends_trees_but_no_walls(part, bends):
     film = [thunderstorm(replace(scene, moment=Moment(time, age=9.0))) for time in range(6)]
     tops = [frame[40:80].mean((0, 2)).argmax() for frame in film]
     assert (max(tops) > 243) == bends
+
+
+@pytest.mark.parametrize(
+    ("part", "around", "shines"),
+    [("other", 0.15, True), ("mountain", 0.15, False), ("building", 0.4, False)],
+)
+def test_a_storm_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
+    picture = np.full((HEIGHT, WIDTH, 3), around, np.float32)
+    picture[CAR] = (1.0, 0.95, 0.7)
+    shares = np.zeros((len(PARTS), HEIGHT, WIDTH), np.float32)
+    shares[PARTS.index(part)] = 1
+    scene = replace(street(), picture=picture, layers=Layers(shares, picture))
+    assert (thunderstorm(scene)[CAR].mean() > 0.45) == shines

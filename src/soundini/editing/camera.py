@@ -296,6 +296,7 @@ def _movement(
     above = (np.arange(rows) + 0.5)[:, None] / rows - np.clip(place[0], 0, 1)
     aside = (np.arange(columns) + 0.5) * aspect / columns - np.clip(place[1], 0, aspect)
     near = ground * np.exp(-((above / STRIP[0]) ** 2) - (aside / STRIP[1]) ** 2)
+    near += 1e-30  # in a very wide picture, all places of the grid are far away
     rights, downs = np.moveaxis(flow.astype(np.float32), -1, 0)
     right = _weighted_median(rights, near)
     down = _weighted_median(downs, near)

@@ -34,6 +34,9 @@ FADE_IN = 0.1
 """Strength of the sound up to which an effect fades in. Otherwise it would jump after silence."""
 LONGEST_SIDE = 1920
 """Longer side in pixels of the largest picture that effects are drawn into."""
+SHORTEST_SIDE = 16
+LARGEST_ASPECT = 16
+"""A picture with fewer pixels on a side, or a larger ratio of its sides, is stretched while effects are drawn into it."""
 SHUTTER = 0.5
 """Share of a frame's time for which the shutter is open, if several moments are averaged."""
 PIXELS_AT_ONCE = 8_000_000
@@ -67,7 +70,8 @@ def draw_frames(
     """
     height, width = frames[0].shape[:2]
     scale = _drawing_scale(recipe, box, (height, width))
-    size = (round(width * scale), round(height * scale))
+    shortest = max(SHORTEST_SIDE, round(scale * max(height, width) / LARGEST_ASPECT))
+    size = (max(shortest, round(width * scale)), max(shortest, round(height * scale)))
     region_size = (round(box.height * scale), round(box.width * scale))
     count = recipe.effect.exposures
     exposures = [

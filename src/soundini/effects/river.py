@@ -135,12 +135,7 @@ def river(scene: Scene) -> np.ndarray:
     right, down = scene.moment.heading or (0.0, 1.0)
     downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
     lift, surface = _running(scene, plane, course, downstream)
-    lift *= smoothstep(depth / scene.unit, -10, 30)
-    if not basin.own and not basin.in_front:
-        lift += 0.3 * np.maximum(depth, 0)
-    rows = np.arange(count, dtype=np.float32)[:, None]
-    lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
-    seen = nearest_points(rows - lift * plane.near[:, None])
+    seen = _seen_rows(scene, basin, lift, depth)
     surface = as_seen(surface, seen)
     depth = as_seen(depth, seen) / scene.unit
     cover = covered(scene, basin, seen, smoothstep(depth, 0, 4))
@@ -160,6 +155,17 @@ def river(scene: Scene) -> np.ndarray:
     for stone in stones:
         stone.draw(filled, colour, opacity, standing)
     return filled
+
+
+def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
+    """Return the row of the surface that each pixel shows when waves lift it. All fields are ``[r, w]``."""
+    count = len(lift)
+    lift = lift * smoothstep(depth / scene.unit, -10, 30)
+    if not basin.own and not basin.in_front:
+        lift += 0.3 * np.maximum(depth, 0)
+    rows = np.arange(count, dtype=np.float32)[:, None]
+    lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
+    return nearest_points(rows - lift * basin.near[:count, None])
 
 
 def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:

@@ -62,11 +62,11 @@ def _read(path: Path) -> Sequence[Stage]:
     return []
 
 
-def _stage(fields: dict[str, Any], maps: Sequence[SceneMap]) -> Stage:
-    tuples = {name: tuple(value) for name, value in fields.items() if isinstance(value, list)}
-    return replace(
-        Stage(**fields | tuples),
-        open=maps[fields["open"]],
-        low=maps[fields["low"]],
-        hearths=tuple(Hearth(**hearth) for hearth in fields["hearths"]),
-    )
+def _stage(stored: dict[str, Any], maps: Sequence[SceneMap]) -> Stage:
+    fields: dict[str, Any] = {
+        name: tuple(v) if isinstance(v, list) else v for name, v in stored.items()
+    }
+    fields["open"] = maps[stored["open"]]
+    fields["low"] = maps[stored["low"]]
+    fields["hearths"] = tuple(Hearth(**hearth) for hearth in stored["hearths"])
+    return Stage(**fields)

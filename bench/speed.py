@@ -68,7 +68,7 @@ def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] =
 
 
 def time_encoding(path: Path) -> float:
-    """Return the processor seconds that it takes to write the frames of an edit again."""
+    """Encode a video again, and return the processor seconds without decoding."""
     preset = Recipe().output.x264_preset
     with Video(path) as video:
         frames = list(video.frames())

@@ -4,8 +4,7 @@ import torch.nn.functional as F
 from torch import nn
 
 from soundini.errors import ConfigError
-from soundini.lab.metrics import CLASSES, I3D
-from soundini.perceptual.distances import pad_same
+from soundini.lab.metrics import CLASSES, I3D, pad_same
 from soundini.weights.files import layout_of
 
 

@@ -159,7 +159,7 @@ def _stages_of(shot: _Shot, moved: Sequence[tuple[float, float]]) -> list[Stage]
 
 
 def _grounds(shot: _Shot, views: Sequence[View], step: int) -> list[np.ndarray]:
-    """Return :func:`_free` for each movement of a shot, given the views of every ``step``-th copy."""
+    """Return where no figures move between each frame and the next. ``views`` show every ``step``-th copy."""
     if step <= 2:
         free = [_free(view.shares) for view in views]
     else:  # in a long shot, people move too far from one view to the next

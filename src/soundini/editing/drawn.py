@@ -35,8 +35,9 @@ FADE_IN = 0.1
 LONGEST_SIDE = 1920
 """Longer side in pixels of the largest picture that effects are drawn into."""
 SHORTEST_SIDE = 16
+"""Fewest pixels on a side of the picture that effects are drawn into."""
 LARGEST_ASPECT = 16
-"""A picture with fewer pixels on a side, or a larger ratio of its sides, is stretched while effects are drawn into it."""
+"""Largest ratio of that picture's sides. A thinner frame is stretched for drawing."""
 SHUTTER = 0.5
 """Share of a frame's time for which the shutter is open, if several moments are averaged."""
 PIXELS_AT_ONCE = 8_000_000
@@ -68,17 +69,12 @@ def draw_frames(
         first: number of the first frame. Scenes are parsed in groups of six frames, counted from 0.
         before: the frame before the first. The parts of the scene continue from it without a jump.
     """
-    height, width = frames[0].shape[:2]
-    scale = _drawing_scale(recipe, box, (height, width))
-    shortest = max(SHORTEST_SIDE, round(scale * max(height, width) / LARGEST_ASPECT))
-    size = (max(shortest, round(width * scale)), max(shortest, round(height * scale)))
+    scale = _drawing_scale(recipe, box, frames[0].shape[:2])
+    size = _drawing_size(frames[0], scale)
     region_size = (round(box.height * scale), round(box.width * scale))
-    count = recipe.effect.exposures
     exposures = [
-        motion.later(SHUTTER * (number / count - 0.5 * (1 - 1 / count))).moments(
-            region_size, size[1]
-        )
-        for number in range(count)
+        motion.later(offset).moments(region_size, size[1])
+        for offset in _shutter_offsets(recipe.effect.exposures)
     ]
     levels = strength.tolist()
     audible = [i for i, level in enumerate(levels) if level > 0 and masks[i].any()]
@@ -99,9 +95,7 @@ def draw_frames(
         stage = motion.stages[i] if motion.stages else None
         drawn = _draw_effects(picture, parts, _resized(masks[i], size), effects, recipe, stage)
         if drawn.shape != frames[i].shape:
-            change = cv2.subtract(drawn, picture, dtype=cv2.CV_16S)
-            change = cv2.resize(change, (width, height), interpolation=cv2.INTER_CUBIC)
-            drawn = cv2.add(frames[i], change, dtype=cv2.CV_8U)
+            drawn = _add_enlarged_change(frames[i], picture, drawn)
         return blend(frames[i], drawn, opacity(levels[i], masks[i], recipe))
 
     with one_thread(), ThreadPoolExecutor(_frames_at_once(size[0] * size[1])) as pool:
@@ -125,6 +119,24 @@ def _drawing_scale(recipe: Recipe, box: Box, frame_size: tuple[int, int]) -> flo
     """Return the size at which effects are drawn, as a share of the native size."""
     detail = recipe.region.detail / max(box.width, box.height)
     return min(1.0, detail, LONGEST_SIDE / max(frame_size))
+
+
+def _drawing_size(frame: np.ndarray, scale: float) -> tuple[int, int]:
+    """Return the width and height at which effects are drawn into a frame."""
+    height, width = frame.shape[:2]
+    shortest = max(SHORTEST_SIDE, round(scale * max(height, width) / LARGEST_ASPECT))
+    return max(shortest, round(width * scale)), max(shortest, round(height * scale))
+
+
+def _shutter_offsets(count: int) -> list[float]:
+    """Spread exposures evenly around a frame's time, in frames."""
+    return [SHUTTER * (number / count - 0.5 * (1 - 1 / count)) for number in range(count)]
+
+
+def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
+    change = cv2.subtract(after, before, dtype=cv2.CV_16S)
+    change = cv2.resize(change, frame.shape[1::-1], interpolation=cv2.INTER_CUBIC)
+    return cv2.add(frame, change, dtype=cv2.CV_8U)
 
 
 def _frames_at_once(pixels: int) -> int:
@@ -153,7 +165,7 @@ def _draw_effects(
 ) -> np.ndarray:
     """Draw effects into one picture. Each is a name, an amount, and the moments to average."""
     source = np.divide(picture, 255, dtype=np.float32)
-    matte = mask if mask.min() == 1 else matte_of(np.minimum(1, FULL_MASK * mask), recipe.seed)
+    matte = matte_of(np.minimum(1, FULL_MASK * mask), recipe.seed)
     drawn = source
     layers = Layers(parts, source)
     for name, amount, moments in effects:

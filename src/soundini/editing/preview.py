@@ -35,12 +35,7 @@ def preview_requests(request: EditRequest, count: int, *, exact: bool = False) -
     with Video(request.video) as reader:
         first, stop = part_bounds(reader, request.start, request.end)
         times = [float(time) for time in islice(reader.times(), first, stop)]
-        tracked = any(alone.recipe.region.track for alone in request.each)
-        short = len(times) < 2 or times[-1] - times[0] < 2 * count * (LEAD + TAIL)
-        # Without a region, the places of effects depend on their whole shot.
-        if not all(alone.mask.has_region for alone in request.each):
-            short |= is_quick_to_read(len(times), reader.info.width, reader.info.height)
-        if exact or tracked or short:
+        if exact or _is_read_whole(request, reader, times, count):
             return [request]
         times.append(2 * times[-1] - times[-2])
         began = times[0]
@@ -62,6 +57,16 @@ def preview_requests(request: EditRequest, count: int, *, exact: bool = False) -
         end = min(int(np.searchsorted(times, moment + TAIL)) + 1, len(middles))
         parts.append(_part(request, first + start, first + end, times[start] - began, offsets))
     return parts
+
+
+def _is_read_whole(request: EditRequest, reader: Video, times: list[float], count: int) -> bool:
+    if any(alone.recipe.region.track for alone in request.each):
+        return True
+    if len(times) < 2 or times[-1] - times[0] < 2 * count * (LEAD + TAIL):
+        return True
+    # Without a region, the places of effects depend on their whole shot.
+    needs_shot = not all(alone.mask.has_region for alone in request.each)
+    return needs_shot and is_quick_to_read(len(times), reader.info.width, reader.info.height)
 
 
 def _part(

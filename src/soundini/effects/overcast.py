@@ -28,7 +28,7 @@ USUAL_BRIGHTNESS = 0.42
 """Mean of a picture taken on a usual day."""
 
 DUSK = (0.28, 0.38)
-"""Mean light of a picture up to which bright, warm places are lamps, and from which they are sunlit."""
+"""Mean light of a picture at dusk and by day. By day, bright places count as sunlit, not as lamps."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -159,7 +159,7 @@ def _grey_water(scene: Scene, faded: np.ndarray, fade: float, colour: np.ndarray
 
 
 def _keep_lamps(scene: Scene, dark: np.ndarray, base: np.ndarray, usual: float) -> np.ndarray:
-    """Keep the light of fires and lamps in a dark scene: what is bright and warm, unlike snow, shirts and sunny rocks."""
+    """Keep fires and lamps bright in a dark scene. They are recognised by their warm colour."""
     brightest = max(0.6, 2.2 * usual)
     dusk = 1 - float(smoothstep(usual, *DUSK))
     if dusk == 0 or float(base.max()) < brightest - 0.2:

@@ -18,7 +18,7 @@ from soundini.jobs.store import read_sealed, write_sealed
 def with_stored_places(
     edit: FileEdit, path: Path, choose: Callable[[], Sequence[Stage]] | None = None
 ) -> FileEdit:
-    """Return the edit by one sound with the places in a file. A missing or damaged file is written first.
+    """Load the places of one sound's effects into its edit. If the file is missing or damaged, write it first.
 
     Args:
         choose: returns the places to write. By default they are the edit's own.

@@ -14,7 +14,6 @@ from torch import Tensor, nn
 from torchvision.ops import FrozenBatchNorm2d
 
 from soundini.errors import ConfigError
-from soundini.perceptual.distances import pad_same
 
 _DETAIL_SIDE = 128
 """Longer side in pixels at which detail is compared."""
@@ -282,6 +281,15 @@ class I3D(nn.Module):
                 x = F.max_pool3d(pad_same(x, kernel, stride), kernel, stride)
             x = layer(x)
         return x.mean((0, 2, 3, 4))
+
+
+def pad_same(x: Tensor, kernel: tuple[int, ...], stride: tuple[int, ...]) -> Tensor:
+    """Pad with zeros, like ``SAME`` in TensorFlow."""
+    pads: list[int] = []
+    for size, k, s in zip(reversed(x.shape[2:]), reversed(kernel), reversed(stride), strict=True):
+        total = max((-(-size // s) - 1) * s + k - size, 0)
+        pads += [total // 2, total - total // 2]
+    return F.pad(x, pads)
 
 
 class _Unit(nn.Module):

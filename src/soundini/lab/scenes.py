@@ -1,6 +1,7 @@
 """Train the scene parser on photographs with label maps."""
 
 from collections.abc import Iterator
+from functools import cached_property
 from pathlib import Path
 
 import cv2
@@ -23,7 +24,7 @@ _LABELS_SUFFIX = "_labels.png"
 _FROZEN_STAGES = 3
 """Number of the backbone's stages, up to stride 8, that keep their ImageNet weights. This halves the time."""
 _LOSS_WEIGHTS = {"person": 1.4, "animal": 1.4, "vehicle": 1.4}
-"""Loss weights of rare parts. All others have a weight of 1. Larger ones leave a rim around figures."""
+"""Loss weights of rare parts. All others have a weight of 1."""
 _FIGURE_PARTS = [PARTS.index(part) for part in ("person", "animal", "vehicle")]
 _MIN_FIGURE_PIXELS = 4000
 _PASTED_SIDE = (0.15, 0.8)
@@ -50,7 +51,10 @@ class LabelledScenes:
             raise MediaError(
                 "{folder} has no NAME.jpg with a NAME_labels.png next to it", folder=folder
             )
-        self._figures = [figure for scene in self._scenes for figure in _whole_figures(*scene)]
+
+    @cached_property
+    def _figures(self) -> list[np.ndarray]:
+        return [figure for scene in self._scenes for figure in _whole_figures(*scene)]
 
     def crops(
         self, count: int, size: int, rng: np.random.Generator, pasted: float = 0.0

@@ -24,15 +24,6 @@ SCALE_CHANNELS = tuple(_STAGES[stage][1] for stage in _LAST_STAGES)
 """Channels at strides 2, 4, 8, 16 and 32."""
 
 
-def pad_same(x: Tensor, kernel: tuple[int, ...], stride: tuple[int, ...]) -> Tensor:
-    """Pad with zeros, like ``SAME`` in TensorFlow."""
-    pads: list[int] = []
-    for size, k, s in zip(reversed(x.shape[2:]), reversed(kernel), reversed(stride), strict=True):
-        total = max((-(-size // s) - 1) * s + k - size, 0)
-        pads += [total // 2, total - total // 2]
-    return F.pad(x, pads)
-
-
 class _Strided(nn.Conv2d):
     """A convolution with the uneven padding of ``SAME`` in TensorFlow."""
 

@@ -135,16 +135,18 @@ def dots(
     Shape:
         ``places``: rows and columns, ``[N, 2]``; ``strengths``: ``[N]``, in [0, 1].
     """
-    field = np.zeros(size, np.float32)
-    whole = np.floor(places)
-    share = places - whole
-    for dy in (0, 1):
-        for dx in (0, 1):
-            corner = (whole + np.array([dy, dx])).astype(int)
-            weight = np.abs(1 - dy - share[:, 0]) * np.abs(1 - dx - share[:, 1])
-            inside = ((corner >= 0) & (corner < np.array(size))).all(1)
-            np.add.at(field, tuple(corner[inside].T), (weight * strengths)[inside])
     sigma = max(radius, 0.35)
-    field = blur(field, sigma)
-    field *= 0.8 * 2 * np.pi * sigma**2
+    # A dot is as wide as the blur of its pixel, so that it is as bright between two pixels as on one.
+    width = math.sqrt(sigma**2 + 1 / 6)
+    reach = math.ceil(_BLUR_REACH * width)
+    pixels = np.round(places).astype(int)[..., None] + np.arange(-reach, reach + 1)
+    weights = np.exp(-0.5 * ((pixels - places[..., None]) / width) ** 2)
+    weights /= weights.sum(-1, keepdims=True)
+    inside = pixels.clip(0, np.array(size)[:, None] - 1)
+    weights *= inside == pixels
+    light = 0.8 * 2 * np.pi * sigma**2 * strengths[:, None, None]
+    stamps = light * weights[:, 0, :, None] * weights[:, 1, None]
+    field = np.zeros(size, np.float32)
+    index = inside[:, 0, :, None] * size[1] + inside[:, 1, None]
+    np.add.at(field.ravel(), index.ravel(), stamps.astype(np.float32).ravel())
     return np.clip(field, 0, 1, out=field)

@@ -83,14 +83,13 @@ class _Gas:
         self.flow = np.zeros((high, wide, 2), np.float32)
         rows = np.arange(high, dtype=np.float32)[:, None, None]
         self.held = 0.98 * np.clip((rows - 1) / 10, 0, 1) * np.clip((high - rows) / 3, 0, 1)
-        self.waves = np.stack(
-            np.broadcast_arrays(np.fft.rfftfreq(wide)[None], np.fft.fftfreq(high)[:, None]), -1
-        ).astype(np.float32)
-        self.length = np.maximum((self.waves**2).sum(-1, keepdims=True), 1e-9)
+        waves = np.fft.fftfreq(wide) + 1j * np.fft.fftfreq(high)[:, None]
+        self.turns = (waves**2 / np.maximum(np.abs(waves) ** 2, 1e-9)).astype(np.complex64)
         self.across = np.arange(FLAME_COLUMNS, dtype=np.float32)[None] / FLAME_COLUMNS
         below = np.arange(FLAME_ROWS, dtype=np.float32)[:, None] - (FLAME_ROWS - FLAME_FOOT - 2)
         aside = self.across - 0.5
-        self.bed = np.exp(-((aside / 0.26) ** 2) - (below / np.where(below > 0, 7, 10)) ** 2)
+        depth = np.where(below > 0, np.float32(7), np.float32(10))
+        self.bed = np.exp(-((aside / 0.26) ** 2) - (below / depth) ** 2)
 
     def step(self, time: float) -> np.ndarray:
         """Carry, heat, cool and lift the gas. Then remove what would compress it from the flow."""
@@ -102,7 +101,6 @@ class _Gas:
             for k in range(5)
         )
         self.heat += 0.75 * np.maximum(self.bed * (0.95 + 0.16 * burning) - self.heat, 0)
-        self.heat = self.heat.astype(np.float32)
         flow = _carry(self.flow, self.flow, GAS.draught / 2, cv2.INTER_LINEAR)
         curl = _slope(flow[..., 1], 1, 0) - _slope(flow[..., 0], 0, 1)
         right = _slope(np.abs(curl), 1, 0)
@@ -110,18 +108,26 @@ class _Gas:
         sharper = GAS.curl * curl / (np.hypot(right, down) + 1e-3)
         flow[..., 0] += sharper * down
         flow[..., 1] -= sharper * right + GAS.lift * cv2.resize(self.heat, flow.shape[1::-1])
-        waves = np.fft.rfft2(flow * self.held, axes=(0, 1))
-        compressed = np.add(*np.split(waves * self.waves, 2, -1)) / self.length
-        waves = waves - compressed * self.waves
-        self.flow = np.fft.irfft2(waves, flow.shape[:2], axes=(0, 1)).astype(np.float32)
+        self.flow = self._incompressible(flow * self.held)
         return np.clip(self.heat, 0, 1)
+
+    def _incompressible(self, flow: np.ndarray) -> np.ndarray:
+        """Remove the divergence of a flow.
+
+        With the flow as a complex field w, its spectrum becomes (W(k) - (k / |k|)² conj(W(-k))) / 2.
+        """
+        spectrum = cv2.dft(flow).view(np.complex64)[..., 0]
+        opposite = np.roll(spectrum[::-1, ::-1], (1, 1), (0, 1))
+        kept = (spectrum - self.turns * opposite.conj()) / 2
+        kept[0, 0] = spectrum[0, 0]  # the mean flow
+        return cv2.idft(kept[..., None].view(np.float32), flags=cv2.DFT_SCALE)
 
 
 def _carry(values: np.ndarray, flow: np.ndarray, draught: float, how: int) -> np.ndarray:
     rows = np.arange(len(values), dtype=np.float32)[:, None]
     columns = np.arange(values.shape[1], dtype=np.float32)
     y = rows - flow[..., 1] + np.float32(draught)
-    return cv2.remap(values, columns - flow[..., 0], y, how)
+    return cv2.remap(values, columns - flow[..., 0], y, how, borderMode=cv2.BORDER_REPLICATE)
 
 
 def _slope(field: np.ndarray, right: int, down: int) -> np.ndarray:

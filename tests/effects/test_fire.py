@@ -158,3 +158,11 @@ def test_of_a_row_of_vehicles_one_burns():
     flames = (drawn[..., 0] - drawn[..., 2] > 0.4).sum(0)
     assert flames[:100].max() > 8
     assert flames[130:].max() == 0
+
+
+def test_the_middle_of_a_large_fire_is_no_flat_patch():
+    dark = np.full((360, 480, 3), 0.1, np.float32)
+    drawn = fire(Scene(dark, unknown(dark), np.ones((360, 480), np.float32), 1.0, 0))
+    flames = drawn[..., 0] > 0.9
+    assert flames.mean() > 0.1
+    assert (drawn[..., 2][flames] > 0.68).mean() < 0.1

@@ -105,6 +105,12 @@ def test_a_bolt_strikes_from_the_sky_and_fades():
     assert min((bolt & other).sum() for other in others) < 0.5 * bolt.sum()
 
 
+def test_a_bolt_is_gone_within_a_second():
+    bolt = thunderstorm(street(moment=Moment(strike=3))).min(-1) > 0.95
+    soon, later = (thunderstorm(street(moment=Moment(age=age, strike=3))) for age in (0.8, 5.0))
+    assert (soon - later)[bolt].mean() < 0.1
+
+
 def test_a_strike_flashes_once():
     """Strikes come up to three times a second, and more flashes than that are not safe."""
     light = [
@@ -185,3 +191,15 @@ def test_a_storm_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
     shares[PARTS.index(part)] = 1
     scene = replace(street(), picture=picture, layers=Layers(shares, picture))
     assert (thunderstorm(scene)[CAR].mean() > 0.45) == shines
+
+
+@pytest.mark.parametrize("strike", range(6))
+def test_in_a_room_a_whole_bolt_strikes_beside_a_person(strike):
+    picture = np.full((HEIGHT, WIDTH, 3), 0.3, np.float32)
+    parts = np.full((HEIGHT, WIDTH), PARTS.index("other"))
+    parts[10:, 60:140] = PARTS.index("person")
+    shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
+    scene = street(layers=Layers(shares, picture), moment=Moment(strike=strike))
+    bolt = thunderstorm(replace(scene, picture=picture)).min(-1) > 0.9
+    assert bolt[: HEIGHT // 2].any(1).mean() > 0.7
+    assert not bolt[15:, 65:135].any()

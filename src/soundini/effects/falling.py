@@ -40,13 +40,13 @@ class Falling:
 
 
 RAIN_DROPS = (
-    Falling("far", 4.5, 9, 0.32, speed=0.45, brightness=0.30, hidden=0.95),
-    Falling("middle", 13, 22, 0.45, speed=0.8, brightness=0.36, hidden=0.5),
-    Falling("near", 60, 50, 0.8, speed=1.3, brightness=0.34, hidden=0.0),
+    Falling("far", 5.5, 16, 0.32, speed=0.45, brightness=0.24, hidden=0.95),
+    Falling("middle", 15, 36, 0.45, speed=0.8, brightness=0.36, hidden=0.5),
+    Falling("near", 55, 75, 0.8, speed=1.3, brightness=0.38, hidden=0.0),
 )
 STORM_DROPS = (
-    Falling("far", 4.5, 14, 0.34, speed=0.6, brightness=0.2, hidden=0.95),
-    Falling("middle", 12, 38, 0.5, speed=0.9, brightness=0.3, hidden=0.75),
+    Falling("far", 5.5, 18, 0.34, speed=0.6, brightness=0.16, hidden=0.95),
+    Falling("middle", 15, 42, 0.5, speed=0.9, brightness=0.24, hidden=0.75),
     Falling("near", 55, 85, 0.8, speed=1.3, brightness=0.27, hidden=0.0),
 )
 FLAKES = (

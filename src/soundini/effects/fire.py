@@ -54,8 +54,12 @@ class FlameLook:
         long: length of a vehicle, relative to its height.
         inside: share of the heat that a burning vehicle hides, because it burns inside.
         smoke: share of the picture that smoke hides at the full amount.
+        soot: the same for a burning vehicle.
         bend: how far the air bends flames, units.
         mirrored: brightness of flames that water mirrors.
+        streak: height and width of cooler streaks in the flames, units.
+        cooled: share of the heat that they lack.
+        rise: their speed, units a second.
     """
 
     light: tuple[float, float, float] = (1.0, 0.52, 0.18)
@@ -77,11 +81,21 @@ class FlameLook:
     long: float = 2.8
     inside: float = 0.12
     smoke: float = 0.35
+    soot: float = 0.8
     bend: float = 14.0
     mirrored: float = 0.9
+    streak: tuple[float, float] = (48.0, 16.0)
+    cooled: float = 0.27
+    rise: float = 330.0
 
 
 LOOK = FlameLook()
+
+COOLEST = 0.08
+"""Heat below which a flame is not seen."""
+
+STREAK_STEP = 3.0
+"""Units between the places at which streaks are computed."""
 
 
 @dataclass(frozen=True)
@@ -108,19 +122,33 @@ def fire(scene: Scene) -> np.ndarray:
     heat = _heat(scene, flames)
     coarse = scene.coarse(heat)
     lit = _lit(scene, coarse, _charred(scene, flames), _on_water(scene, flames, coarse))
-    height, width = scene.size
-    colour = heat_colour(
-        0.3 + 0.75 * shrink(heat, (max(1, width // 2), max(1, height // 2))) ** 1.4
-    )
     if not scene.has_region:
         for number, hearth in enumerate(scene.places.hearths):
             if hearth.bare:
                 draw_wood(lit, scene, hearth, number)
-    lit = blend(lit, scene.enlarged(colour), 0.93 * smoothstep(heat, 0.08, 0.55))
+    _draw_flames(lit, scene, heat)
     lit = screen(lit, tint(_sparks(scene, flames), np.array(LOOK.spark)))
     if float(scene.veil.min()) >= 0.5:
         return lit
     return blend(scene.picture, lit, np.minimum(2 * scene.veil, 1))
+
+
+def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray) -> None:
+    """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
+    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
+    if not wide:
+        return
+    box = np.s_[top : top + high, left : left + wide]
+    step = max(1, round(STREAK_STEP * scene.unit))
+    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
+    rows += LOOK.rise * scene.unit * scene.moment.time
+    cell = LOOK.streak[0] * scene.unit, LOOK.streak[1] * scene.unit
+    streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)
+    cooled = cv2.resize(1 - LOOK.cooled * smoothstep(streaks, 0.75, 0.2), (wide, high))
+    cooled *= heat[box]
+    half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
+    colour = cv2.resize(heat_colour(0.3 + 0.75 * half**1.4), (wide, high))
+    picture[box] = blend(picture[box], colour, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
 
 
 def _charred(scene: Scene, flames: Flames) -> np.ndarray:
@@ -246,7 +274,8 @@ def _smoke(scene: Scene, heat: np.ndarray) -> np.ndarray:
     puffs = scene.noise("smoke", cell, scene.coarse_places, speed=0.25, period=2.5)
     plume = 1 - np.exp(-rising)
     billows = smoothstep(plume + puffs - 0.6, 0, 1)
-    return LOOK.smoke * scene.amount * np.minimum(4 * plume, 1) * billows
+    thickest = LOOK.soot if _burning_vehicle(scene) else LOOK.smoke
+    return thickest * scene.amount * np.minimum(4 * plume, 1) * billows
 
 
 def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
@@ -258,7 +287,8 @@ def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
     places = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
     light = (1.5 * (1 - age) * scene.amount).ravel()
     sparks = dots(scene.size, places, light, 0.8 * scene.unit)
-    return sparks + blur(sparks, 2.5 * scene.unit)
+    sparks += dots(scene.size, places, 0.1 * light, 2.6 * scene.unit)
+    return sparks
 
 
 def _flames(scene: Scene) -> Flames:
@@ -318,8 +348,8 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
     below = np.arange(LOOK.flames) % 3 != 1
     aside = 0.2 * side + np.where(below, 0.8, 0.6) * along
-    feet = np.where(below, 1.05, 0.5 * lots[:, 0])
-    heights = np.where(below, 1.5 + 0.6 * side * along, 2.5 - 0.8 * along**2) * (high + 0.15 * wide)
+    feet = np.where(below, 0.8 + 0.3 * lots[:, 1], 0.5 * lots[:, 0])
+    heights = np.where(below, 1.4 + 0.6 * side * along, 3.1 - 1.2 * along**2) * (high + 0.15 * wide)
     heights = np.minimum(heights * (0.7 + 0.6 * lots[:, 2]), 0.7 * height)
     feet = np.stack([row + high * feet, column + wide * aside], 1)
     return Flames(feet, heights * _growth(scene, lots), lots)

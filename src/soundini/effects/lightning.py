@@ -3,10 +3,10 @@
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, lerp
+from soundini.effects.canvas import blur
 from soundini.effects.scene import Scene
 
-STRIKE_PLACES = 9
+STRIKE_PLACES = 15
 """Places along the horizon that a bolt can strike."""
 
 FADES = ((0.6, 0.1), (0.4, 0.5))
@@ -15,8 +15,20 @@ FADES = ((0.6, 0.1), (0.4, 0.5))
 SMALL_SKY = 0.12
 """Share of the picture below which the sky is too small for a bolt."""
 
-BOLT_WIDTH = 2.4
+BOLT_WIDTH = 2.8
 """Units."""
+
+BOLT_REACH = 0.12
+"""Distance to which the branches of a bolt reach on either side, picture heights."""
+
+LEAN = 0.06
+"""Deviation of a bolt's top from the column that it strikes, picture heights."""
+
+HIGHEST_FOOT = 0.62
+"""Row that a bolt comes down to at least, picture heights."""
+
+HALOS = ((0.9, 0.8), (1.8, 4.0))
+"""Brightness and width of the lights around a bolt. Widths are coarse places in a picture of 540 rows."""
 
 
 def brightness(age: float) -> float:
@@ -33,41 +45,56 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
     Shape:
         the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
     """
-    height, width = scene.size
-    layers = scene.layers
+    height = scene.size[0]
     rng = scene.draws("strike", scene.moment.strike).rng
-    # It strikes where much sky was in sight at that moment, and stays there in the scene.
-    moved = scene.moment.since[0]
-    places = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
-    then = (0.1 + 0.8 * places) * width
-    clear = scene.places.open.at(0.0, (then - scene.moment.camera[0] + moved) / height)
-    clear = clear * (0.15 + np.sin(np.pi * places))  # at the sides it is soon out of sight
-    column = float(then[np.argmax(clear * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
-    behind = sky * scene.matte
-    if scene.places.sky < SMALL_SKY or float(behind[::8, ::8].mean()) < 0.01:
-        # Without sky it strikes the scene itself, behind people. In a room it is only seen through what is far.
-        far = scene.enlarged(scene.coarse_parts("sky", "plants", "building", "mountain"))
-        far *= (1 - layers.front) * (layers.nearness == 0)
-        behind = scene.matte * lerp(1 - layers.front, far, scene.closed)
-    foot = max(layers.horizon, 0.5 * height)
-    if float(behind[::8, ::8].max()) < 0.02:
-        column = float(rng.choice([-0.2, 1.2]) * width)
-        bolt = np.zeros(scene.size, np.float32)
-    else:
-        top = complex(column + rng.normal(0, 0.12) * height, -0.05 * height)
-        canvas = np.zeros(scene.size, np.uint8)
-        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
-        bolt = canvas / np.float32(255)
-        halo = scene.enlarged(0.9 * blur(scene.coarse(bolt), 0.7))
-        bolt *= 1.6
-        bolt += halo
-        bolt *= behind
+    column = _column(scene, rng)
+    foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
+    top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
+    canvas = np.zeros(scene.size, np.uint8)
+    _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
+    bolt = _with_halo(scene, canvas / np.float32(255), _backdrop(scene, sky))
     rows, columns = scene.coarse_places
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
-    # What faces the bolt is lit, the other side of things is not.
-    solid = scene.coarse(layers.front)
+    return bolt, scene.enlarged(glow.astype(np.float32)), _side_light(scene, column)
+
+
+def _column(scene: Scene, rng: np.random.Generator) -> float:
+    """Choose where a bolt strikes: where the view was open at that moment. It stays there in the scene."""
+    height, width = scene.size
+    moved = scene.moment.since[0]
+    places = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
+    then = (0.08 + 0.84 * places) * width
+    middles = (then - scene.moment.camera[0] + moved) / height
+    clear = scene.places.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
+    worth = clear**2 * (0.3 + np.sin(np.pi * places))  # at the sides it is soon out of sight
+    return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
+
+
+def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
+    """Return where a bolt can be seen: in the sky, or behind figures if there is too little of it."""
+    behind = sky * scene.matte
+    if scene.places.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
+        return behind
+    return scene.matte * (1 - scene.layers.front)
+
+
+def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:
+    """Hide a bolt behind things, and add its halo. The wide part of the halo shines over them."""
+    bolt *= backdrop
+    coarse = scene.coarse(bolt)
+    halo = sum(light * blur(coarse, sigma * scene.unit) for light, sigma in HALOS)
+    bolt *= 2
+    bolt += scene.enlarged(np.asarray(halo))
+    return bolt
+
+
+def _side_light(scene: Scene, column: float) -> np.ndarray:
+    """Return how far a bolt lights the scene. What faces it is lit, the other side of things is not."""
+    width = scene.size[1]
+    _, columns = scene.coarse_places
+    solid = scene.coarse(scene.layers.front)
     green = scene.coarse(cv2.extractChannel(scene.picture, 1))
     away = np.tanh((column - columns) / (0.25 * width)).astype(np.float32)
     edge = cv2.Sobel(blur(solid, 2), cv2.CV_32F, 1, 0)
@@ -75,7 +102,7 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
     turned = 2.4 * cv2.erode(solid, np.ones((3, 3))) * edge + np.clip(relief, -0.3, 0.3)
     lit = 0.4 + 2.4 * np.exp(-np.abs(columns - column) / (0.5 * width))
     lit *= np.clip(1 - 1.4 * away * turned, 0.2, 1.9)
-    return bolt, scene.enlarged(glow.astype(np.float32)), scene.enlarged(lit.astype(np.float32))
+    return scene.enlarged(lit.astype(np.float32))
 
 
 def _draw_bolt(
@@ -96,7 +123,7 @@ def _draw_bolt(
         points = np.insert(points, np.arange(1, len(points)), halves)
     corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
     for part in range(0, len(points) - 1, 8):
-        taper = 1 - (0.75 if depth else 0.2) * part / len(points)
+        taper = 1 - (0.75 if depth else 0.55) * part / len(points)
         level = light * taper * min(1.0, thickness * taper)
         width = max(1, round(thickness * taper))
         cv2.polylines(canvas, [corners[part : part + 9]], False, level, width, cv2.LINE_AA, 3)

@@ -55,6 +55,7 @@ class RiverLook:
         standing: length and strength of waves that stand in the stream.
         running: length and strength of ripples that run with it.
         foam: length of the pattern of foam.
+        drawn_out: how much wider than deep running ripples and foam are, so that they look like streaks.
         rapids: length of the pattern of rapids.
         turns: how much farther away it is for each step to the right, if it runs towards the camera or aside.
         starts: distances at which it can cross the middle of the picture.
@@ -75,6 +76,7 @@ class RiverLook:
     standing: tuple[float, float] = (1.3, 0.5)
     running: tuple[float, float] = (0.42, 0.55)
     foam: float = 0.7
+    drawn_out: float = 3.0
     rapids: float = 7.0
     turns: tuple[float, float] = (1.6, 0.1)
     starts: tuple[float, ...] = (0.5, 0.7, 1.0, 1.4)
@@ -244,15 +246,15 @@ def _running(
         return length * height, stretch * length * height
 
     standing = LOOK.standing[1] * spread(tile, plane, size(LOOK.standing[0]))
-    running = LOOK.running[1] * spread(tile, plane, size(LOOK.running[0], 1.5), moved)
-    pattern = spread(lace(scene.seed), plane, size(LOOK.foam), moved)
+    running = LOOK.running[1] * spread(tile, plane, size(LOOK.running[0], LOOK.drawn_out), moved)
+    pattern = spread(lace(scene.seed), plane, size(LOOK.foam, LOOK.drawn_out), moved)
     coarse = Plane(scene, plane.near, BROAD_STEP * plane.step)
     rapids = spread(_bed(scene.seed), coarse, size(LOOK.rapids))
     rapids = cv2.resize(rapids, pattern.shape[::-1])
     rough = 0.3 + 0.7 * scene.amount
     lift = LOOK.high * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
     raised, down, right = cv2.split(rough * (standing + running))
-    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.5
+    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.8 * scene.amount - 0.5
     return lift, cv2.merge((down, right, white, pattern))
 
 

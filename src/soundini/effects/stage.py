@@ -314,7 +314,7 @@ class _Sites:
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
         near = np.clip((rows - horizon) / max(1 - horizon, 0.1), 0, 1)
-        heights = 0.18 + 0.5 * near
+        heights = 0.3 + 0.42 * near
         seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
         aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
         seen = seen * smoothstep(aside, 0.05, 0.35)

@@ -30,14 +30,14 @@ from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 
 RAIN = Overcast(
-    lost=(0.22, 0.20, 0.18),
-    fade=0.5,
-    even=0.25,
+    lost=(0.30, 0.26, 0.22),
+    fade=0.3,
+    even=0.0,
     sky=0.82,
     clouds=0.23,
     roughness=0.5,
-    haze=0.35,
-    haze_light=0.67,
+    haze=0.22,
+    haze_light=0.6,
     colour=(0.95, 1.0, 1.04),
 )
 SNOW = Overcast(
@@ -140,6 +140,9 @@ LOW_CLOUDS = 0.42
 UNSEEN_FLASH = 0.02
 """Brightness below which a strike is over."""
 
+BOLT_FADE = (0.35, 0.7)
+"""Seconds after a strike between which its bolt vanishes."""
+
 WET_GROUND = WetGround()
 RINGS = Rings()
 SNOW_COVER = SnowCover()
@@ -209,8 +212,8 @@ def thunderstorm(scene: Scene) -> np.ndarray:
     if float(ceiling.max()) > 0.1:
         air.cover(amount * ceiling, _storm_clouds(scene, ceiling, flash, glow))
     if flash > 0:
-        # The eye keeps the bolt longer than the light on the scene.
-        air.add(flash**0.5 * bolt)
+        # The eye keeps the bolt brighter than the light on the scene, but not for as long.
+        air.add(flash**0.5 * float(1 - smoothstep(scene.moment.age, *BOLT_FADE)) * bolt)
     height = scene.size[0]
     time = scene.moment.time
     fallen = (STORM_SLANT * 2.4 * height * time, 2.4 * height * time)

@@ -41,6 +41,12 @@ def test_edit_writes_a_video_and_its_recipe_and_nothing_else(edit, video, out):
         assert word in told
 
 
+def test_an_edit_that_only_draws_reports_no_sampling(run, video, sound, out):
+    code, printed, _ = run("edit", video, "--sound", sound, "--method", "drawn", "-o", out)
+    assert code == 0
+    assert re.search(r"^seconds +[\d.]+$", printed, re.MULTILINE)
+
+
 def test_a_sound_that_ends_early_is_told_of_before_and_after(edit, sound, tmp_path):
     video = make.write_video(tmp_path / "long.mp4", 36)
     code, told, _ = edit(video=video)

@@ -165,7 +165,8 @@ def _watch(
             stop.check()
     assert end is not None
     assert done is not None
-    _summarise(done, end, [w for w in done.warnings if w not in edit.doubts])
+    warnings = [warning for warning in done.warnings if warning not in edit.doubts]
+    _summarise(done, end, warnings, sampled=edit.steps > 0)
     return done
 
 
@@ -256,14 +257,17 @@ def _span(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
 
 
-def _summarise(done: FileDone, end: EditDone, warnings: Sequence[Message]) -> None:
+def _summarise(
+    done: FileDone, end: EditDone, warnings: Sequence[Message], *, sampled: bool
+) -> None:
     print(f"\noutput      {done.path} ({end.frames} frames)")
     if done.layer not in (None, done.path):
         print(f"layer       {done.layer}")
     print(f"recipe      {done.recipe}")
     resumed = end.seconds > done.seconds
     share = "of sampling in all, before and since" if resumed else "of them sampling"
-    print(f"seconds     {done.seconds:.1f} ({end.seconds:.1f} {share})")
+    sampling = f" ({end.seconds:.1f} {share})" if sampled else ""
+    print(f"seconds     {done.seconds:.1f}{sampling}")
     if end.temporal is not None:
         t = end.temporal
         print(f"warp error  source {t.source:.4f}, edited {t.edited:.4f}, ratio {t.ratio:.2f}")

@@ -101,7 +101,7 @@ class FileEdit(Edit):
     def run(
         self, frames: Iterable[np.ndarray | EditEvent], store: WindowStore | None = None
     ) -> Generator[EditEvent, None, None]:
-        """Edit the frames by each sound in turn, see :meth:`soundini.editing.stream.Edit.run`."""
+        """Edit the frames by each sound in turn, see :meth:`soundini.editing.windows.Edit.run`."""
         return run_in_turn(self.each, frames, store) if self.also else super().run(frames, store)
 
     def close(self) -> None:

@@ -118,7 +118,7 @@ def run_edit(
         token: names the unfinished output; a resumed edit replaces the one that a killed process left.
 
     Yields:
-        The events of :meth:`soundini.editing.stream.Edit.run`, then :class:`soundini.events.FileDone`.
+        The events of :meth:`soundini.editing.windows.Edit.run`, then :class:`soundini.events.FileDone`.
     """
     request = edit.request
     began = time.perf_counter()

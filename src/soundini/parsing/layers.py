@@ -64,6 +64,9 @@ EVIDENCE = (-6.0, 2.5)
 
 FIT_ROUNDS = 3
 
+LEAST_SHARE = 0.1
+"""Share of a part below which its edges are not fitted by colour."""
+
 
 @dataclass(frozen=True)
 class Figures:
@@ -179,8 +182,9 @@ class Layers:
         """
         guide = self._guide
         part = cv2.resize(coarse, guide.small.shape[::-1])
+        box = _surroundings(part)
         for _ in range(FIT_ROUNDS):
-            part = _fit_colours(part, guide.bins)
+            part[box] = _fit_colours(part[box], guide.bins[box])
         average = _local_mean(part)
         slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
         offset = _local_mean(average - slope * guide.mean)
@@ -211,6 +215,18 @@ class _Guide:
 
 def _local_mean(values: np.ndarray) -> np.ndarray:
     return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
+
+
+def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
+    """Return the rows and columns within which the edges of a part can move."""
+    left, top, wide, high = cv2.boundingRect((part > LEAST_SHARE).view(np.uint8))
+
+    def widened(first: int, length: int) -> slice:
+        # The same pixels are sampled wherever the part is, or its edges would flicker.
+        start = max(0, first - MAX_EDGE_SHIFT) // SAMPLE_STEP * SAMPLE_STEP
+        return slice(start, first + length + MAX_EDGE_SHIFT)
+
+    return widened(top, high), widened(left, wide)
 
 
 def _colour_bins(picture: np.ndarray) -> np.ndarray:

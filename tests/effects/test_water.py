@@ -174,6 +174,19 @@ def test_in_a_portrait_water_is_behind_the_shoulders(effect):
     assert change(pair, shoulders, slice(94, 106)) < 0.01
 
 
+@pytest.mark.parametrize("effect", [sea, river])
+def test_water_is_seen_if_the_only_ground_is_far_behind_a_wall(effect):
+    def walled(shares, picture):
+        shares[:] = 0
+        shares[PARTS.index("ground"), :HORIZON] = 1
+        shares[PARTS.index("building"), HORIZON:] = 1
+        return Layers(shares, picture)
+
+    pair = seen(effect, parts=walled)
+    assert change(pair, slice(100, None)) > 0.05
+    assert change(pair, slice(0, HORIZON)) < 0.01
+
+
 def test_the_sea_ends_before_the_edge_of_a_region():
     matte = np.zeros((HEIGHT, WIDTH), np.float32)
     matte[50:, 40:160] = 1

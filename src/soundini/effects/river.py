@@ -8,7 +8,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint
+from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint, wrap
 from soundini.effects.scene import Scene, lattice, read_lattice
 from soundini.effects.stones import SHAPES, Stone, wakes
 from soundini.effects.water import (
@@ -25,7 +25,7 @@ from soundini.effects.water import (
     sunlight,
     with_foam,
 )
-from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, nearness, spread, waves
+from soundini.effects.waves import FOCAL_LENGTH, TILE, Plane, lace, nearness, spread, waves
 from soundini.parsing.resize import shrink
 
 BANK_STEP = 4
@@ -40,7 +40,7 @@ STONES = 1024
 IN_WATER = 0.1
 """Share of the stones that are in the water."""
 
-SMALLEST_STONE = 0.009
+SMALLEST_STONE = 0.011
 """Radius below which a stone is left out, picture heights."""
 
 
@@ -57,6 +57,8 @@ class RiverLook:
         foam: length of the pattern of foam.
         drawn_out: how much wider than deep running ripples and foam are, so that they look like streaks.
         rapids: length of the pattern of rapids.
+        ledges: distance from one ledge to the next, and their height.
+        fall: how far the water on a ledge falls in a second.
         turns: how much farther away it is for each step to the right, if it runs towards the camera or aside.
         starts: distances at which it can cross the middle of the picture.
         winding: how far it winds, and the length of a bend.
@@ -78,6 +80,8 @@ class RiverLook:
     foam: float = 0.7
     drawn_out: float = 3.0
     rapids: float = 7.0
+    ledges: tuple[float, float] = (0.55, 0.08)
+    fall: float = 0.6
     turns: tuple[float, float] = (1.6, 0.1)
     starts: tuple[float, ...] = (0.5, 0.7, 1.0, 1.4)
     winding: tuple[float, float] = (0.12, 0.45)
@@ -139,6 +143,7 @@ def river(scene: Scene) -> np.ndarray:
     lift, surface = _running(scene, plane, course, downstream)
     seen = _seen_rows(scene, basin, lift, depth)
     surface = as_seen(surface, seen)
+    _add_falls(scene, surface, seen)
     depth = as_seen(depth, seen) / scene.unit
     cover = covered(scene, basin, seen, smoothstep(depth, 0, 4))
 
@@ -184,7 +189,7 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     """Return the stones in sight, the farthest first. Most are along the banks of the full river."""
     height, width = scene.size
     stretch = float(np.hypot(1, course.turn))
-    spacing = LOOK.stones * height / stretch
+    spacing = LOOK.stones * height / (1.0 if basin.in_front else stretch)
     passed = (course.turn * plane.advanced - plane.slid) / stretch**2
     numbers = np.arange(-STONES, STONES) + round(passed / spacing)
     lots = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
@@ -252,10 +257,46 @@ def _running(
     rapids = spread(_bed(scene.seed), coarse, size(LOOK.rapids))
     rapids = cv2.resize(rapids, pattern.shape[::-1])
     rough = 0.3 + 0.7 * scene.amount
+    ledges, boiling = _ledges(scene, plane, course, rapids)
     lift = LOOK.high * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
     raised, down, right = cv2.split(rough * (standing + running))
-    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.8 * scene.amount - 0.5
-    return lift, cv2.merge((down, right, white, pattern))
+    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.55
+    return lift + ledges, cv2.merge((down, right, white + boiling, pattern))
+
+
+def _ledges(
+    scene: Scene, plane: Plane, course: Course, bed: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Let a river that comes towards the camera fall over ledges.
+
+    Args:
+        bed: uneven heights of the river's bed, around 0.
+
+    Returns:
+        How far the water is raised, in pixels of the lowest row, and the foam below the ledges. Both are ``[r, w]``.
+    """
+    height = scene.size[0]
+    apart, high = LOOK.ledges
+    behind = plane.away[:, None] / np.float32(apart * height) + 0.2 * bed + 0.55
+    behind -= np.floor(behind)
+    # Far ledges are finer than a pixel.
+    size = scene.amount * min(1.0, abs(course.turn)) * smoothstep(plane.near, 0.15, 0.3)[:, None]
+    size = size * smoothstep(bed, -1.6, 0.2)
+    raised = smoothstep(behind, 0, 0.06) * (1 - behind)
+    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.08, 0.02))
+    return high * height * size * raised, 0.8 * size * boiling
+
+
+def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
+    """Turn the foam into falling threads where the surface is steep, in place. See :func:`_running`."""
+    steep = smoothstep(cv2.Sobel(seen, cv2.CV_32F, 0, 1, scale=1 / 8), 0.55, 0.25)
+    rows, columns = np.indices(seen.shape, np.float32)
+    rows -= len(seen) + LOOK.fall * scene.size[0] * scene.moment.time
+    columns = scene.layers.step * columns - scene.moment.camera[0]
+    x = wrap(0.9 / scene.unit * columns + 3 * surface[..., 1], TILE)
+    y = wrap(0.2 / scene.unit * rows, TILE)
+    threads = cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    surface[..., 3] += steep * (threads - surface[..., 3])
 
 
 @lru_cache(maxsize=8)
@@ -318,7 +359,7 @@ def _course(scene: Scene, basin: Basin) -> Course:
         start = FOCAL_LENGTH * height * (1 / near - 1) - turn * across
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:
-        return Course(LOOK.starts[0] * height, turn / 4, winds * height, bend * height, phase)
+        return Course(LOOK.starts[0] * height, turn, winds * height, bend * height, phase)
     aside, forwards = scene.places.travel
     if aside or forwards:  # it runs along the camera's way, to stay in sight
         turn = forwards / float(np.copysign(max(abs(aside), abs(forwards) / STEEPEST), aside))

@@ -143,7 +143,8 @@ class Stage:
         horizon: row where the ground begins in the first frame, frame heights.
         sky: share of the picture that is open sky, usually.
         water: share of the picture that is open water, usually. What is all white is snow that was taken for water.
-        ground: share of the picture that is ground or water, usually.
+        ground: share of the picture that certainly is ground or water, usually. Only its lower half counts, because a far
+            field behind a wall gives water no place.
         open: how much sky is seen in each column, or at least nothing in front.
         low: how well water could run at each place: over ground that nobody stands on.
         hearths: places on the ground that burn. Usually one of them is in sight.
@@ -196,7 +197,7 @@ def choose_stage(views: Sequence[View]) -> Stage:
         water=float(
             np.median([_open_water(view, each) for view, each in zip(views, parts, strict=True)])
         ),
-        ground=_usual_share(views, "ground", "water"),
+        ground=float(np.median([_near_ground(each) for each in parts])),
         open=SceneMap.mean(above, shifts * (0, 1)),
         low=SceneMap.mean([each["ground"] + each["water"] for each in parts], shifts),
         hearths=hearths,
@@ -224,6 +225,11 @@ def _followed_vehicle(parts: Sequence[dict[str, np.ndarray]]) -> tuple[float, fl
         return None
     rows, columns = np.nonzero(always)
     return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
+
+
+def _near_ground(parts: dict[str, np.ndarray]) -> float:
+    sure = parts["ground"] + parts["water"] > SURE_GROUND
+    return float(sure[GRID_ROWS // 2 :].sum() / sure.size)
 
 
 def _open_water(view: View, parts: dict[str, np.ndarray]) -> float:

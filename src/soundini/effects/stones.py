@@ -9,7 +9,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, smoothstep, tint
+from soundini.effects.canvas import blur, scale, smoothstep, tint
 from soundini.effects.scene import Draws, Scene, lattice, read_lattice
 
 SHAPES = 16
@@ -62,8 +62,8 @@ class Stone:
         stone = cv2.warpAffine(source, way, behind.shape[1::-1])
         stone = cv2.copyTo(stone, (depth[part] <= self.row).view(np.uint8))
         stone = cv2.multiply(stone, (*light.tolist(), 1), scale=opacity)
-        behind *= cv2.cvtColor(1 - stone[..., 3], cv2.COLOR_GRAY2RGB)
-        behind += cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB)
+        shown = scale(behind, 1 - cv2.extractChannel(stone, 3))
+        behind[:] = cv2.add(shown, cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB), shown)
 
 
 def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:

@@ -65,10 +65,10 @@ class FlameLook:
     light: tuple[float, float, float] = (1.0, 0.52, 0.18)
     spark: tuple[float, float, float] = (1.0, 0.7, 0.3)
     spacing: tuple[float, float] = (20.0, 30.0)
-    flames: int = 12
+    flames: int = 9
     depth: float = 0.16
     cover: float = 0.02
-    crowded: float = 2.0
+    crowded: float = 1.3
     region_cover: float = 1.2
     smallest: float = 0.06
     near_glow: float = 0.033
@@ -285,7 +285,7 @@ def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
     sway = 0.1 * np.sin(9 * age + 50 * lots) * age + 0.9 * (lots - 0.5) * age
     way = np.stack([-2.2 * (0.4 + lots[:, ::-1]) * age**0.8, sway], -1)
     places = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
-    light = (1.5 * (1 - age) * scene.amount).ravel()
+    light = (0.8 * (1 - age) * scene.amount).ravel()
     sparks = dots(scene.size, places, light, 0.8 * scene.unit)
     sparks += dots(scene.size, places, 0.1 * light, 2.6 * scene.unit)
     return sparks

@@ -72,25 +72,25 @@ class RiverLook:
         wet: share of the light that wet banks swallow.
     """
 
-    width: float = 1.1
-    narrowest: float = 0.16
+    width: float = 0.8
+    narrowest: float = 0.22
     speed: float = 4.0
-    standing: tuple[float, float] = (1.3, 0.5)
-    running: tuple[float, float] = (0.42, 0.55)
+    standing: tuple[float, float] = (1.3, 0.35)
+    running: tuple[float, float] = (0.42, 0.42)
     foam: float = 0.7
     drawn_out: float = 3.0
     rapids: float = 7.0
-    ledges: tuple[float, float] = (0.55, 0.08)
+    ledges: tuple[float, float] = (0.6, 0.12)
     fall: float = 0.6
     turns: tuple[float, float] = (1.6, 0.1)
     starts: tuple[float, ...] = (0.5, 0.7, 1.0, 1.4)
     winding: tuple[float, float] = (0.12, 0.45)
     uneven: tuple[float, float] = (0.14, 0.22)
     steep: float = 0.3
-    deep: tuple[float, float, float] = (0.22, 0.25, 0.18)
+    deep: tuple[float, float, float] = (0.25, 0.24, 0.15)
     clear: float = 14.0
     high: float = 0.012
-    stones: float = 0.03
+    stones: float = 0.025
     radius: tuple[float, float] = (0.035, 0.16)
     wet: float = 0.35
 

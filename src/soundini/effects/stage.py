@@ -46,7 +46,7 @@ class FuelLook:
         driftwood: wood that drifts on water.
         vehicle: share of the picture from which a vehicle burns rather than anything else.
         followed: share of the frames that must show it at one place.
-        needs_wood: how well a place burns, below which nothing grows there.
+        needs_wood: share of trees and bushes at a place below which a fire needs wood.
         outdoors: share of ground, plants and slopes below which a fire finds no place.
         portrait: share of people and animals from which only the ground counts for that.
     """
@@ -58,7 +58,7 @@ class FuelLook:
     driftwood: float = 0.3
     vehicle: float = 0.008
     followed: float = 0.8
-    needs_wood: float = 0.35
+    needs_wood: float = 0.4
     outdoors: float = 0.1
     portrait: float = 0.25
 
@@ -90,7 +90,7 @@ class Hearth:
         left: first column that burns.
         right: last column that burns.
         height: of the highest flames.
-        bare: whether nothing grows there that could burn, so that it needs wood.
+        bare: whether no trees or bushes grow there, so that it needs wood.
         view: number of the view in which it is at this place.
     """
 
@@ -303,12 +303,14 @@ class _Sites:
 
     Args:
         fuel: how well it burns there.
+        plants: share of trees and bushes around it.
         worth: how good a fire there would look.
         seen: how well it would be in sight.
         heights: how high its flames would be at each row, frame heights.
     """
 
     fuel: np.ndarray
+    plants: np.ndarray
     worth: np.ndarray
     seen: np.ndarray
     heights: np.ndarray
@@ -334,7 +336,7 @@ class _Sites:
         if not afloat:
             ground *= np.clip(1 - 8 * cv2.blur(parts["water"], around), 0, 1)
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(fuel, worth, seen, heights[:, 0])
+        return cls(fuel, cv2.blur(parts["plants"], around), worth, seen, heights[:, 0])
 
     def worth_at(self, place: np.ndarray) -> float:
         return self._read(self.worth, place)
@@ -356,7 +358,7 @@ class _Sites:
             (left + 0.5) / GRID_ROWS,
             (right + 0.5) / GRID_ROWS,
             high,
-            bare=float(burns[column]) < FUEL.needs_wood,
+            bare=float(self.plants[row, column]) < FUEL.needs_wood,
         )
 
     @staticmethod

@@ -27,6 +27,9 @@ FACES = 22
 SUN = np.array([-0.4, -0.8, 0.45], np.float32)
 """Direction of the light: right, down, and towards the camera."""
 
+MOSS = np.array([-0.2, 0.08, -0.55])
+"""Relative change of red, green and blue on the stone with the most moss."""
+
 
 @dataclass(frozen=True)
 class Stone:
@@ -102,6 +105,7 @@ def _picture(shape: int, halvings: int) -> np.ndarray:
     lit = (0.2 + 0.62 * np.maximum(sunny, 0) ** 1.5) * (1 + 0.3 * (coarse + medium + fine))
     dry = 0.45 + 0.55 * smoothstep(above + 0.2 * coarse, 0.08, 0.3)
     colour = rng.uniform(0.5, 1.0) * (1 - rng.uniform(0.3, 1.3) * np.array([0, 0.08, 0.2]))
+    colour *= 1 + rng.uniform(0, 1) ** 2 * MOSS
     shadow = 0.6 * smoothstep(np.hypot(x, 2.4 * (y - 0.14)), 1.3, 0.6)
     return np.dstack([tint(lit * dry * cover, colour), cover + shadow * (1 - cover)])
 

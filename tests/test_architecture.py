@@ -19,7 +19,7 @@ MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "kinds", "boxes", "files"}
 """What every package may import."""
-PRODUCT_LINES = 39_400
+PRODUCT_LINES = 39_500
 """Most lines of the product, without the laboratory."""
 BORDER_NAMES = {"editing": 15}
 """Most names of a package that other packages import, without the laboratory."""

@@ -290,9 +290,9 @@ def _ledges(
 def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     """Turn the foam into falling threads where the surface is steep, in place. See :func:`_running`."""
     steep = smoothstep(cv2.Sobel(seen, cv2.CV_32F, 0, 1, scale=1 / 8), 0.55, 0.25)
-    rows, columns = np.indices(seen.shape, np.float32)
-    rows -= len(seen) + LOOK.fall * scene.size[0] * scene.moment.time
-    columns = scene.layers.step * columns - scene.moment.camera[0]
+    places = np.indices(seen.shape, np.float32)
+    rows = places[0] - (len(seen) + LOOK.fall * scene.size[0] * scene.moment.time)
+    columns = scene.layers.step * places[1] - scene.moment.camera[0]
     x = wrap(0.9 / scene.unit * columns + 3 * surface[..., 1], TILE)
     y = wrap(0.2 / scene.unit * rows, TILE)
     threads = cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)

@@ -103,17 +103,20 @@ def main() -> None:
     sampling_seconds = []
     encoding_seconds = []
     start_seconds = []
+    x264_seconds = []
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         clip = folder / "clip.mp4"
         write_resized(arguments.clip or demo_clip(), clip, count)
         sizes = tuple(map(str, SIZE))
-        x264 = run_measured([sys.executable, "-c", X264, str(clip), str(folder / "x.mp4"), *sizes])
+        x264 = [sys.executable, "-c", X264, str(clip), str(folder / "x.mp4"), *sizes]
         for kind in KINDS:
             sound = folder / f"{kind}.wav"
             write_wav(sound, SOUNDS[kind](count / FRAME_RATE))
             command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
             command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
+            # The speed of a shared machine varies, so each edit has its own reference.
+            x264_seconds.append(run_measured(x264).cpu_seconds)
             alone = run_measured(command)
             encoding_seconds.append(time_encoding(folder / f"{kind}.mp4"))
             one_frame = [*command, "--end", "1", "--set", "sound.envelope=off"]
@@ -125,7 +128,7 @@ def main() -> None:
             processor_seconds.append(alone.cpu_seconds)
             figures = (
                 f"{1000 * alone.cpu_seconds / count:.0f}",
-                f"{alone.cpu_seconds / x264.cpu_seconds:.1f}",
+                f"{alone.cpu_seconds / x264_seconds[-1]:.1f}",
                 f"{alone.seconds:.1f}",
                 f"{beside.seconds / alone.seconds:.2f}",
                 f"{alone.peak_gb:.2f}",
@@ -135,14 +138,15 @@ def main() -> None:
     sampling_ms = 1000 * sum(sampling_seconds) / len(KINDS) / count
     encoding_ms = 1000 * sum(encoding_seconds) / len(KINDS) / count
     start = sum(start_seconds) / len(KINDS)
-    x264_ms = 1000 * x264.cpu_seconds / count
+    x264_ms = 1000 * sum(x264_seconds) / len(KINDS) / count
     table = "\n".join(rows)
     write_section(
         arguments.output,
         f"""## Each effect
 
 By `python bench/speed.py`: `soundini edit` as a whole process, {count} frames of {SIZE[0]}x{SIZE[1]}. "Times x264" compares
-the processor time with what x264 takes to decode and encode the same frames, here {x264_ms:.0f} ms a frame.
+the processor time with what x264 takes to decode and encode the same frames just before each edit:
+{x264_ms:.0f} ms a frame on average.
 "Beside a busy program" compares the seconds with one core kept busy to those without. {machine()}.
 
 | effect | processor ms a frame | times x264 | seconds | beside a busy program | peak memory, GiB |

@@ -182,7 +182,12 @@ def test_a_storm_bends_trees_but_no_walls(part, bends):
 
 @pytest.mark.parametrize(
     ("part", "around", "shines"),
-    [("other", 0.15, True), ("mountain", 0.15, False), ("building", 0.4, False)],
+    [
+        ("other", 0.15, True),
+        ("mountain", 0.15, False),
+        ("building", 0.4, False),
+        ("person", 0.15, False),
+    ],
 )
 def test_a_storm_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
     picture = np.full((HEIGHT, WIDTH, 3), around, np.float32)

@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur
+from soundini.effects.canvas import blur, smoothstep
 from soundini.effects.scene import Scene
 
 STRIKE_PLACES = 15
@@ -14,6 +14,9 @@ FADES = ((0.6, 0.1), (0.4, 0.5))
 
 SMALL_SKY = 0.12
 """Share of the picture below which the sky is too small for a bolt."""
+
+BOLT_FADE = (0.35, 0.7)
+"""Seconds after a strike between which its bolt vanishes."""
 
 BOLT_WIDTH = 2.8
 """Units."""
@@ -49,10 +52,13 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
     rng = scene.draws("strike", scene.moment.strike).rng
     column = _column(scene, rng)
     foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
-    top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
-    canvas = np.zeros(scene.size, np.uint8)
-    _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
-    bolt = _with_halo(scene, canvas / np.float32(255), _backdrop(scene, sky))
+    bolt = np.zeros(scene.size, np.float32)
+    visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
+    if visible > 0:
+        top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
+        canvas = np.zeros(scene.size, np.uint8)
+        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
+        bolt = _with_halo(scene, canvas * np.float32(visible / 255), _backdrop(scene, sky))
     rows, columns = scene.coarse_places
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)

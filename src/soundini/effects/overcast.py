@@ -30,6 +30,8 @@ USUAL_BRIGHTNESS = 0.42
 DUSK = (0.28, 0.38)
 """Mean light of a picture at dusk and by day. By day, bright places count as sunlit, not as lamps."""
 
+NEVER_LAMPS = ("ground", "water", "mountain", "person", "animal")
+
 
 @dataclass(frozen=True, kw_only=True)
 class Overcast:
@@ -146,8 +148,9 @@ def overcast(scene: Scene, look: Overcast, base: np.ndarray) -> np.ndarray:
     if share_of(scene, "water") > 0.01:
         faded = _grey_water(scene, faded, fade, kept / kept.mean())
     usual = max(0.05, float(base[::8, ::8].mean()))
-    dark = scale(faded, cv2.pow(np.clip(base, 0.04, 1) / usual, -look.even * amount))
-    return _keep_lamps(scene, dark, base, usual)
+    if look.even:
+        faded = scale(faded, cv2.pow(np.clip(base, 0.04, 1) / usual, -look.even * amount))
+    return _keep_lamps(scene, faded, base, usual)
 
 
 def _grey_water(scene: Scene, faded: np.ndarray, fade: float, colour: np.ndarray) -> np.ndarray:
@@ -165,7 +168,7 @@ def _keep_lamps(scene: Scene, dark: np.ndarray, base: np.ndarray, usual: float) 
     if dusk == 0 or float(base.max()) < brightest - 0.2:
         return dark
     shines = smoothstep(base, brightest - 0.2, brightest + 0.1)
-    shines *= scene.enlarged(1 - scene.coarse_parts("ground", "water", "mountain"))
+    shines *= scene.enlarged(1 - scene.coarse_parts(*NEVER_LAMPS))
     red, _, blue = cv2.split(scene.coarse(scene.picture))
     bright = scene.coarse(shines)
     # The middle of a flame is white, so its surroundings count.

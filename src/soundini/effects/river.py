@@ -8,7 +8,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint, wrap
+from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint
 from soundini.effects.scene import Scene, lattice, read_lattice
 from soundini.effects.stones import SHAPES, Stone, wakes
 from soundini.effects.water import (
@@ -25,7 +25,7 @@ from soundini.effects.water import (
     sunlight,
     with_foam,
 )
-from soundini.effects.waves import FOCAL_LENGTH, TILE, Plane, lace, nearness, spread, waves
+from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, nearness, spread, upright_foam, waves
 from soundini.parsing.resize import shrink
 
 BANK_STEP = 4
@@ -293,9 +293,7 @@ def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     places = np.indices(seen.shape, np.float32)
     rows = places[0] - (len(seen) + LOOK.fall * scene.size[0] * scene.moment.time)
     columns = scene.layers.step * places[1] - scene.moment.camera[0]
-    x = wrap(0.9 / scene.unit * columns + 3 * surface[..., 1], TILE)
-    y = wrap(0.2 / scene.unit * rows, TILE)
-    threads = cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    threads = upright_foam(scene, 0.2 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
     surface[..., 3] += steep * (threads - surface[..., 3])
 
 

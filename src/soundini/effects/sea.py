@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, blur, lerp, scale, smoothstep, tint, wrap
+from soundini.effects.canvas import blend, blur, lerp, scale, smoothstep, tint
 from soundini.effects.scene import Scene
 from soundini.effects.water import (
     BROAD_STEP,
@@ -27,7 +27,7 @@ from soundini.effects.water import (
     with_foam,
     with_rows_below,
 )
-from soundini.effects.waves import FOCAL_LENGTH, TILE, Plane, lace, spread, waves
+from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, spread, upright_foam, waves
 
 
 @dataclass(frozen=True)
@@ -226,8 +226,7 @@ def _shaded(
     rows, columns = np.indices(depth.shape, np.float32)
     rows -= LOOK.tumble * height * scene.moment.time + scene.moment.camera[1]
     columns = plane.step * columns - scene.moment.camera[0]
-    x, y = (wrap(at / scene.unit, TILE) for at in (0.8 * columns, 1.2 * rows))
-    froth = cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
     pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
     white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
     return with_foam(look, white, pattern, light)

@@ -127,6 +127,13 @@ def lace(seed: int) -> np.ndarray:
     return (ranks / ranks.size).astype(np.float32)
 
 
+def upright_foam(scene: Scene, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
+    """Read :func:`lace` at rows and columns of the picture, for foam that faces the camera."""
+    x = wrap(columns / scene.unit, TILE)
+    y = wrap(rows / scene.unit, TILE)
+    return cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+
+
 def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:
     """Blur a tile across its seams."""
     margin = int(4 * sigma) + 1

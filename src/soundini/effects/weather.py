@@ -140,9 +140,6 @@ LOW_CLOUDS = 0.42
 UNSEEN_FLASH = 0.02
 """Brightness below which a strike is over."""
 
-BOLT_FADE = (0.35, 0.7)
-"""Seconds after a strike between which its bolt vanishes."""
-
 WET_GROUND = WetGround()
 RINGS = Rings()
 SNOW_COVER = SnowCover()
@@ -212,8 +209,7 @@ def thunderstorm(scene: Scene) -> np.ndarray:
     if float(ceiling.max()) > 0.1:
         air.cover(amount * ceiling, _storm_clouds(scene, ceiling, flash, glow))
     if flash > 0:
-        # The eye keeps the bolt brighter than the light on the scene, but not for as long.
-        air.add(flash**0.5 * float(1 - smoothstep(scene.moment.age, *BOLT_FADE)) * bolt)
+        air.add(flash**0.5 * bolt)  # the eye keeps the bolt brighter than the light on the scene
     height = scene.size[0]
     time = scene.moment.time
     fallen = (STORM_SLANT * 2.4 * height * time, 2.4 * height * time)
@@ -294,22 +290,8 @@ def _wet_ground(picture: np.ndarray, scene: Scene, rings: np.ndarray | float = 0
     water = water_of(scene)
     ground = np.clip(scene.ground - water, 0, 1)
     size = grid_size(scene, 2.5)
-    green = cv2.extractChannel(scene.picture, 1)
-    colours = shrink(scene.picture, size)
-    mean = cv2.blur(np.ascontiguousarray(colours[..., 1]), (3, 3))
-    spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
-    # The outline of somebody on the ground is no roughness of the ground.
-    front = scene.coarse_parts("person", "animal", "vehicle")
-    free = 1.001 - cv2.resize(cv2.dilate(front, np.ones((3, 3), np.uint8)), size)
-    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (13, 13))
-    rough /= cv2.blur(free, (13, 13))
-    smooth = 1 - smoothstep(rough, *look.smooth)
-    grass = colours[..., 1] - np.maximum(colours[..., 0], colours[..., 2])
-    smooth *= 1 - smoothstep(cv2.blur(grass, (7, 7)), *look.grass)
     level = shrink(ground, size)
-    # Slopes and meadows are rough nearly everywhere. What is smooth on them, such as a rock, is not a mirror.
-    flat = float((smooth * level).sum() / max(float(level.sum()), 1))
-    smooth *= float(np.clip(2.8 * flat - 1, 0, 1))
+    smooth = _smoothness(scene, level)
     if float(smooth.max()) < 0.05 and not isinstance(rings, np.ndarray):
         picture *= scene.enlarged(1 - amount * look.dark * level)[..., None]
         return
@@ -332,14 +314,37 @@ def _wet_ground(picture: np.ndarray, scene: Scene, rings: np.ndarray | float = 0
     if float(gloss.max()) <= 0.01:
         below[:] = scale(below, wet[begin:])
         return
-    small = shrink(picture, size)
-    columns = np.broadcast_to(np.arange(size[0], dtype=np.float32), level.shape)
-    mirror = cv2.remap(
-        small, columns, mirrored_rows(level), cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT
-    )
-    mirror = scene.enlarged(cv2.GaussianBlur(mirror, (0, 0), 1, sigmaY=1.4))
+    mirror = scene.enlarged(_mirror_image(shrink(picture, size), level))
     below[:] = scale(below, (wet * (1 - gloss))[begin:])
     below += scale(mirror[begin:], mirrored[begin:])
+
+
+def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
+    """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
+    size = ground.shape[::-1]
+    green = cv2.extractChannel(scene.picture, 1)
+    colours = shrink(scene.picture, size)
+    mean = cv2.blur(np.ascontiguousarray(colours[..., 1]), (3, 3))
+    spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
+    # The outline of somebody on the ground is no roughness of the ground.
+    front = scene.coarse_parts("person", "animal", "vehicle")
+    free = 1.001 - cv2.resize(cv2.dilate(front, np.ones((3, 3), np.uint8)), size)
+    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (13, 13))
+    rough /= cv2.blur(free, (13, 13))
+    smooth = 1 - smoothstep(rough, *WET_GROUND.smooth)
+    grass = colours[..., 1] - np.maximum(colours[..., 0], colours[..., 2])
+    smooth *= 1 - smoothstep(cv2.blur(grass, (7, 7)), *WET_GROUND.grass)
+    # Slopes and meadows are rough nearly everywhere. What is smooth on them, such as a rock, is not a mirror.
+    flat = float((smooth * ground).sum() / max(float(ground.sum()), 1))
+    return smooth * float(np.clip(2.8 * flat - 1, 0, 1))
+
+
+def _mirror_image(picture: np.ndarray, ground: np.ndarray) -> np.ndarray:
+    """Return the blurred image that wet ground shows of what stands on it."""
+    columns = np.broadcast_to(np.arange(ground.shape[1], dtype=np.float32), ground.shape)
+    rows = mirrored_rows(ground)
+    image = cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+    return cv2.GaussianBlur(image, (0, 0), 1, sigmaY=1.4)
 
 
 def _rings(scene: Scene) -> np.ndarray:

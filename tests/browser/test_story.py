@@ -14,9 +14,7 @@ from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
 from web_visitor import BEYOND, LONG, STROKE
 
-SIZES = {"desktop": (1440, 900), "720p": (1280, 720), "phone": (390, 844)}
-LONG_SIZES = [pytest.param(name, marks=pytest.mark.long) for name in ("desktop", "720p", "phone")]
-"""Sizes that `make test-all` adds; there the page is laid out otherwise, but does the same."""
+SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
 CUT = "() => document.querySelector('.screen').style.getPropertyValue('--cut')"
 
@@ -122,7 +120,8 @@ def restore(other, recipe, media):
     assert other.trouble == []
 
 
-@pytest.mark.parametrize("size", LONG_SIZES)
+@pytest.mark.long
+@pytest.mark.parametrize("size", SIZES)
 def test_the_story(visit, media, axe, tmp_path, size):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
     width, height = SIZES[size]

@@ -6,7 +6,7 @@ from contextlib import closing
 import psutil
 import pytest
 
-from soundini.batch.run import Begun, Lost
+from soundini.batch.events import Begun, Lost
 from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.pool import MAX_LOSSES, Pool
 from soundini.errors import ConfigError

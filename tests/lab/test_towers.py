@@ -112,7 +112,7 @@ def test_the_network_of_the_pack_says_what_the_teacher_says(tmp_path):
     torch.testing.assert_close(mine[:, :512], said.mean(3), atol=1e-5, rtol=1e-4)
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def hearing():
     """Make a joint space with a random sound network."""
     network, directions = SoundNetwork((16, 32, 64, 128)), class_directions(32)
@@ -123,33 +123,37 @@ def hearing():
     return EmbeddedJointSpace(debug_pack().joint.image_tower, network, head, prototypes=directions)
 
 
+@pytest.fixture(scope="module")
+def learned(sounds, hearing):
+    """Fit the head of ``hearing``, and return its examples."""
+    recordings = load_recordings(sounds, hearing.mel)
+    steps = listen_to(hearing, recordings)
+    examples = gather(hearing.sound_network, recordings, steps, (4, 0, 0, 0))
+    assert fit_sound_head(hearing.sound_head, examples) > 0
+    return examples
+
+
+@pytest.mark.usefixtures("learned")
 def test_the_sound_head_tells_the_classes_apart(sounds, hearing):
     """A probe of what a network says names the recordings it was fitted on."""
     recordings = load_recordings(sounds, hearing.mel)
     steps = listen_to(hearing, recordings)
-    network, head = hearing.sound_network, hearing.sound_head
-    examples = gather(network, recordings, steps, (4, 0, 0, 0))
-    assert fit_sound_head(head, examples) > 0
     shares = torch.stack([hearing.step_shares(each).mean(0) for each in steps])
     named = [hearing.sound_classes[number] for number in shares.argmax(1)]
     right = [name == CLASSES[r.kind] for name, r in zip(named, recordings, strict=True)]
     assert np.mean(right) > 0.9
 
 
-def test_the_sound_head_doubts_what_is_unlike_all_it_knows(sounds, hearing):
+def test_the_sound_head_doubts_what_is_unlike_all_it_knows(hearing, learned):
     """The further from the examples, the less sure it is; what it is likeliest to be stays the same."""
-    recordings = load_recordings(sounds, hearing.mel)
-    steps = listen_to(hearing, recordings)
     head = hearing.sound_head
-    examples = gather(hearing.sound_network, recordings, steps, (4, 0, 0, 0))
-    fit_sound_head(head, examples)
-    known = examples.features[examples.whole >= 0]
-    mean = examples.features.mean(0)
+    known = learned.features[learned.whole >= 0]
+    mean = learned.features.mean(0)
     for name, spread in (("known", 1), ("strange", 3), ("stranger", 9)):
         x = mean + spread * (known - mean)
         plain = F.linear(x, head.weight, head.bias) + head.outer(F.gelu(head.inner(x)))
         distance = (plain / head(x)).median(1).values - 1
-        wanted = ((x - mean) / examples.features.std(0).clamp_min(1e-4)).square().mean(1)
+        wanted = ((x - mean) / learned.features.std(0).clamp_min(1e-4)).square().mean(1)
         torch.testing.assert_close(distance, wanted, rtol=0.02, atol=0.02, msg=name)
         assert torch.equal(plain.argmax(1), head(x).argmax(1))
 

@@ -42,7 +42,8 @@ def published(entry: str, repository: str, file: str) -> Path:
         try:
             path = Path(hf_hub_download(repository, file))
         except (HfHubHTTPError, OSError) as error:
-            pytest.skip(f"{repository} cannot be downloaded here ({type(error).__name__})")
+            reason = f"the hub's client cannot download {repository} ({type(error).__name__})"
+            pytest.skip(f"{reason}; try soundini weights fetch {entry}")
     assert not mismatch(path.resolve(), source)
     return path
 

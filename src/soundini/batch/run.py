@@ -7,11 +7,12 @@ import sys
 import unicodedata
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from soundini._version import __version__
+from soundini.batch.events import Begun, Lost
 from soundini.batch.file import Batch, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
@@ -28,19 +29,6 @@ from soundini.request.edit import SELF, EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
-
-
-@dataclass(frozen=True)
-class Begun:
-    """A row begins, or is resumed."""
-
-
-@dataclass(frozen=True)
-class Lost:
-    """The worker of a row was lost. Another one resumes the row."""
-
-    why: str
-
 
 RowEvent = Begun | Lost | EditEvent | Outcome
 """An event of a row. The outcome comes last, and is written to the manifest."""

@@ -23,6 +23,7 @@ from rich.progress import (
 )
 from rich.table import Column
 
+from soundini.batch.events import Begun, Lost
 from soundini.cli.files import check_picture, write_png
 from soundini.cli.options import shown
 from soundini.events import EditEvent, FitStepDone, MaskMade, MasksReady, StepDone
@@ -153,7 +154,6 @@ class BatchProgress(_Bars):
     def show(self, row: Row, event: RowEvent) -> None:
         """Show what happened to a row."""
         from soundini.batch.file import Outcome
-        from soundini.batch.run import Begun, Lost
 
         if isinstance(event, Begun):
             bar = self._bar.add_task(f"row {row.number}", total=None, about=row.name)

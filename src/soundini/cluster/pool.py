@@ -11,7 +11,7 @@ from typing import Any
 import ray
 from ray.exceptions import RayError
 
-from soundini.batch.run import Begun, Lost
+from soundini.batch.events import Begun, Lost
 from soundini.cluster.connection import WorkerNeeds
 from soundini.errors import ConfigError
 

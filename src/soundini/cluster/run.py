@@ -15,9 +15,10 @@ import ray
 import torch
 
 from soundini._version import __version__
+from soundini.batch.events import Lost
 from soundini.batch.file import Batch, Outcome, Row
 from soundini.batch.place import Place, RemotePlace, refuse_links
-from soundini.batch.run import LocalBatch, Lost, RowEvent, attempt, check_row, job_of
+from soundini.batch.run import LocalBatch, RowEvent, attempt, check_row, job_of
 from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.pool import Pool
 from soundini.editing.files import ModelCache

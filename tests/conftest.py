@@ -13,8 +13,6 @@ from soundini.packs.loading import load_pack
 # So that the tests of every folder can `import media_factory`.
 sys.path.insert(0, str(Path(__file__).parent))
 
-# librosa would spend most of a minute in each process compiling code that the tests hardly use.
-os.environ.setdefault("NUMBA_DISABLE_JIT", "1")
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""

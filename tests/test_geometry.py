@@ -7,6 +7,7 @@ import torch
 import media_factory as make
 from soundini.boxes import Box, edit_size, roi_box
 from soundini.editing.paste import add_smooth_change, blend, paste_change
+from soundini.errors import ModelError
 from soundini.geometry import mask_to_model, to_model
 
 
@@ -104,7 +105,7 @@ def test_an_edit_that_is_not_finite_is_refused_where_it_shows():
     box = Box(0, 0, 32, 32)
     assert np.array_equal(paste_change(source, edited, torch.zeros(3, 32, 32), mask, box), source)
     mask[4, 4] = 1
-    with pytest.raises(ValueError, match="NaN"):
+    with pytest.raises(ModelError, match="not numbers"):
         paste_change(source, edited, torch.zeros(3, 32, 32), mask, box)
     with pytest.raises(ValueError, match="differ in size"):
         paste_change(source, edited, edited, mask[:-1], box)

@@ -10,6 +10,7 @@ from markdown_it import MarkdownIt
 
 import media_factory as make
 from soundini.cli import main
+from soundini.diffusion.denoiser import UNetDenoiser
 
 from .pages import ROOT
 
@@ -80,6 +81,9 @@ def errors(media, tmp_path_factory):
         with pytest.MonkeyPatch.context() as sampling:
             sampling.setattr("soundini.editing.window.sample", run_out_of_memory)
             found["memory"] = error_of(edit())
+        with pytest.MonkeyPatch.context() as network:
+            network.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * np.nan)
+            found["not numbers"] = error_of(edit())
         with (media / "noise.wav").open("ab") as file:
             file.write(b"\0\0")
         found["changed"] = error_of(["resume", found["memory"].rpartition(" ")[2]])

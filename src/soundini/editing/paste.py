@@ -8,6 +8,7 @@ import torch
 import torch.nn.functional as F
 
 from soundini.boxes import Box
+from soundini.errors import ModelError, Option
 
 FADE_FROM = 0.08
 """Local change, as a share of the range, at which detail of a flat place begins to fade."""
@@ -79,7 +80,8 @@ def paste_change(
         mask: Feathered, over the whole frame, in [0, 1].
 
     Raises:
-        ValueError: ``mask`` has another size than the frame, or the edit is not finite where the mask lets it through.
+        ValueError: ``mask`` has another size than the frame.
+        ModelError: the edit is not finite where the mask lets it through.
 
     Shape:
         ``source_rgb``: ``uint8 [H, W, 3]``; ``edited``, ``resampled_source``: ``[3, h, w]``; ``mask``: ``[H, W]``; returns
@@ -110,10 +112,17 @@ def paste_change(
     region = out[rows, columns]
     touched = weight[..., 0] > 0
     blended = region[touched] + weight[touched] * native[touched]
-    if not np.isfinite(blended).all():
-        raise ValueError("the edit holds NaN or infinite values")
+    _check_finite(blended)
     region[touched] = np.rint(blended).clip(0, 255).astype(np.uint8)
     return out
+
+
+def _check_finite(values: np.ndarray) -> None:
+    if not np.isfinite(values).all():
+        raise ModelError(
+            "sampling gave values that are not numbers; start a new edit with {option}, or with weaker guidance",
+            option=Option("compute.dtype", "float32"),
+        )
 
 
 def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:
@@ -140,6 +149,9 @@ def add_smooth_change(
         change: what sampling added to the crop, on the scale of [-1, 1].
         weight: how much of it to add.
 
+    Raises:
+        ModelError: the change is not finite.
+
     Shape:
         ``frame``: ``uint8 [H, W, 3]``; ``change``: ``[3, h, w]``; ``weight``: ``float32 [H, W]``.
     """
@@ -148,6 +160,7 @@ def add_smooth_change(
         return
     rows, columns = inside
     levels = 127.5 * change.detach().permute(1, 2, 0).float().cpu().numpy()
+    _check_finite(levels)
     for _ in range(3):  # three means over 7x7 pixels are close to a Gaussian of 3.5 pixels
         levels = cv2.blur(levels, (7, 7), borderType=cv2.BORDER_REFLECT)
     wide = cv2.resize(levels, (box.width, len(levels)))

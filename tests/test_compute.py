@@ -6,7 +6,13 @@ import pytest
 import torch
 
 from soundini.cli import doctor
-from soundini.compute import cuda_fault, multiplies_bfloat16, pick_device, pick_dtype
+from soundini.compute import (
+    check_sampling,
+    cuda_fault,
+    multiplies_bfloat16,
+    pick_device,
+    pick_dtype,
+)
 from soundini.errors import ConfigError
 
 CPU = torch.device("cpu")
@@ -33,8 +39,23 @@ def test_a_torch_that_cannot_tell_means_float32(monkeypatch: pytest.MonkeyPatch)
     assert pick_dtype("auto", CPU) is None
 
 
-def test_auto_is_float16_on_every_gpu() -> None:
-    assert pick_dtype("auto", torch.device("cuda")) is torch.float16
+@pytest.mark.parametrize(
+    ("card", "expected"),
+    [
+        ("Tesla T4", torch.float16),
+        ("NVIDIA GeForce RTX 3060", torch.float16),
+        ("NVIDIA RTX A2000", torch.float16),
+        ("NVIDIA GeForce GTX 1660 SUPER", None),
+        ("NVIDIA GeForce MX450", None),
+        ("Quadro T1000 with Max-Q Design", None),
+    ],
+)
+def test_auto_is_float16_on_gpus_that_compute_it(
+    card: str, expected: torch.dtype | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
+    monkeypatch.setattr(torch.cuda, "get_device_name", lambda _: card)
+    assert pick_dtype("auto", torch.device("cuda")) is expected
 
 
 @pytest.mark.parametrize(("capability", "expected"), [((7, 5), False), ((8, 6), True)])
@@ -93,3 +114,27 @@ def test_doctor_says_which_driver_is_needed_and_what_is_wrong(
     out = capsys.readouterr().out
     assert "13.0, needs NVIDIA's driver 580 or newer" in out
     assert "GPU not used             CUDA error: no kernel image is available" in out
+
+
+@pytest.mark.usefixtures("broken_gpu")
+def test_doctor_goes_on_after_a_driver_that_is_too_old(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def start_cuda(_: int) -> None:
+        raise RuntimeError("The NVIDIA driver on your system is too old")
+
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: 1)
+    monkeypatch.setattr(torch.cuda, "get_device_properties", start_cuda)
+    doctor._compute()
+    assert "cpu capability" in capsys.readouterr().out
+
+
+def test_a_torch_that_cannot_warp_on_mps_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    def warp(*_: object, **__: object) -> None:
+        raise RuntimeError("MPS: Unsupported Border padding mode")
+
+    monkeypatch.setattr(torch.Tensor, "to", lambda tensor, _: tensor)
+    check_sampling(torch.device("mps"))
+    monkeypatch.setattr(torch.nn.functional, "grid_sample", warp)
+    with pytest.raises(ConfigError, match=r"install torch 2\.13 or newer"):
+        check_sampling(torch.device("mps"))

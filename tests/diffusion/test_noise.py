@@ -1,3 +1,4 @@
+import pytest
 import torch
 
 from soundini.diffusion.noise import FrameNoise, gaussian, stable_seed
@@ -37,3 +38,9 @@ def test_different_numbers_give_different_seeds():
     names = [(a, b) for a in range(20) for b in range(20)]
     assert len({stable_seed(*n) for n in names}) == len(names)
     assert stable_seed(1, 23) != stable_seed(12, 3)
+
+
+@pytest.mark.parametrize(("device", "waits"), [("mps", True), ("cuda", False)])
+def test_noise_is_kept_until_mps_has_copied_it(device, waits, monkeypatch):
+    monkeypatch.setattr(torch.Tensor, "to", lambda *_, non_blocking: not non_blocking)
+    assert gaussian(0, 0, 0, (2, 2), device) is waits

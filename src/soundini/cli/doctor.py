@@ -49,14 +49,15 @@ def _print_row(name: str, value: object) -> None:
 def _compute() -> None:
     import torch
 
-    from soundini.compute import pick_device, pick_dtype
+    from soundini.compute import cuda_fault, pick_device, pick_dtype
     from soundini.memory import free_bytes
 
     device = pick_device()
     print("compute")
     _print_row("device (auto)", device)
     check_cuda()
-    for i in range(torch.cuda.device_count()):
+    # A driver that is too old still counts its GPUs, but asking for their properties fails.
+    for i in range(0 if cuda_fault() else torch.cuda.device_count()):
         gpu = torch.cuda.get_device_properties(i)
         _print_row(
             f"cuda:{i}",

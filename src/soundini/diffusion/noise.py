@@ -9,6 +9,8 @@ from typing import Literal
 import torch
 from torch import Tensor
 
+from soundini.diffusion.transfer import send
+
 NoiseKind = Literal["shared", "independent", "evolving"]
 
 
@@ -23,7 +25,7 @@ def gaussian(
 ) -> Tensor:
     """Draw standard normal noise that is the same on every device."""
     generator = torch.Generator().manual_seed(stable_seed(seed, stream, frame))
-    return torch.randn(*shape, generator=generator).to(device, non_blocking=True)
+    return send(torch.randn(*shape, generator=generator), device)
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.compute import pick_device, pick_dtype
+from soundini.compute import check_sampling, pick_device, pick_dtype
 from soundini.config.recipe import ComputeConfig, JointConfig
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit, reading_edit
@@ -93,6 +93,7 @@ def load_models(request: EditRequest) -> Encoders:
         return load_encoders(
             request.models, device=device, flow=compute.flow, sound_encoder=encoder
         )
+    check_sampling(device)
     dtype = pick_dtype(compute.dtype, device)
     pack = load_pack(
         request.models, device=device, dtype=dtype, flow=compute.flow, sound_encoder=encoder

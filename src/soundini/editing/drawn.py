@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 
 import cv2
 import numpy as np
+import torch
 from torch import Tensor
 
 from soundini.boxes import Box
@@ -140,8 +140,8 @@ def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarra
 
 
 def _frames_at_once(pixels: int) -> int:
-    """Return how many frames of so many pixels are drawn in parallel."""
-    return min(os.cpu_count() or 1, max(1, PIXELS_AT_ONCE // pixels))
+    """Return how many frames of so many pixels are drawn in parallel. Torch's threads are this process's share of cores."""
+    return min(torch.get_num_threads(), max(1, PIXELS_AT_ONCE // pixels))
 
 
 def opacity(level: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:

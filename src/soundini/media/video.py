@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,6 +14,7 @@ from typing import cast
 
 import av.codec.codec
 import av.error
+import cv2
 import numpy as np
 from av.container import InputContainer
 from av.video.codeccontext import VideoCodecContext
@@ -405,9 +406,15 @@ class Video:
         )
 
 
+def _nearest_rate(step: Fraction) -> Fraction:
+    """Return the usual frame rate that is closest to frames so many seconds apart."""
+    return min(_USUAL_RATES, key=lambda rate: abs(rate * step - 1))
+
+
 def _decoder_threads(info: VideoInfo) -> int:
     """Return the number of threads that decode. Each of them holds pictures, which have 12 MB or more in 4K."""
-    return max(1, min(os.cpu_count() or 1, _MAX_DECODED_PIXELS // (info.width * info.height)))
+    # OpenCV's number respects a container's quota, and the share of a cluster's worker.
+    return max(1, min(cv2.getNumThreads(), _MAX_DECODED_PIXELS // (info.width * info.height)))
 
 
 def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
 from soundini.config.recipe import Recipe
@@ -22,12 +21,16 @@ class Pace:
 
     def __init__(self) -> None:
         self._pixel_seconds: float | None = None
+        self._threads = 1
         self._correction = 1.0
 
     def calibrate(self, pack: ModelPack) -> None:
         """Time the diffusion network on small squares."""
+        import torch
+
         from soundini.diffusion.timing import time_network
 
+        self._threads = torch.get_num_threads()
         seconds, side = time_network(pack.denoiser)
         self._pixel_seconds = seconds / side**2
 
@@ -46,7 +49,7 @@ class Pace:
         """
         if self._pixel_seconds is None:
             return None
-        drawing = DRAWING_SECONDS * pixels / 1e6 / (os.cpu_count() or 1)
+        drawing = DRAWING_SECONDS * pixels / 1e6 / self._threads
         sampling = (
             0.0 if recipe.method == "drawn" else self._pixel_seconds * _sampled_pixels(recipe)
         )

@@ -1,0 +1,32 @@
+"""A process keeps to its share of the cores, however many the machine has."""
+
+import os
+
+import cv2
+import torch
+
+import media_factory as make
+from soundini.boxes import Box
+from soundini.config.recipe import Recipe
+from soundini.editing.drawn import drawing_bytes
+from soundini.flow.dis import one_thread
+from soundini.media.video import Video
+
+
+def test_each_thread_draws_one_frame(monkeypatch):
+    monkeypatch.setattr(os, "cpu_count", lambda: 64)
+    taken = []
+    for threads in (1, 3):
+        monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
+        taken.append(drawing_bytes(Recipe(), Box(0, 0, 96, 64), (64, 96)))
+    assert taken[1] == 3 * taken[0]
+
+
+def test_the_decoder_takes_no_more_threads_than_opencv(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "cpu_count", lambda: 64)
+    with Video(make.write_video(tmp_path / "a.mp4", 4)) as reader, one_thread():
+        frames = reader.frames()
+        next(frames)
+        (container,) = reader._open
+        assert container.streams.video[0].codec_context.thread_count == cv2.getNumThreads()
+        frames.close()

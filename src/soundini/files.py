@@ -8,6 +8,7 @@ import hashlib
 import os
 import re
 import secrets
+import shutil
 import stat
 import sys
 import time
@@ -127,7 +128,7 @@ class PartialFile:
                 raise MediaError(
                     "{file}: became a symbolic link; choose another name", file=self.path
                 )
-            _replace(self.partial, self.path)
+            rename_over(self.partial, self.path)
             sync_folder(self.path.parent)
         except OSError as error:
             raise write_error(self.path, error) from None
@@ -138,8 +139,8 @@ class PartialFile:
             self.partial.unlink(missing_ok=True)
 
 
-def _replace(source: Path, target: Path) -> None:
-    """Rename a file over another one, with retries on Windows."""
+def rename_over(source: Path, target: Path) -> None:
+    """Rename a file over another one, or a folder to a free name. On Windows, wait while another program has it open."""
     deadline = time.monotonic() + _REPLACE_TIMEOUT
     while True:
         try:
@@ -149,6 +150,22 @@ def _replace(source: Path, target: Path) -> None:
             if not ON_WINDOWS or time.monotonic() > deadline:
                 raise
             time.sleep(0.05)
+
+
+def replace_folder(source: Path, target: Path) -> None:
+    """Rename a folder over another one. If that fails, the old one stays."""
+    old = source.with_name(f"{source.name}.old")
+    if target.exists():
+        shutil.rmtree(old, ignore_errors=True)  # left by a killed process
+        rename_over(target, old)
+    try:
+        rename_over(source, target)
+    except BaseException:
+        if old.exists():
+            rename_over(old, target)
+        raise
+    sync_folder(target.parent)
+    shutil.rmtree(old, ignore_errors=True)
 
 
 def write_durably(path: Path, data: bytes) -> None:
@@ -198,7 +215,8 @@ def write_error(path: Path, error: Exception) -> MediaError:
     too_long = ON_WINDOWS and len(str(path.absolute())) > _MAX_WINDOWS_PATH_CHARS
     if number in (errno.ENOSPC, errno.EDQUOT):
         return MediaError("{file}: the disk is full; free some space and run again", file=path)
-    if ON_WINDOWS and number == errno.EACCES and path.is_file():
+    was_renamed = getattr(error, "filename2", None) is not None
+    if ON_WINDOWS and number == errno.EACCES and (was_renamed or path.is_file()):
         return MediaError(
             "{file}: another program has it open; close it there and run again", file=path
         )

@@ -1,6 +1,8 @@
 """A layer as an editor takes it: opened by another program's means, and laid over the source."""
 
+import errno
 from fractions import Fraction
+from pathlib import Path
 
 import av
 import numpy as np
@@ -119,3 +121,30 @@ def test_unsuitable_layer_paths_are_refused(tmp_path, name, words):
     make.write_image(tmp_path / "photos" / "000001.png", np.zeros((4, 4), np.float32))
     with pytest.raises(MediaError, match=words):
         check_layer(tmp_path / name)
+
+
+@pytest.mark.parametrize(("refusals", "kept"), [(2, "000007.png"), (10**6, "000048.png")])
+def test_a_rename_that_windows_refuses_loses_no_layer(tmp_path, clip, monkeypatch, refusals, kept):
+    like = PictureFormat(SIZE[1], SIZE[0], Fraction(24), Fraction(1, 600))
+
+    def write_one(first):
+        with writing_layer(tmp_path / "l", like, first=first) as write:
+            write(clip[0][0], clip[1][0], TIMES[0], TIMES[1])
+
+    def replace(self, target, plain=Path.replace):
+        nonlocal refusals
+        if (self / "000007.png").exists() and refusals:  # a virus scanner reads the new picture
+            refusals -= 1
+            raise PermissionError(errno.EACCES, "Access is denied", str(self), None, str(target))
+        return plain(self, target)
+
+    write_one(48)
+    monkeypatch.setattr("soundini.files.ON_WINDOWS", True)
+    monkeypatch.setattr(Path, "replace", replace)
+    if kept == "000007.png":
+        write_one(7)
+    else:
+        monkeypatch.setattr("soundini.files._REPLACE_TIMEOUT", 0.1)
+        with pytest.raises(MediaError, match="another program has it open"):
+            write_one(7)
+    assert sorted(tmp_path.rglob("*")) == [tmp_path / "l", tmp_path / "l" / kept]

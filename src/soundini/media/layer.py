@@ -29,7 +29,7 @@ from soundini.files import (
     check_target,
     files_in,
     partial_path,
-    sync_folder,
+    replace_folder,
     write_error,
 )
 from soundini.media.color import SDR, ColorTags, frame_of
@@ -258,10 +258,7 @@ def _pictures(path: Path, like: PictureFormat, first: int, token: str) -> Iterat
 
     yield write
     check_layer(path)  # check again, because much time may have passed
-    if path.exists():
-        shutil.rmtree(path)
-    partial.replace(path)
-    sync_folder(path.parent)
+    replace_folder(partial, path)
 
 
 @contextmanager

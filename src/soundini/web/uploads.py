@@ -23,7 +23,7 @@ from uuid import UUID
 from pydantic import ConfigDict, Field
 
 from soundini.errors import ConfigError, MediaError, Message
-from soundini.files import write_durably, write_error
+from soundini.files import rename_over, write_durably, write_error
 from soundini.media.containers import boxes
 from soundini.settings_files import MAX_JSON, read_json
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
@@ -181,7 +181,10 @@ class Incoming:
         )
         write_durably(self._place / _ABOUT, stored.model_dump_json().encode())
         self._folder.mkdir(parents=True, exist_ok=True)
-        self._place.rename(kept)
+        try:
+            rename_over(self._place, kept)
+        except OSError as error:
+            raise write_error(Path(self._label), error) from None
         return stored
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from soundini.errors import Message, ModelError, Option, SoundiniError
-from soundini.files import home_folder, take_lock, write_error
+from soundini.files import home_folder, rename_over, take_lock, write_error
 from soundini.state_files import first_line
 from soundini.weights import store
 from soundini.weights.files import make_folder_of
@@ -145,7 +145,7 @@ def _download(
     if wrong := mismatch(part, source, least_bytes):
         part.unlink()
         raise AddressError("{why}", why=wrong)
-    part.replace(folder / source.file)
+    rename_over(part, folder / source.file)
     for suffix in ("part", "etag"):  # partial downloads from other addresses
         for leftover in folder.glob(f"{source.file}.{'[0-9a-f]' * 12}.{suffix}"):
             leftover.unlink(missing_ok=True)

@@ -23,6 +23,7 @@ class Served:
         tag: ETag of the file.
         minds_tag: whether ``If-Range`` is respected.
         sized: whether responses state the size.
+        refusals: status and headers of each of the next responses.
     """
 
     data: bytes
@@ -34,10 +35,13 @@ class Served:
     tag: str = ""
     minds_tag: bool = True
     sized: bool = True
+    refusals: list[tuple[int, dict[str, str]]] = field(default_factory=list)
 
 
 class BadServer(ThreadingHTTPServer):
-    """Serves files by path. ``asked`` lists the path and first byte (or None) of every request."""
+    """Serves files by path. ``asked`` lists the path and first byte (or None) of every request, and
+    ``logins`` its ``Authorization``.
+    """
 
     daemon_threads = True
 
@@ -45,6 +49,7 @@ class BadServer(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.files: dict[str, Served] = {}
         self.asked: list[tuple[str, int | None]] = []
+        self.logins: list[str | None] = []
 
     def put(self, path, data, **how):
         """Serve a file, and return its address."""
@@ -64,9 +69,13 @@ class _Handler(BaseHTTPRequestHandler):
         asked = self.headers.get("Range")
         first = int(asked.removeprefix("bytes=").split("-")[0]) if asked else None
         self.server.asked.append((parts.path, first))
+        self.server.logins.append(self.headers.get("Authorization"))
         file = self.server.files.get(parts.path)
         if file is None or file.status != 200:
             self._answer(404 if file is None else file.status, PAGE, {"Content-Type": "text/html"})
+        elif file.refusals:
+            status, headers = file.refusals.pop(0)
+            self._answer(status, b"", headers)
         elif file.form and parse_qs(parts.query).get("confirm") != ["t"]:
             form = f"""<html><form id="download-form" action="{self.server.url(parts.path)}" method="get">
                 <input type="submit" value="Download anyway"/><input type="hidden" name="confirm" value="t">

@@ -1,6 +1,8 @@
 """Where a file comes from: sources in turn, Drive's form, dead and silent addresses, proxies, offline."""
 
 import socket
+import time
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,6 +12,7 @@ from soundini.weights.files import random_tensors
 from soundini.weights.formats import find_format
 from soundini.weights.importing import Imported
 from soundini.weights.store import Source, downloads_folder
+from weights_mirror import running
 
 from .conftest import FILE, failed_addresses, fetch, source_of, unknown_source
 
@@ -106,3 +109,66 @@ def test_offline_nobody_is_asked(server, entry, data, monkeypatch):
     (downloads_folder() / FILE).write_bytes(data)
     assert isinstance(fetch(offline=True)[-1], Imported)
     assert not server.asked
+
+
+def test_the_token_goes_to_the_hub_alone(server, entry, data, monkeypatch):
+    monkeypatch.setenv("HF_ENDPOINT", server.url(""))
+    monkeypatch.setenv("HF_TOKEN", "made-up")
+    with running() as other:
+        server.put("/a", data, refusals=[(302, {"Location": other.put("/stored", data)})])
+        entry(source_of(data, other.url("/nowhere"), "https://huggingface.co/a"))
+        fetch()
+    assert server.logins == ["Bearer made-up"]
+    assert other.logins == [None, None]
+
+
+def test_a_refused_token_does_not_hide_a_public_file(server, entry, data, monkeypatch):
+    monkeypatch.setenv("HF_ENDPOINT", server.url(""))
+    server.put("/a", data, refusals=[(401, {})])
+    entry(source_of(data, "https://huggingface.co/a"))
+    monkeypatch.setenv("HF_TOKEN", "two\nlines")
+    with pytest.raises(ModelError, match="HF_TOKEN has characters that no token has"):
+        fetch()
+    monkeypatch.setenv("HF_TOKEN", "expired")
+    assert not failed_addresses(fetch())
+    assert server.logins == ["Bearer expired", None]
+
+
+@pytest.mark.parametrize(
+    ("refusals", "waits", "gives_up"),
+    [
+        ([(429, {"Retry-After": "7"}), (503, {"Retry-After": "2"})], [7, 2], False),
+        ([(429, {"RateLimit": '"resolvers";r=0;t=42'}), (429, {})], [42, 10], False),
+        ([(503, {"Retry-After": "Sun, 06 Nov 1994 08:49:37 GMT"})], [0], False),
+        ([(429, {"Retry-After": "3600"})], [], True),
+        ([(429, {"Retry-After": "1"})] * 4, [1, 1, 1], True),
+    ],
+)
+def test_a_busy_server_is_waited_for(server, entry, data, monkeypatch, refusals, waits, gives_up):
+    slept = []
+    monkeypatch.setattr(
+        download_module, "time", SimpleNamespace(sleep=slept.append, time=time.time)
+    )
+    entry(source_of(data, server.put("/a", data, refusals=[*refusals]), server.put("/b", data)))
+    assert len(failed_addresses(fetch())) == len(waits) + gives_up
+    assert slept == waits
+    assert server.asked[-1][0] == ("/b" if gives_up else "/a")
+
+
+def test_a_silent_host_behind_a_redirect_is_named(server, entry, data):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        host = f"127.0.0.1:{closed.getsockname()[1]}"
+    moved = server.put("/a", data, refusals=[(302, {"Location": f"http://{host}/a"})])
+    entry(source_of(data, moved, server.put("/good", data)))
+    ((_, reason),) = failed_addresses(fetch())
+    assert reason.startswith(f"nobody answers at {host} (")
+
+
+@pytest.mark.parametrize("hosts", ["fd00::/8", "[::1]"])
+def test_unreadable_exceptions_from_the_proxy_are_refused(server, entry, data, monkeypatch, hosts):
+    for name in ("NO_PROXY", "no_proxy"):
+        monkeypatch.setenv(name, hosts)
+    entry(source_of(data, server.put("/a", data)))
+    with pytest.raises(ModelError, match="NO_PROXY cannot be read"):
+        fetch()

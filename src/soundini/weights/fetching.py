@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
+import time
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from email.utils import mktime_tz, parsedate_tz
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -45,7 +48,15 @@ _DRIVE_HOSTS = ("drive.google.com", "drive.usercontent.google.com")
 _HUB = "https://huggingface.co"
 _OK = 200
 _PARTIAL = 206
+_UNAUTHORIZED = 401
 _NOT_SATISFIABLE = 416
+_TOO_MANY = 429
+_UNAVAILABLE = 503
+_MAX_WAITS = 3
+_USUAL_WAIT = 10
+"""Seconds to wait for a server that limits requests and does not say for how long."""
+_LONGEST_WAIT = 300
+"""Seconds. Hugging Face counts requests for so long. If a server asks for more, the next address is tried."""
 _HTML_STARTS = (b"<!doctype", b"<html", b"<head", b"<?xml")
 
 
@@ -54,7 +65,15 @@ class AddressError(SoundiniError):
 
 
 class UnreachableError(AddressError):
-    """The host of an address does not answer."""
+    """A host does not answer. The message names it as ``host``."""
+
+
+class _BusyError(Exception):
+    """The server asks to be asked again after some seconds."""
+
+    def __init__(self, status: str, seconds: int) -> None:
+        self.status = status
+        self.seconds = seconds
 
 
 class _RestartError(Exception):
@@ -85,10 +104,10 @@ def open_client() -> Iterator[httpx.Client]:
     timeout = httpx.Timeout(_READ_TIMEOUT, connect=_CONNECT_TIMEOUT)
     try:
         client = httpx.Client(timeout=timeout, follow_redirects=True)
-    except (ValueError, ImportError) as error:
+    except (ValueError, ImportError, httpx.InvalidURL) as error:
         raise ModelError(
-            "the proxy of HTTP_PROXY, HTTPS_PROXY or ALL_PROXY cannot be used ({why}); correct or unset "
-            "it",
+            "the proxy of HTTP_PROXY, HTTPS_PROXY or ALL_PROXY cannot be used, or NO_PROXY cannot be read ({why}); "
+            "correct or unset it",
             why=error,
         ) from None
     with client:
@@ -99,6 +118,16 @@ def actual_address(url: str) -> str:
     """Replace the host of Hugging Face by ``$HF_ENDPOINT``, if set."""
     endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
     return endpoint + url.removeprefix(_HUB) if endpoint and url.startswith(f"{_HUB}/") else url
+
+
+def _login(url: str) -> dict[str, str]:
+    """Return the header with ``$HF_TOKEN`` for an address of Hugging Face. The client drops it in redirects to other hosts."""
+    token = os.environ.get("HF_TOKEN", "").strip()
+    if not token or not url.startswith(actual_address(f"{_HUB}/")):
+        return {}
+    if not (token.isascii() and token.isprintable()):
+        raise ModelError("HF_TOKEN has characters that no token has; correct or unset it")
+    return {"Authorization": f"Bearer {token}"}
 
 
 def part_file(folder: Path, source: Source, url: str) -> Path:
@@ -112,8 +141,8 @@ def _download(
 ) -> Generator[FetchEvent, None, Path]:
     """Download a file from one address and check it.
 
-    If the connection is lost after some progress, the download is resumed at once. If it fails, the partial file is kept for the
-    next call, unless its content is wrong.
+    If the connection is lost after some progress, the download is resumed at once. A busy server is waited for. If the download
+    fails, the partial file is kept for the next call, unless its content is wrong.
 
     Raises:
         AddressError: the address does not provide the file.
@@ -124,6 +153,7 @@ def _download(
     least_bytes = entry.least_bytes(source)
     part = part_file(folder, source, url)
     is_complete = False
+    waits = 0
     while not is_complete:
         size_before = _size(part)
         try:
@@ -131,8 +161,17 @@ def _download(
             is_complete = True
         except _RestartError:
             part.unlink()
+        except _BusyError as busy:
+            waits += 1
+            if waits > _MAX_WAITS or busy.seconds > _LONGEST_WAIT:
+                raise AddressError("HTTP {status}; try again later", status=busy.status) from None
+            yield AddressFailed(entry, url, f"HTTP {busy.status}; asking again in {busy.seconds} s")
+            time.sleep(busy.seconds)
         except (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError) as error:
-            raise UnreachableError("nobody answers ({why})", why=first_line(error)) from None
+            host = error.request.url.netloc.decode()  # after a redirect, it is not the address's
+            raise UnreachableError(
+                "nobody answers at {host} ({why})", host=host, why=first_line(error)
+            ) from None
         except httpx.TransportError as error:
             if _size(part) - size_before < _MIN_PROGRESS_BYTES:
                 raise AddressError(
@@ -173,9 +212,10 @@ def _attempt(
                 return
             raise _RestartError
         if status not in (_OK, _PARTIAL):
-            raise AddressError(
-                "HTTP {status}", status=f"{status} {response.reason_phrase}".rstrip()
-            )
+            refusal = f"{status} {response.reason_phrase}".rstrip()
+            if (seconds := _asked_wait(response)) is not None:
+                raise _BusyError(refusal, seconds)
+            raise AddressError("HTTP {status}", status=refusal)
         start, total = _extent(response)
         if start and (start != have or (known_tag and tag != known_tag)):
             raise _RestartError  # the file on the server has changed
@@ -201,10 +241,37 @@ def _attempt(
         )
 
 
+def _asked_wait(response: httpx.Response) -> int | None:
+    """Return the seconds after which a refused request may succeed, or None if waiting does not help."""
+    if response.status_code not in (_TOO_MANY, _UNAVAILABLE):
+        return None
+    after = response.headers.get("Retry-After", "")
+    if re.fullmatch("[0-9]{1,9}", after):
+        return int(after)
+    if (date := parsedate_tz(after)) and date[0] <= 9999:
+        return max(0, round(mktime_tz(date) - time.time()))
+    if response.status_code == _UNAVAILABLE:
+        return None
+    reset = re.search(r"\bt=([0-9]{1,9})", response.headers.get("RateLimit", ""))
+    return int(reset[1]) if reset else _USUAL_WAIT
+
+
+@contextmanager
+def _request(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterator[httpx.Response]:
+    """Request an address with the user's token, if it takes one. If the token is refused, ask as anybody."""
+    login = _login(url)
+    with client.stream("GET", url, headers=headers | login) as response:
+        if not login or response.status_code != _UNAUTHORIZED:
+            yield response
+            return
+    with client.stream("GET", url, headers=headers) as response:
+        yield response
+
+
 @contextmanager
 def _answer(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterator[httpx.Response]:
     """Request an address, and confirm downloads from Google Drive."""
-    with client.stream("GET", url, headers=headers) as response:
+    with _request(client, url, headers) as response:
         # the caller reports the status of an error, which says more than its page
         if not _is_page(response) or response.status_code >= 400:
             yield response
@@ -306,7 +373,7 @@ class FetchPlan:
 
 @dataclass(frozen=True)
 class AddressFailed:
-    """A download failed, and the next address is tried."""
+    """A download failed. The next address is tried, or a busy one again."""
 
     entry: Entry
     url: str
@@ -394,7 +461,7 @@ def _obtain(
                 raise AddressError("it gives another file ({why})", why=error) from None
         except AddressError as error:
             if isinstance(error, UnreachableError):
-                dead_hosts.add(host)
+                dead_hosts.add(error.message.values["host"])
             yield AddressFailed(entry, address, str(error))
         except OSError as error:
             raise write_error(downloads_folder() / source.file, error) from None

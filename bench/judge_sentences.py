@@ -17,8 +17,8 @@ OUTPUT = Path(judge.__file__).with_suffix(".safetensors")
 
 @torch.no_grad()
 def main() -> None:
-    model = AutoModel.from_pretrained(judge.MODEL).eval()
-    tokenizer = AutoTokenizer.from_pretrained(judge.MODEL)
+    model = AutoModel.from_pretrained(judge.MODEL, revision=judge.REVISION).eval()
+    tokenizer = AutoTokenizer.from_pretrained(judge.MODEL, revision=judge.REVISION)
     classes = []
     for name in judge.CLASSES:
         sentences = list(judge.SENTENCES[name])

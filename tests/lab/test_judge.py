@@ -9,7 +9,7 @@ from soundini.effects.scene import Moment, Scene
 from soundini.errors import ConfigError, MaskError, ModelError
 from soundini.geometry import to_model
 from soundini.lab.data import CLASSES
-from soundini.lab.judge import SENTENCES, Judge, class_columns
+from soundini.lab.judge import REVISION, SENTENCES, Judge, class_columns
 from soundini.lab.metrics import Confusion
 from soundini.parsing.layers import Layers
 from soundini.parsing.parser import parse_along
@@ -66,6 +66,19 @@ def test_a_missing_model_says_how_to_get_it(monkeypatch, tmp_path):
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))
     with pytest.raises(ModelError, match=r"\(not downloaded\); download it with: hf download goo"):
         Judge.from_pretrained(download=False)
+
+
+def test_a_connection_that_breaks_is_reported_in_one_line(monkeypatch):
+    class ProtocolError(Exception):
+        """Like the client's, it is no OSError."""
+
+    def download(*_, revision, **__):
+        assert revision == REVISION
+        raise ProtocolError("peer closed connection")
+
+    monkeypatch.setattr("huggingface_hub.hf_hub_download", download)
+    with pytest.raises(ModelError, match=rf"{REVISION} .*\(peer closed connection\)"):
+        Judge.from_pretrained()
 
 
 @pytest.mark.long

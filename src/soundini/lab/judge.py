@@ -19,6 +19,9 @@ from soundini.state_files import first_line, read_state
 MODEL = "google/siglip-base-patch16-224"
 """Name of the model on Hugging Face (Apache-2.0, 813 MB)."""
 
+REVISION = "7fd15f0689c79d79e38b1c2e2e2370a7bf2761ed"
+"""Commit of the weights that the stored embeddings of the sentences belong to."""
+
 SENTENCES = {
     "fire": ("a photo of fire", "something burning in flames"),
     "explosion": ("a photo of an explosion", "a fireball explosion with smoke"),
@@ -90,12 +93,15 @@ class Judge(nn.Module):
         from huggingface_hub import hf_hub_download
 
         try:
-            path = hf_hub_download(MODEL, _WEIGHTS_FILE, local_files_only=not download)
-        except (OSError, ValueError) as error:
+            path = hf_hub_download(
+                MODEL, _WEIGHTS_FILE, revision=REVISION, local_files_only=not download
+            )
+        except Exception as error:  # each version of the client has other errors of the network
             raise ModelError(
-                "the judge is not available ({why}); download it with: hf download {model} {file}",
+                "revision {revision} of the judge is not available ({why}); download it with: hf download {model} {file}",
                 model=MODEL,
                 file=_WEIGHTS_FILE,
+                revision=REVISION,
                 why=first_line(error) if download else "not downloaded",
             ) from None
         state = read_state(Path(path))

@@ -61,9 +61,40 @@ def test_every_sound_track_is_kept(tmp_path, recording):
 
 def test_a_mix_keeps_the_other_track(tmp_path, recording):
     guide = Sound(make.tone(2.0, 1000, level=0.9), make.RATE)
-    copied(recording, tmp_path / "b.mp4", audio="mix", sound=guide, track=2)
+    (warning,) = copied(recording, tmp_path / "b.mp4", audio="mix", sound=guide, track=2)
+    assert "its sound track 1 is kept as a track of its own" in warning
     heard = [hertz(load_sound(tmp_path / "b.mp4", track=track)) for track in (1, 2)]
     assert heard == pytest.approx([1000, 300], abs=2)
+
+
+def test_tracks_of_an_mp4_keep_their_names_and_are_reported_if_they_play_together(
+    tmp_path, recording
+):
+    with av.open(str(recording)) as given, av.open(str(tmp_path / "a.mp4"), "w") as out:
+        streams = [out.add_stream_from_template(stream) for stream in given.streams]
+        for track, name in zip(streams[1:], ("Game", "Microphone"), strict=True):
+            track.disposition = av.stream.Disposition.default
+            track.metadata.update(title=name, handler_name=name.lower())
+        for packet in given.demux():
+            if packet.size:
+                packet.stream = streams[packet.stream.index]
+                out.mux(packet)
+    (warning,) = copied(tmp_path / "a.mp4", tmp_path / "b.mp4", audio="source")
+    assert "its sound track 2 is kept as a track of its own" in warning
+    with av.open(str(tmp_path / "b.mp4")) as made:
+        names = [(t.metadata["name"], t.metadata["handler_name"]) for t in made.streams.audio]
+    assert names == [("Game", "game"), ("Microphone", "microphone")]
+
+
+def test_a_chapter_without_a_title_gets_its_number(tmp_path):
+    chapters = [
+        {"id": number, "start": 300 * number, "end": 300 * number + 300, "metadata": about}
+        for number, about in enumerate([{"title": "Start"}, {}, {"title": "Goal"}])
+    ]
+    video = make.write_video(tmp_path / "plain.mkv")
+    copied(strange.with_chapters(tmp_path / "a.mkv", video, chapters), tmp_path / "b.mp4")
+    with av.open(str(tmp_path / "b.mp4")) as made:
+        assert [c["metadata"]["title"] for c in made.chapters()] == ["Start", "Chapter 2", "Goal"]
 
 
 def test_a_track_that_cannot_be_read_is_named(tmp_path, recording):

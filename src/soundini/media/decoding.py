@@ -210,12 +210,17 @@ def describe_tracks(container: InputContainer) -> str:
     )
 
 
+def track_title(track: AudioStream) -> str:
+    """Return the title of a track, or nothing. FFmpeg calls it ``name`` when it reads MP4."""
+    return track.metadata.get("title") or track.metadata.get("name", "")
+
+
 def _words(track: AudioStream) -> list[str]:
     context = track.codec_context
     language = track.metadata.get("language", "und")
     words = [context.name, context.layout.name] if context is not None else ["unknown codec"]
     words += [] if language == "und" else [language[:16]]
-    title = track.metadata.get("title", "")
+    title = track_title(track)
     words += [title[:40]] if title else []
     return [*words, "default"] if is_default(track) else words
 

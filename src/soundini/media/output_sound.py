@@ -13,7 +13,14 @@ import numpy as np
 from av.audio.frame import AudioFrame
 
 from soundini.errors import MediaError, Message
-from soundini.media.decoding import GAP, choose_track, decode, join_blocks, picture_start
+from soundini.media.decoding import (
+    GAP,
+    choose_track,
+    decode,
+    join_blocks,
+    picture_start,
+    track_title,
+)
 from soundini.media.opening import contents_of, open_input, packets_of, reason
 from soundini.media.sound import Sound, resample
 
@@ -29,7 +36,7 @@ _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac"
 _BIT_RATE = 192_000
 _BLOCK = 1024
 _KNEE = 0.9
-_TRACK_TAGS = ("language", "title")
+_TRACK_TAGS = ("language", "handler_name")
 _MILLISECOND = Fraction(1, 1000)
 
 
@@ -65,7 +72,7 @@ class OutputSound:
             first = None if source is None else _find_sound(source, start, end, track)
             if source is not None and first is not None:
                 self._add_source(source, first, guide)
-                self._add_other_tracks(source, first.index)
+                self._add_other_tracks(source, first.index, is_mixed=guide is not None)
                 return
             if source is not None:
                 silent = Message(
@@ -126,9 +133,14 @@ class OutputSound:
             blocks = _mixed(blocks, _as_channels(guide, rate, channels))
         self._encode(blocks, rate, channels, found.about)
 
-    def _add_other_tracks(self, path: Path, first: int) -> None:
-        """Add the other tracks of the source, such as the microphone in the recording of a game."""
-        for index in range(len(contents_of(path).default_tracks)):
+    def _add_other_tracks(self, path: Path, first: int, *, is_mixed: bool) -> None:
+        """Add the other tracks of the source, such as the microphone in the recording of a game.
+
+        In the output they are alternatives to the first one. That gives a warning if they are missing from a mix, or if the
+        source marks them to be played together.
+        """
+        played = contents_of(path).default_tracks
+        for index in range(len(played)):
             if index == first:
                 continue
             found = None
@@ -136,6 +148,13 @@ class OutputSound:
                 found = _find_sound(path, self._start, self._end, index + 1)
             if found is not None:
                 self._add_source(path, found, None)
+                if is_mixed or (played[first] and played[index]):
+                    apart = Message(
+                        "{file}: its sound track {track} is kept as a track of its own, which is only heard if it is "
+                        "chosen in the player; to hear all tracks at once, mix them into one first",
+                        {"file": path, "track": index + 1},
+                    )
+                    self.warnings += (apart,)
                 continue
             lost = Message(
                 "{file}: its sound track {track} cannot be read and is not in the output",
@@ -161,13 +180,15 @@ def chapters_between(path: Path, start: Fraction, end: Fraction | None) -> list[
     origin = (picture_start(path) or Fraction(0)) + start
     length = None if end is None else end - start
     kept: list[dict[str, Any]] = []
-    for chapter in chapters:
+    for number, chapter in enumerate(chapters, 1):
         begins = max(Fraction(0), chapter["start"] * chapter["time_base"] - origin)
         ends = chapter["end"] * chapter["time_base"] - origin
         ends = ends if length is None else min(ends, length)
         if ends > begins:
             times = {"start": round(begins / _MILLISECOND), "end": round(ends / _MILLISECOND)}
-            kept.append({**chapter, **times, "time_base": _MILLISECOND})
+            # In MP4, a chapter without a title would get that of the next one.
+            about = {"title": f"Chapter {number}", **chapter["metadata"]}
+            kept.append({**chapter, **times, "metadata": about, "time_base": _MILLISECOND})
     return kept
 
 
@@ -180,7 +201,7 @@ class _SourceSound(NamedTuple):
         channels: largest number of channels, 1 or 2.
         stored_channels: number of channels in the file, such as 6 for surround sound.
         steady: whether its packets can be copied.
-        about: language and title, by FFmpeg's names.
+        about: language and names, by FFmpeg's names.
     """
 
     index: int
@@ -220,8 +241,10 @@ def _find_sound(
 
 
 def _about(stream: AudioStream) -> dict[str, str]:
-    """Return the language and the title of a track, by FFmpeg's names."""
-    return {name: said for name, said in stream.metadata.items() if name in _TRACK_TAGS}
+    """Return the language and the names of a track, by FFmpeg's names."""
+    about = {name: said for name, said in stream.metadata.items() if name in _TRACK_TAGS}
+    title = track_title(stream)
+    return {**about, "title": title} if title else about
 
 
 class _CopyFeed:

@@ -7,6 +7,7 @@ from fractions import Fraction
 import av
 import numpy as np
 import pytest
+from PIL import Image
 
 import media_factory as make
 import strange_media as strange
@@ -224,6 +225,21 @@ def test_masks_from_a_program_with_an_even_rate_keep_step(tmp_path, screen):
     with Video(screen) as reader:
         masks = Masks(folder, (64, 96), reader)
         assert [int(masks.at(frame)[0].sum()) for frame in range(12)] == [3 * t + 3 for t in TICKS]
+
+
+@pytest.mark.parametrize(("steps", "rate", "count"), [([40] * 5, 25, 45), ([70] * 5, 100 / 7, 28)])
+def test_a_last_picture_that_stays_is_repeated(tmp_path, steps, rate, count):
+    first, *others = map(Image.fromarray, make.moving_frames(6))
+    first.save(tmp_path / "a.gif", save_all=True, append_images=others, duration=[*steps, 1600])
+    with Video(tmp_path / "a.gif") as reader:
+        with writing_layer(tmp_path / "l", reader.info) as write:
+            for frame in reader.frames():
+                write(frame.rgb, 255 - frame.rgb, frame.time, frame.duration)
+        (note,) = layer_notes(tmp_path / "l", reader.info)
+        files = sorted((tmp_path / "l").iterdir())
+        assert Masks(tmp_path / "l", (64, 96), reader).files == dict(enumerate(files[:6]))
+    assert f"import the folder at {rate:.6g} frames a second" in note
+    assert len(files) == count
 
 
 def test_even_frames_have_one_picture_each(tmp_path):

@@ -266,7 +266,8 @@ def _by_time(files: Sequence[Path], video: Video) -> dict[int, Path]:
         return {}
     places = [round(time * rate) for time in video.times()]
     last = places[-1]
-    if len(files) <= len(places) or not last < len(files) <= last + math.ceil(rate):
+    most = max(last + math.ceil(rate), math.ceil(video.end * rate))
+    if len(files) <= len(places) or not last < len(files) <= most:
         return {}
     return {frame: files[place] for frame, place in enumerate(places)}
 

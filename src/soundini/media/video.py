@@ -51,6 +51,8 @@ _USUAL_RATES = (
     *(Fraction(rate * 1000, 1001) for rate in (24, 30, 60)),
 )
 """Frames a second that editing programs support."""
+_SAME_RATE = 0.01
+"""Share by which a measured rate may differ from one of these."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -155,16 +157,31 @@ class Video:
     def even_rate(self) -> Fraction | None:
         """Return the rate at which a folder of pictures keeps step with unevenly spaced frames, or None.
 
-        At this rate, frames that stay longer need several pictures.
+        At this rate, frames that stay longer need several pictures. That may be the last one alone, as in many GIFs.
         """
-        steps = sorted(later - time for time, later in pairwise(self.times()))
+        times = list(self.times())
+        steps = sorted(later - time for time, later in pairwise(times))
         if not steps:
             return None
         usual = steps[len(steps) // 2]
-        if usual / 2 < steps[0] and steps[-1] < usual * 3 / 2:
+        longest = usual * 3 / 2
+        if steps[0] <= usual / 2 or steps[-1] >= longest:
+            # the very shortest may be an error of the clock
+            return _nearest_rate(steps[len(steps) // 10])
+        stated = self.info.duration  # it may be the sound's, but saves decoding in most files
+        if (stated is not None and stated - times[-1] < longest) or self.end - times[-1] < longest:
             return None
-        shortest = steps[len(steps) // 10]  # the very shortest may be an error of the clock
-        return min(_USUAL_RATES, key=lambda rate: abs(rate * shortest - 1))
+        mean = (times[-1] - times[0]) / len(steps)
+        rate = _nearest_rate(mean)
+        return rate if abs(rate * mean - 1) < _SAME_RATE else 1 / mean
+
+    @cached_property
+    def end(self) -> Fraction:
+        """Return when the last frame ends, in seconds; when it begins if it is damaged."""
+        with suppress(MediaError):
+            for _, _, time, duration in deque(self._shown(len(self) - 1, None), 1):
+                return time + duration
+        return max(self.times(), default=Fraction(0))
 
     def frames(self, start: int = 0, stop: int | None = None) -> Generator[VideoFrame, None, None]:
         """Yield frames ``start`` to ``stop - 1`` in display order. Several iterators may run at the same time.

@@ -259,6 +259,14 @@ def test_pictures_of_wide_pixels_are_reported(tmp_path):
     assert layer_notes(tmp_path / "l.mov", like) == ()
 
 
+@pytest.mark.parametrize("name", ["l", "l.mov"])
+def test_a_layer_of_an_hdr_video_is_reported(tmp_path, name):
+    hlg = {"pixel_format": "yuv420p10le", "color": (1, 9, 9, 18), "matrix": 9}
+    with Video(make.write_video(tmp_path / "a.mp4", 2, **hlg)) as reader:
+        (note,) = layer_notes(tmp_path / name, reader.info)
+    assert "fits the video in ordinary colours (BT.709), not its HDR" in note
+
+
 # ---- tags and rates
 
 

@@ -206,9 +206,15 @@ _WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
 
 def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
-    if path.suffix.lower() in _FILMS:
-        return ()
-    return tuple(_picture_notes(path, like))
+    notes = () if path.suffix.lower() in _FILMS else tuple(_picture_notes(path, like))
+    if not isinstance(like, VideoInfo) or like.hdr is None:
+        return notes
+    converted = Message(
+        "{file}: fits the video in ordinary colours (BT.709), not its HDR or wide ones; convert the video before you put "
+        "the layer over it, or use the edited video",
+        {"file": path},
+    )
+    return (*notes, converted)
 
 
 def _picture_notes(path: Path, like: PictureFormat) -> Iterator[Message]:

@@ -42,6 +42,7 @@ NOT_REACHED = {
     "files.py:check_output": "outputs are named by the server",
     "files.py:check_target": "outputs are named by the server",
     "jobs/job.py:find_job": "jobs are named on the command line",
+    "jobs/moved.py": "the server keeps the inputs of its jobs",
     "weights/importing.py:import_folder": "a command",
     "weights/importing.py:make_random": "a command",
 }

@@ -125,12 +125,14 @@ class Resume:
     """A PNG that shows the work in progress, rewritten at most twice a second."""
     force: Force = False
     """Replace files that soundini did not write."""
+    inputs: Annotated[Path | None, option("FOLDER")] = None
+    """The folder to which the video, the sound and the masks were moved, if they are not found."""
 
     def run(self) -> int:
         """Do the rest of the edit."""
         from soundini.cli.job import resume
 
-        resume(self.job, self.output, self.preview_file, force=self.force)
+        resume(self.job, self.output, self.preview_file, force=self.force, moved_to=self.inputs)
         return 0
 
 

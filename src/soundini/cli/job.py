@@ -98,8 +98,13 @@ def resume(
     preview_file: Path | None = None,
     *,
     force: bool = False,
+    moved_to: Path | None = None,
 ) -> None:
-    """Resume a job by its name or folder. If it is done and its output is missing, it runs again."""
+    """Resume a job by its name or folder. If it is done and its output is missing, it runs again.
+
+    Args:
+        moved_to: the folder to which inputs were moved, or None to search for them.
+    """
     console = Console(soft_wrap=True)
     with console.status("reading the job and its inputs"):
         from soundini.jobs.job import Job, find_job
@@ -114,7 +119,7 @@ def resume(
             print(f"{job.name} is done; its output is {made}")
             return
         with shown_preparation(console) as show:
-            edit = finish(job.preparing(output), show)
+            edit = finish(job.preparing(output, moved_to=moved_to), show)
         with closing(edit):
             _work(job, edit, console, preview)
 

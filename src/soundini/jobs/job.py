@@ -24,12 +24,12 @@ from soundini.editing.methods import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.files import files_in, home_folder, take_lock, write_durably, write_error
+from soundini.jobs.moved import Moves
 from soundini.jobs.places import with_stored_places
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
 from soundini.packs.pack import Encoders
 from soundini.request.edit import EditRequest
-from soundini.request.paths import find_named
 from soundini.request.record import hash_inputs, versions
 from soundini.settings_files import read_json
 
@@ -135,20 +135,6 @@ def read_record(folder: Path) -> JobRecord:
 def differences(before: dict[str, str], now: dict[str, str]) -> list[str]:
     """List the names whose hashes differ or are missing, sorted."""
     return sorted(name for name in before | now if before.get(name) != now.get(name))
-
-
-def _moved_inputs(record: JobRecord) -> tuple[EditRequest, dict[str, str]]:
-    """Return a job's request, and the hashes of its inputs by path.
-
-    Inputs that were moved are searched for in the current folder.
-    """
-    request = record.request
-    if all(path.exists() for path in request.inputs):
-        return request, record.inputs
-    names = {str(path) for path in request.inputs}
-    folder = Path.cwd()
-    moved = request.with_paths(lambda name: find_named(folder, name) if name in names else name)
-    return moved, {find_named(folder, name): digest for name, digest in record.inputs.items()}
 
 
 def _now() -> str:
@@ -305,7 +291,7 @@ class Job:
         _drop_partials(self.folder)
 
     def preparing(
-        self, output: Path | None = None, pack: Encoders | None = None
+        self, output: Path | None = None, pack: Encoders | None = None, moved_to: Path | None = None
     ) -> Generator[MaskMade, None, FileEdit]:
         """Prepare the rest of the edit. Stop iterating to cancel.
 
@@ -315,9 +301,12 @@ class Job:
         Args:
             output: a new path for the video, or None to keep the job's.
             pack: loaded models, or None to load those of the job.
+            moved_to: the folder to which inputs were moved, or None to search for them.
         """
         record = self.record
-        request, inputs = _moved_inputs(record)
+        moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
+        request = moves.of_request(record.request)
+        inputs = moves.of_hashes(record.inputs)
         if output is not None:
             place = output.absolute()
             layer = request.layer if request.has_film else place
@@ -326,7 +315,7 @@ class Job:
         edit = yield from preparing_edit(request, pack)
         try:
             weights = weight_hashes(edit.pack, *edit.request.recipes)
-            notes = [*edit.notes]
+            notes = [*moves.notes, *edit.notes]
             changed = differences(record.weights, weights)
             self._refuse([name for name in changed if not edit.pack.is_shipped(name)])
             if changed:

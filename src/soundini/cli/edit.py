@@ -56,6 +56,8 @@ class Edit(EditOptions):
     instead of the MP4."""
     dry_run: FlagCreatePairsOff[bool] = False
     """Print the settings, the windows, the expected time and memory, and write nothing."""
+    exact: FlagCreatePairsOff[bool] = False
+    """With --dry-run, read and check all of a long video, not only a few seconds."""
     preview_file: Annotated[Path | None, option("FILE.png")] = None
     """A PNG that shows the work in progress, rewritten at most twice a second."""
     curve: Annotated[Path | None, option("FILE.csv|FILE.json")] = None
@@ -72,9 +74,9 @@ class Edit(EditOptions):
         """Edit, or print what an edit would take."""
         request = self.request(self.output, self.layer)
         if self.dry_run:
-            from soundini.cli.job import print_plan
+            from soundini.cli.dry_run import print_plan
 
-            print_plan(request)
+            print_plan(request, exact=self.exact)
             return 0
         from soundini.cli.job import do_edit
 

@@ -19,9 +19,6 @@ from soundini.cli.progress import (
     shown_preparation,
     stop_on_interrupt,
 )
-from soundini.config.presets import setting
-from soundini.config.recipe import Recipe
-from soundini.config.section import walk_settings
 from soundini.errors import ConfigError, MediaError, Message, shell_command
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.generators import finish
@@ -31,17 +28,18 @@ from soundini.request.paths import sidecar_path
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.jobs.job import Job
+    from soundini.packs.pack import Encoders
     from soundini.request.edit import EditRequest
 
 
-def prepare(request: EditRequest, console: Console) -> FileEdit:
-    """Check the inputs, load the models, and show the progress."""
+def prepare(request: EditRequest, console: Console, pack: Encoders | None = None) -> FileEdit:
+    """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
         from soundini.editing.files import preparing_edit
 
         gc.enable()
-        return finish(preparing_edit(request), show)
+        return finish(preparing_edit(request, pack), show)
 
 
 def do_edit(
@@ -187,11 +185,11 @@ def print_sounds(edit: FileEdit) -> None:
         print_warning(note)
 
 
-def describe_sound(edit: FileEdit) -> str:
-    """Describe the detected sound, and what the user says it is."""
+def describe_sound(edit: FileEdit, *, with_end: bool = True) -> str:
+    """Describe the detected sound, what the user says it is, and when it ends if that is early."""
     names = edit.heard
     label = edit.request.recipe.sound.heard_as
-    until = edit.heard_until
+    until = edit.heard_until if with_end else None
     ends = f", and ends after {until:.1f} s" if until is not None else ""
     if edit.track.named:
         ends = f" (its name says {' and '.join(edit.track.named)}){ends}"
@@ -202,64 +200,6 @@ def describe_sound(edit: FileEdit) -> str:
         return f"the sound is ready{ends}"
     best = ", ".join(f"{name} {share:.0%}" for name, share in list(names.items())[:3])
     return f"the sound is heard as {best}{ends}"
-
-
-def print_plan(request: EditRequest) -> None:
-    """Print the plan of an edit, with the time of one measured step, and write nothing."""
-    console = Console()
-    edit = prepare(request, console)
-    from soundini.compute import pick_device
-    from soundini.editing.cost import estimate
-
-    with closing(edit):
-        with console.status("measuring a step"):
-            cost = estimate(edit)
-        info = edit.info
-        count = len(edit.frames)
-        device = pick_device(edit.recipe.compute.device)
-        print("settings")
-        for name, _ in walk_settings(Recipe):
-            print(f"  {name} = {setting(edit.recipe, name)}")
-        rate = float(info.frame_rate)
-        seconds = float(edit.times[-1])
-        print(f"video        {request.video}: {info.width}x{info.height}, {rate:g} frames/s")
-        print(f"frames       {count} ({edit.frames[0]} to {edit.frames[-1]}, {seconds:.2f} s)")
-        hears = f", hears with {edit.pack.sound_encoder}" if edit.pack.sound_encoder else ""
-        flow = type(edit.pack.flow).__name__
-        print(f"models       {edit.pack.name} on {device}, flow {flow}{hears}")
-        for alone in edit.each:
-            _print_sound(alone)
-        print(f"time         about {_span(cost.seconds)}")
-        print(f"memory       about {cost.memory} MiB")
-        for warning in edit.warnings:
-            print_warning(warning, 13)
-        print(f"output       {request.output} (not written: this is a dry run)")
-
-
-def _print_sound(edit: FileEdit) -> None:
-    """Print the detected sound, and the windows that are edited by it."""
-    path = edit.request.sound_path
-    seconds = edit.track.sound.duration
-    print(f"sound        {path}: {seconds:.2f} s; {describe_sound(edit)}")
-    busy = [window for window in edit.windows if window.box is not None]
-    height, width = edit.windows[0].size
-    print(f"windows      {len(edit.windows)}, {len(busy)} of them edited, at {width}x{height}")
-    if edit.recipe.window.stride > 1:
-        picked = {w.start + i for w in edit.windows for i in w.sampled}
-        print(
-            f"keyframes    {len(picked)} of {len(edit.frames)} frames; the others use their change"
-        )
-    for window in busy:
-        box = window.box
-        assert box is not None
-        a = edit.frames[window.start]
-        b = edit.frames[window.stop - 1]
-        print(f"  frames {a} to {b}: {box.width}x{box.height} pixels at {box.x},{box.y}")
-    print(f"evaluations  {edit.window_steps} steps a window, {edit.evaluations} of a frame in all")
-
-
-def _span(seconds: float) -> str:
-    return f"{seconds:.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
 
 
 def _summarise(

@@ -117,7 +117,7 @@ def _compared(record: Record, request: EditRequest, output: Path) -> list[str]:
 
 @dataclass(frozen=True)
 class Resume:
-    """Resume an edit that was stopped, killed, or ran out of disk; the result is the same, byte for byte."""
+    """Resume an edit that was stopped, killed, or ran out of disk; on a CPU the result is the same, byte for byte."""
 
     job: Positional[Annotated[str, option("JOB")]]
     """Its name, as "soundini jobs" lists it, or its folder."""

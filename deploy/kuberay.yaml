@@ -1,4 +1,4 @@
-# A batch on Kubernetes with the KubeRay operator, see docs/scale.md. Never run: there was no Kubernetes to try it with.
+# A batch on Kubernetes with the KubeRay operator (1.5.1 or newer), see docs/batch.md. Never run: there was no Kubernetes to try it with.
 # It needs an image with soundini (Dockerfile, Dockerfile.cuda), and a volume that all pods can write to, with the batch file and the clips.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -20,6 +20,8 @@ spec:
   backoffLimit: 3 # a new attempt skips finished rows and resumes the others
   rayClusterSpec:
     rayVersion: "2.61.0" # as in constraints.txt, and so in the image
+    authOptions:
+      mode: token # Ray does not start without a token; the operator makes one and gives it to all pods
     enableInTreeAutoscaling: true
     headGroupSpec:
       rayStartParams:

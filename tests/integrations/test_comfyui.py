@@ -2,6 +2,7 @@
 
 import importlib.util
 import sys
+import tomllib
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
 
@@ -144,3 +145,10 @@ def test_a_region_is_masked_by_name(nodes):
     assert mask.shape == images.shape[:3]
     assert mask[:, :40].mean() > 0.9
     assert mask[:, 80:].mean() < 0.1
+
+
+def test_the_nodes_ask_no_package_index_for_soundini():
+    """It is unpublished, so its name there could be a stranger's."""
+    about = tomllib.loads(NODES.with_name("pyproject.toml").read_text())
+    assert about["project"]["dependencies"] == []
+    assert not NODES.with_name("requirements.txt").exists()

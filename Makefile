@@ -1,7 +1,8 @@
 # Each target works on a fresh clone and makes what it needs. The second run is quick.
 VENV ?= .venv
-PYTHON ?= $(shell for p in python3 python3.13 python3.12 python3.11; do \
-	$$p -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && echo $$p && break; done)
+# The versions in constraints.txt have no wheels for Python 3.15.
+PYTHON ?= $(shell for p in python3.13 python3.12 python3.11 python3 python3.14; do \
+	$$p -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null && echo $$p && break; done)
 BIN := $(VENV)/bin
 DEMO ?= demo
 PIP_FLAGS := --quiet --disable-pip-version-check --no-compile
@@ -104,6 +105,6 @@ $(VENV)/.installed-docs: pyproject.toml constraints.txt | $(BIN)/python
 	@touch $@
 
 $(BIN)/python:
-	@test -n "$(PYTHON)" || { echo "soundini needs Python 3.11 or newer: install it, or name it with make PYTHON=..." >&2; exit 2; }
+	@test -n "$(PYTHON)" || { echo "soundini needs Python 3.11 to 3.14: install 3.13, or name it with make PYTHON=..." >&2; exit 2; }
 	@$(PYTHON) -c 'import ensurepip' 2>/dev/null || { echo "this Python cannot make environments: install python3-venv (Debian, Ubuntu)" >&2; exit 2; }
 	$(PYTHON) -m venv $(VENV)

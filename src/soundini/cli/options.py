@@ -139,7 +139,7 @@ class RecipeOptions:
     models: Annotated[str | None, option(_PACKS)] = None
     """The model pack; debug is tiny and random."""
     recipe: Annotated[Path | None, option("FILE")] = None
-    """A .recipe.json to run again, bit for bit; other options override it."""
+    """A .recipe.json to run again, bit for bit on a CPU; other options override it."""
 
 
 Also = tyro.conf.Suppress[tyro.conf.Fixed[tuple[Any, ...]]]

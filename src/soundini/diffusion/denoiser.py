@@ -16,6 +16,7 @@ from torch import Tensor, nn
 
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.schedule import NoiseSchedule
+from soundini.diffusion.transfer import send
 
 CONDITION_FILE = "condition.safetensors"
 PredictionType = Literal["epsilon", "v_prediction"]
@@ -274,7 +275,7 @@ class UNetDenoiser(nn.Module):
         with arithmetic:
             labels = {}
             if condition is not None:
-                condition = condition.to(x.device, non_blocking=True)
+                condition = send(condition, x.device)
                 labels["class_labels"] = (
                     condition if self.condition is None else self.condition(condition)
                 )

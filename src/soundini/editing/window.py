@@ -14,6 +14,7 @@ from soundini.diffusion.denoiser import seen_channels
 from soundini.diffusion.noise import FrameNoise
 from soundini.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
+from soundini.diffusion.transfer import send
 from soundini.editing.motion import EffectMotion, carry_noise, moving_noise, pairs_of_effect
 from soundini.editing.paste import detail_gain
 from soundini.editing.plan import Window
@@ -236,7 +237,7 @@ def _hold_source(
 
     def hold(x: Tensor, t: int) -> Tensor:
         known = schedule.q_sample(source, start_noise, t)
-        free = audible.to(x, non_blocking=True).view(-1, 1, 1, 1)
+        free = send(audible, x.device, x.dtype).view(-1, 1, 1, 1)
         if t >= 0 and not at_every_step:
             return free * x + (1 - free) * known
         inside = mask * free

@@ -12,6 +12,7 @@ from torch.utils.checkpoint import checkpoint
 from soundini.diffusion.denoiser import ClassLabel, Prediction, UNetDenoiser
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.secondary import SecondaryDenoiser
+from soundini.diffusion.transfer import send
 from soundini.guidance.terms import GuidanceContext, GuidanceTerm
 
 GradientMode = Literal["exact", "fast", "secondary"]
@@ -132,7 +133,7 @@ class GuidedDenoiser:
         """Replace the estimates of held frames with the frames."""
         if self.held is None:
             return xstart
-        free = self.held.free.to(xstart.device, non_blocking=True).view(-1, 1, 1, 1)
+        free = send(self.held.free, xstart.device).view(-1, 1, 1, 1)
         return torch.where(free, xstart, self.held.x_start)
 
     def _output(self, x: Tensor, t: int) -> Tensor:
@@ -143,7 +144,7 @@ class GuidedDenoiser:
         free = torch.nonzero(self.held.free).flatten()
         if len(free) == 0:
             return torch.zeros_like(x)
-        free = free.to(x.device, non_blocking=True)
+        free = send(free, x.device)
         out = self._network(x[free], t, _rows(condition, free), _rows(self.seen, free))
         return out.new_zeros(len(x), *out.shape[1:]).index_copy(0, free, out)
 

@@ -9,6 +9,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.diffusion.transfer import send
 from soundini.flow.pairs import FlowPairs
 from soundini.flow.warp import warp
 from soundini.joint.protocol import EmbedsImages, JointSpace
@@ -130,7 +131,7 @@ def affine_views(
     theta[:, 1, 1] = scale * span_y * angle.cos()
     theta[:, 1, 2] = centre_y + 2 * shift_y * span_y
     grids = F.affine_grid(
-        theta.to(images, non_blocking=True),
+        send(theta, images.device, images.dtype),
         [config.views, images.shape[1], size, size],
         align_corners=False,
     )

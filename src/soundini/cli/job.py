@@ -196,6 +196,8 @@ def describe_sound(edit: FileEdit, *, with_end: bool = True) -> str:
     ends += f"; it is edited as {label}, as you say" if label else ""
     if edit.track.described:
         ends += f"; the text describes {edit.track.described}, so that is drawn"
+    if edit.region:
+        ends += f"; the region that suits it is {edit.region} (choose another with --region)"
     if not names:
         return f"the sound is ready{ends}"
     best = ", ".join(f"{name} {share:.0%}" for name, share in list(names.items())[:3])

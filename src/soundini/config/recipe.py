@@ -43,7 +43,7 @@ class DriftConfig(Section):
     """Motion of the effects themselves: right and down, in region heights per second."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on all velocities. With 0, effects do not move by themselves."""
+    """Factor on all velocities. With 0, effects do not move by themselves. ``paper-cpu`` uses only this setting of the section."""
     fire: Velocity = KINDS["fire"].velocity
     """Flames, which rise."""
     explosion: Velocity = KINDS["explosion"].velocity
@@ -101,7 +101,7 @@ class SamplingConfig(Section):
     see: bool = True
     """``embedded`` models: show the source and the mask to the prior. In the paper, the prior only sees the noisy frames."""
     drift: DriftConfig = DriftConfig()
-    """``embedded`` models: motion of the effects themselves."""
+    """``embedded`` and ``paper-cpu``: motion of the effects themselves."""
 
 
 class AugmentSettings(Section):
@@ -117,6 +117,13 @@ class AugmentSettings(Section):
     """Maximum rotation in degrees."""
     shift: Share = 0.1
     """Maximum shift of a full-size view, as a share of the region."""
+    local: bool = False
+    """Cut the views of each frame around random points of its region, with their surroundings. In the paper, all frames have the
+    same views, and what is outside the region is grey."""
+    size: int = Field(default=0, ge=0, le=1024, multiple_of=32)
+    """Side of a view in pixels, or 0 for the image encoder's own. CLIP takes half the time for 160 as for its 224."""
+    noise: Share = 0.0
+    """Standard deviation of the noise that is added to each view, so that guidance cannot rely on faint patterns."""
 
 
 class GuidanceConfig(Section):
@@ -311,7 +318,7 @@ class WindowConfig(Section):
     """Frames sampled together."""
     overlap: int = Field(default=2, ge=0, le=64)
     """Sampled frames that two windows share, over which they are cross-faded."""
-    stride: int = Field(default=1, ge=1, le=16)
+    stride: int = Field(default=1, ge=1, le=64)
     """Sample every Nth frame and the last one; the frames between interpolate the change along the flow."""
     fade: int = Field(default=6, ge=0, le=64)
     """Frames after the overlap over which the remaining difference of two windows fades out."""

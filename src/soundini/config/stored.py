@@ -24,6 +24,9 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "effect.amount", 1),
     (3, "effect.exposures", 1),
     (3, "output.x264_preset", "medium"),
+    (3, "guidance.augment.local", False),
+    (3, "guidance.augment.size", 0),
+    (3, "guidance.augment.noise", 0),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

@@ -72,6 +72,7 @@ class Prediction:
         variance_mix: v in [-1, 1] of a learned-range variance (Nichol & Dhariwal 2021), or None.
         score_shift: the guidance that is added to the score grad log p(x_t), or None.
         diagnostics: figures to report, such as the loss of each guidance term.
+        decoded: the frames that ``pred_xstart`` decodes to if it is a latent, otherwise None.
     """
 
     eps: Tensor
@@ -79,6 +80,7 @@ class Prediction:
     variance_mix: Tensor | None = None
     score_shift: Tensor | None = None
     diagnostics: Mapping[str, Tensor] = field(default_factory=dict)
+    decoded: Tensor | None = None
 
 
 class Denoise(Protocol):

@@ -53,7 +53,7 @@ class SamplingStep:
     Args:
         index: counted from 0.
         t: timestep at which the network was evaluated. ``x`` is at ``t_next``.
-        pred_xstart: the clean frames predicted at ``t``, before guidance.
+        pred_xstart: the clean frames predicted at ``t``, before guidance. They are decoded if ``x`` is a latent.
     """
 
     index: int
@@ -124,7 +124,7 @@ def sample(
             x = schedule.renoise(x, noise(2 * index + 2), t_now, step.t)
             history = None
         prediction = denoise(x, step.t)
-        pred_xstart = prediction.pred_xstart
+        pred_xstart = prediction.pred_xstart if prediction.decoded is None else prediction.decoded
         abar = schedule.abar(step.t)
         abar_next = schedule.abar(step.t_next)
         if method == "ddpm":

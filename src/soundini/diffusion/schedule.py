@@ -50,6 +50,13 @@ class NoiseSchedule:
         # computed again in float64, because diffusers' float32 product has relative errors up to 1.7e-4 in 1 - abar_t
         return cls(torch.cumprod(1.0 - scheduler.betas.double(), 0))
 
+    @classmethod
+    def cosine(cls, num_timesteps: int = 1000) -> NoiseSchedule:
+        """Build the cosine schedule (Nichol & Dhariwal 2021, eq. 17), without importing diffusers."""
+        levels = torch.linspace(0, 1, num_timesteps + 1, dtype=torch.float64)
+        signal = torch.cos((levels + 0.008) / 1.008 * math.pi / 2).square()
+        return cls(torch.cumprod((signal[1:] / signal[:-1]).clamp_min(0.001), 0))
+
     @property
     def num_timesteps(self) -> int:
         """Number of noise levels."""

@@ -100,6 +100,11 @@ class CameraPath:
         if len(self._shots[-1].flows) % VIEW_STEP == 0:
             self._shots[-1].copies.append(_small_copy(frame))
 
+    @property
+    def cuts(self) -> tuple[int, ...]:
+        """The frames at which another shot begins."""
+        return tuple(shot.first for shot in self._shots[1:])
+
     def moved_since(self, frames: Sequence[int]) -> np.ndarray:
         """Return the shift at each frame since an earlier one, or since its shot began if that was later: ``[T, 2]``."""
         begins = [shot.first for shot in self._shots for _ in range(len(shot.flows) + 1)]

@@ -5,17 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import partial
+from functools import cache
 
 import numpy as np
 
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.inputs import read_inputs
-from soundini.editing.methods import METHODS
+from soundini.editing.methods import METHODS, is_painted
+from soundini.editing.passes import run_in_turn
 from soundini.editing.plan import Window, plan_windows
 from soundini.editing.window import check_settings, heard_keyframes, stride_of
-from soundini.editing.windows import Edit, WindowStore, run_in_turn
+from soundini.editing.windows import Edit, WindowStore
 from soundini.effects.stage import Stage
 from soundini.errors import Message, Option, SoundiniError
 from soundini.events import EditEvent, MaskMade
@@ -41,7 +42,6 @@ class FileEdit(Edit):
 
     Args:
         request: what was asked for, with the recipe of the edit.
-        times: start of each frame, seconds from the first; and the end of the last.
         began: time of the first frame in the video.
         masks: one for each frame, on disk until :meth:`close`.
         notes: what was assumed of the inputs, one line each.
@@ -50,7 +50,7 @@ class FileEdit(Edit):
 
     request: EditRequest
     info: VideoInfo
-    times: tuple[Fraction, ...]
+    times: tuple[Fraction, ...] = ()
     began: Fraction
     masks: MaskSpool
     notes: tuple[Message, ...] = ()
@@ -82,6 +82,8 @@ class FileEdit(Edit):
     def sampled_counts(self) -> list[int]:
         """The number of frames that are sampled in each window with a mask."""
         strength = self.track.strength
+        if is_painted(self.pack, self.recipe):
+            return [len(window.sampled) for window in self.windows if self.is_sampled(window)]
         return [
             heard_keyframes(window, strength[window.start : window.stop])
             for window in self.windows
@@ -114,7 +116,10 @@ class FileEdit(Edit):
         size = (self.info.height, self.info.width)
         chosen = METHODS[recipe.method].settings(recipe)
         stride = stride_of(self.pack)
-        windows = plan_windows(self.masks.bounds, size, chosen.region, chosen.window, stride)
+        cuts = None
+        if is_painted(self.pack, recipe):
+            cuts = [i for i, frame in enumerate(self.frames) if i and frame in self.cuts]
+        windows = plan_windows(self.masks.bounds, size, chosen.region, chosen.window, stride, cuts)
         request = self.request.model_copy(update={"recipe": recipe})
         return replace(self, request=request, recipe=recipe, windows=tuple(windows))
 
@@ -249,9 +254,10 @@ def reading_edit(
         SoundiniError: an input is missing, damaged, or of the wrong kind.
     """
     edits: list[FileEdit] = []
+    load = cache(load)
     try:
         for alone in request.each:
-            inputs = yield from read_inputs(alone)
+            inputs = yield from read_inputs(alone, load)
             try:
                 pack = load()
                 check_settings(pack, alone.recipe)
@@ -277,9 +283,10 @@ def reading_edit(
                     times=inputs.times,
                     began=inputs.began,
                     notes=inputs.notes,
+                    cuts=tuple(first + frame for frame in inputs.timeline.cuts),
+                    region=inputs.region,
                 )
             )
-            load = partial(getattr, edits[0], "pack")
     except BaseException:
         for edit in edits:
             edit.close()

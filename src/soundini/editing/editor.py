@@ -18,8 +18,15 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from
 from soundini.editing.camera import CameraPath
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import PlacedSound, Timeline
-from soundini.editing.methods import METHODS
+from soundini.editing.inputs import (
+    GLIMPSE_STEP,
+    GLIMPSED_FRAMES,
+    PlacedSound,
+    Timeline,
+    along_edges,
+    suited_region,
+)
+from soundini.editing.methods import METHODS, is_painted
 from soundini.editing.plan import plan_windows
 from soundini.editing.window import OwnTerm, stride_of
 from soundini.editing.windows import Edit
@@ -31,7 +38,7 @@ from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.packs.loading import load_pack
-from soundini.packs.pack import ModelPack
+from soundini.packs.pack import ModelPack, paints
 from soundini.request.edit import EditRequest, Effect, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.paths import sidecar_path
 from soundini.soundtrack.align import align_strength, placed
@@ -199,6 +206,18 @@ class SoundEditor:
         models = self.pack.folder or self.pack.name
         settings = _settings(models, None, recipe, seed=seed, heard_as=heard_as)
         _check_frames(frames)
+        heard = _as_sound(sound, sample_rate).within(*settings.sound.part)
+        config = placed(
+            settings.sound,
+            lambda moment: float(moment / frame_rate if isinstance(moment, int) else moment),
+            lambda: full_level(heard).loudest,
+        )
+        along = PlacedSound(heard, config)
+        times = [i / frame_rate for i in range(len(frames) + 1)]
+        if paints(self.pack) and mask is None:
+            glimpses = frames[:GLIMPSED_FRAMES:GLIMPSE_STEP]
+            region = region or suited_region(self.pack, settings, along, times[-1], glimpses)
+            settings = along_edges(settings)
         if region is not None:
             if mask is not None:
                 raise MaskError("give either a mask or a region, not both")
@@ -207,17 +226,10 @@ class SoundEditor:
         elif mask is None:
             mask = np.ones(frames.shape[1:3], np.float32)
         masks = _as_masks(mask, frames.shape[:3], settings.region.feather)
-        heard = _as_sound(sound, sample_rate).within(*settings.sound.part)
-        config = placed(
-            settings.sound,
-            lambda moment: float(moment / frame_rate if isinstance(moment, int) else moment),
-            lambda: full_level(heard).loudest,
-        )
         camera = CameraPath()
         for frame in frames:
             camera.add(frame)
-        times = [i / frame_rate for i in range(len(frames) + 1)]
-        timeline = Timeline(times, PlacedSound(heard, config), camera=camera)
+        timeline = Timeline(times, along, camera=camera)
         track, motion = timeline.align(self.pack, settings)
         chosen = METHODS[settings.method].settings(settings)
         windows = plan_windows(
@@ -226,6 +238,7 @@ class SoundEditor:
             chosen.region,
             chosen.window,
             stride_of(self.pack),
+            camera.cuts if is_painted(self.pack, settings) else None,
         )
         edit = Edit(
             pack=self.pack,
@@ -236,6 +249,8 @@ class SoundEditor:
             motion=motion,
             windows=windows,
             terms=self.terms,
+            times=times,
+            cuts=camera.cuts,
         )
         yield from edit.run(frames)
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Sequence
+import math
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import islice, pairwise
@@ -15,12 +16,14 @@ from soundini.config.recipe import Recipe, SoundConfig
 from soundini.editing.camera import CameraPath
 from soundini.editing.methods import METHODS
 from soundini.editing.motion import EffectMotion, effect_motion
+from soundini.editing.painting import look_of
 from soundini.editing.window import text_space
 from soundini.effects.stage import STAGED
 from soundini.errors import ConfigError, MediaError, Message, Option
 from soundini.events import MaskMade
 from soundini.joint.protocol import KnowsSoundClasses
 from soundini.kinds import KINDS
+from soundini.masks.parts import first_seen
 from soundini.masks.requested import MaskSpool, make_masks
 from soundini.masks.tracking import FLOW_SIDE
 from soundini.media.color import COMMON, RGB
@@ -32,14 +35,21 @@ from soundini.media.opening import contents_of, open_input
 from soundini.media.sound import Sound, load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
-from soundini.packs.pack import Encoders
-from soundini.request.edit import SELF, EditRequest
+from soundini.packs.pack import Encoders, ModelPack, paints
+from soundini.request.edit import SELF, EditRequest, MaskRequest
 from soundini.request.part import part_bounds
 from soundini.soundtrack.align import SoundTrack, align_sound, align_strength, placed
 from soundini.soundtrack.names import described_kind
+from soundini.surfaces.looks import LOOKS
+from soundini.weights.store import LIGHT_PACK
 
 LONGEST_WINDOW = 10
 """Seconds of sound around a frame that the models with the longest window use."""
+
+HEARD_PER_SECOND = 4
+GLIMPSED_FRAMES = 49
+GLIMPSE_STEP = 16
+"""A region is chosen by the sound at so many moments a second, and by every so many of the first frames."""
 
 SAME_LENGTH = 0.05
 """Seconds by which the lengths of two tracks of one recording may differ."""
@@ -79,6 +89,11 @@ class Timeline:
     first: int = 0
     camera: CameraPath | None = None
 
+    @property
+    def cuts(self) -> tuple[int, ...]:
+        """The frames at which another shot begins, counted from the first."""
+        return () if self.camera is None else self.camera.cuts
+
     def align(self, pack: Encoders, recipe: Recipe) -> tuple[SoundTrack, EffectMotion | None]:
         """Return what each frame hears, how strong its effect is, and how effects move.
 
@@ -106,6 +121,9 @@ class Timeline:
             config = config.model_copy(update={"heard_as": described})
         track = align_sound(sound.sound, middles, seconds, joint, config, sound.began)
         track = replace(track, described=described)
+        if paints(pack):
+            meant = pack.looks.embed_words(words).expand_as(track.meant) if words else track.meant
+            track = replace(track, meant=meant, embeds=pack.looks.targets(meant))
         strength = track.strength
         if (driver := self.driver) is not None:
             _, levels = align_strength(driver.sound, middles, seconds, driver.config, driver.began)
@@ -135,6 +153,7 @@ class Inputs:
         began: time of the first frame in the video, exactly.
         masks: one for each frame, on disk until it is closed.
         notes: what was assumed, one line each.
+        region: the parts of the scene that were chosen for the edit, if the request leaves that open.
     """
 
     info: VideoInfo
@@ -143,10 +162,16 @@ class Inputs:
     began: Fraction
     masks: MaskSpool
     notes: tuple[Message, ...]
+    region: str = ""
 
 
-def read_inputs(request: EditRequest) -> Generator[MaskMade, None, Inputs]:
+def read_inputs(
+    request: EditRequest, load: Callable[[], Encoders]
+) -> Generator[MaskMade, None, Inputs]:
     """Read and check all files of an edit by one sound. Stop iterating to cancel.
+
+    Args:
+        load: loads the models, if they have to choose the region.
 
     Yields:
         :class:`~soundini.events.MaskMade` for each frame: masks that follow the picture take longer than reading it.
@@ -154,12 +179,20 @@ def read_inputs(request: EditRequest) -> Generator[MaskMade, None, Inputs]:
     Raises:
         SoundiniError: an input is missing, damaged, or of the wrong kind.
     """
-    side = None if request.mask.region else FLOW_SIDE  # parts of a scene are found in full size
+    painted = request.models == LIGHT_PACK
+    is_open = painted and not (request.mask.has_region or request.mask.whole_frame)
+    side = None if request.mask.region or is_open else FLOW_SIDE  # parts are found in full size
     with Video(request.video, side=side) as reader:
         info = reader.info
         first, stop = part_bounds(reader, request.start, request.end)
         sound, driver = load_sounds(request, reader, first, stop)
         notes = [*_track_notes(request), *_picture_notes(request, info)]
+        region = ""
+        if is_open and paints(pack := load()):
+            region = _suited_region(request, pack, sound, reader, first, stop)
+            request = request.model_copy(update={"mask": MaskRequest(region=region)})
+        if painted and request.mask.region:
+            request = request.model_copy(update={"recipe": along_edges(request.recipe)})
         camera = CameraPath()
         masks, moments = yield from _spool_masks(reader, request, first, stop, notes, camera)
     try:
@@ -177,10 +210,48 @@ def read_inputs(request: EditRequest) -> Generator[MaskMade, None, Inputs]:
             first=first,
             camera=camera,
         )
-        return Inputs(info, timeline, times, began, masks, tuple(notes))
+        return Inputs(info, timeline, times, began, masks, tuple(notes), region)
     except BaseException:
         masks.close()
         raise
+
+
+def along_edges(recipe: Recipe) -> Recipe:
+    """Return the settings for painting parts of a scene. A soft edge would eat into whoever stands in front."""
+    return recipe.replace(region__feather=0)
+
+
+def suited_region(
+    pack: ModelPack,
+    recipe: Recipe,
+    sound: PlacedSound,
+    seconds: float,
+    frames: Iterable[np.ndarray],
+) -> str:
+    """Name the parts of a scene that suit an edit's text, or else its sound.
+
+    Args:
+        seconds: length of the edit.
+        frames: a few of its frames.
+    """
+    times = np.linspace(0, seconds, 1 + math.ceil(seconds * HEARD_PER_SECOND)).tolist()
+    track, _ = Timeline(times, sound).align(pack, recipe)
+    return first_seen(LOOKS[look_of(pack, track)].regions, frames)
+
+
+def _suited_region(
+    request: EditRequest,
+    pack: ModelPack,
+    sound: PlacedSound,
+    reader: Video,
+    first: int,
+    stop: int | None,
+) -> str:
+    begin, end = _span(request, reader, first, stop)
+    seconds = min(end - begin, SOUND_SECONDS.value)
+    glimpsed = first + GLIMPSED_FRAMES
+    frames = islice(reader.frames(first, min(stop or glimpsed, glimpsed)), 0, None, GLIMPSE_STEP)
+    return suited_region(pack, request.recipe, sound, seconds, (frame.rgb for frame in frames))
 
 
 def load_sounds(

@@ -23,6 +23,7 @@ from soundini.compute import pick_dtype
 from soundini.config.recipe import Recipe
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.sampling import SamplingState, SamplingStep
+from soundini.editing.latent import sample_frames
 from soundini.editing.window import (
     WindowInputs,
     guidance_terms,
@@ -35,7 +36,7 @@ from soundini.guidance.terms import region_similarity
 from soundini.joint.protocol import EmbedsText
 from soundini.packs.config import read_config
 from soundini.packs.loading import PAPER_PACKS, find_pack, vqgan_folder, vqgan_weights
-from soundini.packs.pack import CLIP, Encoders, ModelPack, clip_file
+from soundini.packs.pack import CLIP, Encoders, ModelPack, clip_file, paints
 
 
 @dataclass(frozen=True)
@@ -115,6 +116,16 @@ def edit_window(
     return method.edit(pack, inputs, recipe, *([state] if method.resumes else []))
 
 
+def is_painted(pack: Encoders, recipe: Recipe) -> bool:
+    """Return whether an edit samples a material, and paints the frames with it in their full size."""
+    return recipe.method == "soundini" and paints(pack)
+
+
+def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:
+    """Sample frames for a baseline, by the pack's kind of prior."""
+    return (sample_frames if paints(pack) else sample_window)(pack, inputs, recipe)
+
+
 def _sampled(recipe: Recipe, pack: ModelPack) -> int:
     return len(sampling_plan(recipe, pack))
 
@@ -123,7 +134,7 @@ def _best_of_candidates(
     pack: ModelPack, inputs: WindowInputs, recipe: Recipe
 ) -> Iterator[SamplingStep]:
     return best_of(
-        lambda number: sample_window(pack, inputs, candidate(recipe, number)),
+        lambda number: _sample(pack, inputs, candidate(recipe, number)),
         lambda frames: region_similarity(pack.joint, frames, inputs.mask, inputs.sound_embeds),
         recipe.blended.candidates,
     )
@@ -145,7 +156,7 @@ def edit_through_atlases(
         holds the edited frames.
     """
     if len(inputs.source) == 1:
-        yield from sample_window(pack, inputs, recipe)
+        yield from _sample(pack, inputs, recipe)
         return
     source = inputs.source.float().cpu()
     mask = inputs.mask.float().cpu()
@@ -158,7 +169,7 @@ def edit_through_atlases(
     crop = crop_region(layout, mask, (points.height, points.width), recipe.region.pad)
     before = draw_picture(layers, layout, mask, crop)
     still = _one_frame(inputs, before.picture.to(inputs.source), before.mask.to(inputs.mask))
-    for step in sample_window(pack, still, recipe):
+    for step in _sample(pack, still, recipe):
         if step.index + 1 < step.total:
             yield step
             continue

@@ -1,6 +1,6 @@
 """Plan which frames are sampled together, and in which box of the frame."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
@@ -55,6 +55,7 @@ def plan_windows(
     region: RegionConfig,
     window: WindowConfig,
     stride: int,
+    cuts: Sequence[int] | None = None,
 ) -> list[Window]:
     """Plan all windows of an edit.
 
@@ -66,30 +67,55 @@ def plan_windows(
         frame_size: height and width of the frame.
         region: padding and model size; if effects may spread, every box is the whole frame.
         stride: the model's stride.
+        cuts: for a prior that paints, the frames at which another shot begins; see :func:`_within_shots`. None for others.
     """
-    if region.spread:
-        bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
-    keyframes = place_keyframes(len(bounds), window.stride)
-    cuts = split_frames(len(keyframes), window)
-    spans = [_span(keyframes, a, b, window.overlap) for a, b in cuts]
-    unions = [_union(bounds[a:b]) for a, b in spans]
+    if cuts is not None:
+        layout = list(_within_shots([0, *cuts, len(bounds)], window))
+    else:
+        layout = list(_by_stride(len(bounds), window))
+        if region.spread:
+            bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
+    unions = [_union(bounds[a:b]) for a, b, _ in layout]
     present = [u for u in unions if u is not None]
     if not present:
         raise ValueError("no frame has a mask")
     width = max(u.width for u in present)
     height = max(u.height for u in present)
     windows = []
-    for index, ((start, stop), union) in enumerate(zip(spans, unions, strict=True)):
+    for index, ((start, stop, keyframes), union) in enumerate(zip(layout, unions, strict=True)):
         box = None
         if union is not None:
             grown = _recentred(union, width, height)
             box = roi_box(grown, frame_size, pad=region.pad, min_size=2 * stride)
-        inside = tuple(keyframe - start for keyframe in keyframes[slice(*cuts[index])])
+        inside = tuple(keyframe - start for keyframe in keyframes)
         windows.append(Window(index, start, stop, box, (0, 0), inside))
     # The frame's edge may shorten one window's box: the largest box sets the size at the model.
     largest = max((w.box for w in windows if w.box), key=lambda b: (b.width * b.height, b.width))
     size = edit_size(largest, region.size, stride)
     return [replace(w, size=size) for w in windows]
+
+
+def _by_stride(count: int, config: WindowConfig) -> Iterator[tuple[int, int, list[int]]]:
+    """Yield the start, the stop and the keyframes of windows in which every ``stride``-th frame is one."""
+    keyframes = place_keyframes(count, config.stride)
+    for first, stop in split_frames(len(keyframes), config):
+        yield *_span(keyframes, first, stop, config.overlap), keyframes[first:stop]
+
+
+def _within_shots(
+    borders: Sequence[int], config: WindowConfig
+) -> Iterator[tuple[int, int, list[int]]]:
+    """Yield the start, the stop and the keyframes of windows that cross no cut.
+
+    The keyframes of a shot are spread evenly, at most ``stride`` frames apart. Two of its windows share one.
+    """
+    gaps = max(1, config.frames - 1)
+    for first, stop in pairwise(borders):
+        length = stop - 1 - first
+        count = gaps * max(1, -(-length // (gaps * config.stride)))
+        places = [first + round(i * length / count) for i in range(count + 1)]
+        for i in range(0, count, gaps):
+            yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
 
 
 def _span(keyframes: Sequence[int], first: int, stop: int, overlap: int) -> tuple[int, int]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import math
 import time
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
+from functools import cached_property, partial
 from itertools import islice
 from typing import Protocol
 
@@ -14,11 +15,12 @@ import torch
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.diffusion.sampling import FitStep, SamplingState
+from soundini.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.editing.drawn import FADE_IN, FULL_MASK, draw_frames, opacity
 from soundini.editing.figures import SeamMeter, WarpSums, change_in, followed, warp_sums
-from soundini.editing.methods import METHODS, draws_effects, edit_window, evaluations
+from soundini.editing.methods import METHODS, draws_effects, edit_window, evaluations, is_painted
 from soundini.editing.motion import EffectMotion
+from soundini.editing.painting import Painter, sampled_windows
 from soundini.editing.paste import add_smooth_change, paste_change
 from soundini.editing.plan import Window
 from soundini.editing.window import (
@@ -68,7 +70,8 @@ class FinishedWindow:
     """A window that need not be sampled again.
 
     Args:
-        change: what sampling adds to each frame at the model's resolution, on the scale of [-1, 1].
+        change: what sampling adds to each frame at the model's resolution, on the scale of [-1, 1]. For a prior that
+            paints, the latents of the keyframes instead; empty if the window goes on with earlier ones.
         losses: the guidance terms at their last step.
         warp: its share of the coherence figures.
         seconds: wall time of its sampling.
@@ -133,6 +136,9 @@ class Edit:
         motion: how the effects move by themselves, or None if they do not.
         windows: the plan, from :func:`soundini.editing.plan.plan_windows`.
         terms: guidance terms in addition to the recipe's.
+        times: start of each frame, seconds from the first; and the end of the last.
+        cuts: the frames of the video at which another shot begins.
+        region: the parts of the scene that were chosen for the edit, if the user named no region.
     """
 
     pack: Encoders
@@ -143,11 +149,26 @@ class Edit:
     motion: EffectMotion | None = None
     windows: Sequence[Window] = ()
     terms: tuple[OwnTerm, ...] = ()
+    times: Sequence[float | Fraction] = ()
+    cuts: tuple[int, ...] = ()
+    region: str = ""
 
     def is_edited(self, window: Window) -> bool:
         """Return whether a window has a mask and an audible sound. Others are copied."""
         audible = self.track.strength[window.start : window.stop] > 0
         return window.box is not None and bool(audible.any())
+
+    def is_sampled(self, window: Window) -> bool:
+        """Return whether a window takes steps. A painted one may go on with the material of an earlier one."""
+        return window.start in self._sampled
+
+    @cached_property
+    def _sampled(self) -> frozenset[int]:
+        windows = list(filter(self.is_edited, self.windows))
+        if is_painted(self.pack, self.recipe):
+            shots = np.searchsorted(self.cuts, self.frames, "right").tolist()
+            windows = sampled_windows(windows, self.track.embeds, shots)
+        return frozenset(window.start for window in windows)
 
     @property
     def window_steps(self) -> int:
@@ -157,7 +178,7 @@ class Edit:
     @property
     def steps(self) -> int:
         """Network evaluations in all, each over the frames of a window."""
-        return self.window_steps * sum(map(self.is_edited, self.windows))
+        return self.window_steps * sum(map(self.is_sampled, self.windows))
 
     def run(
         self, frames: Iterable[np.ndarray | EditEvent], store: WindowStore | None = None
@@ -181,6 +202,7 @@ class Edit:
         source = iter(frames)
         masks = iter(edit.masks)
         figures = _Figures(edit)
+        painter = _painter(edit)
         batch: list[_Frame] = []
         last: _Frame | None = None
         pixels = 0
@@ -192,7 +214,10 @@ class Edit:
                 if last is not None and windows[number - 1].box != window.box:
                     last = replace(last, change=None)  # it is of another part of the picture
                 editor = _WindowEditor(edit, window, store, figures)
-                batch = yield from editor.run(batch, last, shared if follows else [])
+                if painter is None:
+                    batch = yield from editor.run(batch, last, shared if follows else [])
+                else:
+                    batch = yield from editor.paint(painter, batch, follows and bool(shared))
             stop = windows[number + 1].start if number + 1 < len(windows) else window.stop
             for index in range(window.start, stop):
                 last = batch.pop(0)  # frees the frame before it: native frames are large
@@ -203,6 +228,15 @@ class Edit:
                 return_memory()
                 pixels = 0
         yield figures.done()
+
+
+def _painter(edit: Edit) -> Painter | None:
+    if not is_painted(edit.pack, edit.recipe):
+        return None
+    assert isinstance(edit.pack, ModelPack)
+    recipe = edit.recipe.replace(region__spread=True) if edit.region else edit.recipe
+    times = [float(time) for time in edit.times[:-1]]
+    return Painter(edit.pack, recipe, edit.track, edit.frames, times, edit.terms)
 
 
 class _Figures:
@@ -217,11 +251,11 @@ class _Figures:
         self.losses: Mapping[str, float] = {}
         self.steps = 0
 
-    def add_window(self, window: FinishedWindow) -> None:
+    def add_window(self, window: FinishedWindow, *, sampled: bool = True) -> None:
         self._warp += window.warp
         self._seconds += window.seconds
         self.losses = window.losses
-        self.steps += self._edit.window_steps
+        self.steps += self._edit.window_steps * sampled
 
     def add_frame(self, index: int, frame: _Frame) -> None:
         self._seams.add(index, frame.rgb, frame.edited, frame.mask)
@@ -294,6 +328,35 @@ class _WindowEditor:
             for frame, rgb, change in zip(batch, edited, finished.change, strict=True)
         ]
 
+    def paint(
+        self, painter: Painter, batch: Sequence[_Frame], continues: bool
+    ) -> Generator[EditEvent, None, list[_Frame]]:
+        """Return the frames, painted with a material that is sampled now or was for an earlier window.
+
+        Args:
+            continues: whether the first frame is the last one that was painted.
+        """
+        window = self.window
+        sampled = self.edit.is_sampled(window)
+        known = self.store.load(window.index) if self.store is not None else None
+        frames = [frame.rgb for frame in batch]
+        surface = painter.surface(window, frames, [frame.mask for frame in batch], continues)
+        if isinstance(known, FinishedWindow):
+            finished = known
+        elif not sampled:
+            finished = FinishedWindow(torch.empty(0), self.figures.losses, WarpSums(), 0.0)
+        else:
+            began = time.perf_counter() - (known.seconds if known is not None else 0.0)
+            latent, recipe = painter.latent(surface)
+            x, losses = yield from self._take_steps(partial(latent.sample, recipe), known, began)
+            seconds = time.perf_counter() - began
+            finished = FinishedWindow(latent.of_keyframes(x).cpu(), losses, WarpSums(), seconds)
+        if self.store is not None and finished is not known:
+            self.store.save(window.index, finished)
+        self.figures.add_window(finished, sampled=sampled)
+        painted = painter.paint(surface, finished.change if sampled else None)
+        return [replace(frame, edited=rgb) for frame, rgb in zip(batch, painted, strict=True)]
+
     @property
     def _part(self) -> slice:
         return slice(self.window.start, self.window.stop)
@@ -332,7 +395,9 @@ class _WindowEditor:
         inputs, scene = self._inputs(drawn, batch, before)
         began = time.perf_counter() - (running.seconds if running is not None else 0.0)
         keyframes = at_keyframes(inputs, window, pack.flow)
-        x, losses = yield from self._sample_keyframes(keyframes, running, began)
+        x, losses = yield from self._take_steps(
+            partial(edit_window, pack, keyframes, recipe), running, began
+        )
         change = x.clamp(-1, 1) - keyframes.source
         if self._draws:  # a small change, of which only the smooth part is used
             change = carry_smoothly(change, window.sampled, inputs.own_pairs())
@@ -357,23 +422,26 @@ class _WindowEditor:
         assert isinstance(self.edit.pack, ModelPack)  # only the method "drawn" does without a prior
         return self.edit.pack
 
-    def _sample_keyframes(
-        self, keyframes: WindowInputs, running: RunningWindow | None, began: float
+    def _take_steps(
+        self,
+        sample: Callable[[SamplingState | None], Iterator[SamplingStep | FitStep]],
+        running: RunningWindow | None,
+        began: float,
     ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
-        """Sample from the beginning or a stored state, and return the frames and losses."""
+        """Sample from the beginning or a stored state, and return the result and the losses."""
         edit = self.edit
         index = self.window.index
         resumes = METHODS[edit.recipe.method].resumes
-        x = keyframes.source
+        x = torch.empty(0)
         losses = self.figures.losses
         done = self.figures.steps
         state = None
         if running is not None and resumes:
             losses = running.losses
-            state = running.sampling.to(x.device)
+            state = running.sampling.to(next(self._pack.denoiser.parameters()).device)
             x = state.x
             done += state.index
-        for step in edit_window(self._pack, keyframes, edit.recipe, state):
+        for step in sample(state):
             if isinstance(step, FitStep):
                 yield FitStepDone(index, step.index + 1, step.total, _read_back(step.losses))
                 continue
@@ -497,58 +565,6 @@ def fade_from(change: Tensor, earlier: Tensor, pairs: FlowPairs, fade: int) -> T
             difference = pairs.visible_bwd[back] * warp(difference, pairs.flow_bwd[back])
         out[i] = out[i] + (1 - (i + 1) / (overlap + fade + 1)) * difference
     return torch.cat(out)
-
-
-def run_in_turn(
-    edits: Sequence[Edit],
-    frames: Iterable[np.ndarray | EditEvent],
-    store: WindowStore | None = None,
-) -> Generator[EditEvent, None, None]:
-    """Run several edits on a stream of frames, each on the result of the one before.
-
-    In the store and in the events, their windows and steps are numbered as those of one edit. The figures at the end are the
-    first edit's.
-    """
-    runs: list[Generator[EditEvent, None, None]] = []
-    numbered: list[Edit] = []
-    count = 0
-    for edit in edits:
-        windows = [replace(w, index=count + w.index) for w in edit.windows]
-        count += len(windows)
-        numbered.append(replace(edit, windows=windows))
-        runs.append(numbered[-1].run(runs[-1] if runs else frames, store))
-    steps_before: dict[int, tuple[int, int]] = {}
-    total = 0
-    for edit, window in _in_order(numbered, len(edits) - 1, [0] * len(edits)):
-        steps_before[window.index] = total, edit.window_steps
-        total += edit.window_steps * edit.is_edited(window)
-    started = False
-    for event in runs[-1]:
-        if isinstance(event, StepDone):
-            before, steps = steps_before[event.window]
-            event = replace(event, step=before + (event.step - 1) % steps + 1, total=total)
-        elif isinstance(event, MasksReady):
-            if started:
-                continue
-            started = True
-            event = replace(event, windows=count, steps=total)
-        elif isinstance(event, EditDone):
-            ends = [end for run in runs[:-1] for end in run if isinstance(end, EditDone)]
-            event = replace(ends[0], seconds=sum(end.seconds for end in (*ends, event)))
-        yield event
-
-
-def _in_order(
-    edits: Sequence[Edit], last: int, begun: list[int], stop: float = math.inf
-) -> Iterator[tuple[Edit, Window]]:
-    """Yield the windows up to frame ``stop`` in the order in which the edits run them."""
-    windows = edits[last].windows
-    while begun[last] < len(windows) and windows[begun[last]].start < stop:
-        window = windows[begun[last]]
-        if last:
-            yield from _in_order(edits, last - 1, begun, window.stop)
-        yield edits[last], window
-        begun[last] += 1
 
 
 def _read_back(figures: Mapping[str, Tensor]) -> dict[str, float]:

@@ -73,6 +73,8 @@ class GuidedDenoiser:
             a scene change alike.
         calls: number of earlier steps, on which the terms' random choices depend.
         secondary: the small denoiser for ``secondary`` mode.
+        decode: for a denoiser of latents, makes the frames that the terms see of a clean latent. It is differentiable, and may
+            draw from the step's random generator.
     """
 
     denoiser: UNetDenoiser
@@ -93,14 +95,17 @@ class GuidedDenoiser:
     smooth: Callable[[Tensor], Tensor] | None = None
     calls: int = 0
     secondary: SecondaryDenoiser | None = None
+    decode: Callable[[Tensor, torch.Generator], Tensor] | None = None
 
     def __call__(self, x: Tensor, t: int) -> Prediction:
         """Predict for frames at timestep ``t``, with guidance."""
         self.calls += 1
         active = [w for w in self.terms if w.weight != 0]
+        generator = torch.Generator().manual_seed(stable_seed(self.seed, self.calls))
         if not active or not self.guide_until <= t <= self.guide_from:
             with torch.no_grad():
-                return self._predict(x, t)
+                prediction = self._interpret(x, t, self._output(x, t))
+                return replace(prediction, decoded=self._decoded(prediction.pred_xstart, generator))
         exact = self.gradient == "exact"
         x_leaf = x.detach().requires_grad_()
         with torch.set_grad_enabled(exact):
@@ -111,7 +116,11 @@ class GuidedDenoiser:
             if self.gradient == "secondary":
                 assert self.secondary is not None
                 xstart = self._hold(self.secondary.estimate(self.denoiser.schedule, x_leaf, t))
-            gradient, diagnostics = self._gradient(active, x_leaf, xstart, t)
+            decoded = self._decoded(xstart, generator)
+            # no noisy frames belong to a noisy latent
+            seen = (x_leaf, xstart) if decoded is None else (decoded, decoded)
+            total, diagnostics = _loss(active, self._context(*seen, t, generator))
+            (gradient,) = torch.autograd.grad(total, x_leaf)
         return Prediction(
             eps=prediction.eps.detach(),
             pred_xstart=prediction.pred_xstart.detach(),
@@ -120,10 +129,11 @@ class GuidedDenoiser:
             else prediction.variance_mix.detach(),
             score_shift=self._shift(gradient, t),
             diagnostics=diagnostics,
+            decoded=None if decoded is None else decoded.detach(),
         )
 
-    def _predict(self, x: Tensor, t: int) -> Prediction:
-        return self._interpret(x, t, self._output(x, t))
+    def _decoded(self, xstart: Tensor, generator: torch.Generator) -> Tensor | None:
+        return None if self.decode is None else self.decode(xstart, generator)
 
     def _interpret(self, x: Tensor, t: int, output: Tensor) -> Prediction:
         prediction = self.denoiser.interpret(x, t, output)
@@ -174,27 +184,18 @@ class GuidedDenoiser:
             ]
         )
 
-    def _gradient(
-        self, active: Sequence[WeightedTerm], x: Tensor, xstart: Tensor, t: int
-    ) -> tuple[Tensor, dict[str, Tensor]]:
+    def _context(
+        self, x: Tensor, xstart: Tensor, t: int, generator: torch.Generator
+    ) -> GuidanceContext:
         fraction = math.sqrt(1.0 - self.denoiser.schedule.abar(t))
-        context = GuidanceContext(
+        return GuidanceContext(
             x=x,
             pred_xstart=xstart,
-            x_in=fraction * xstart + (1 - fraction) * x,
+            x_in=x if x is xstart else fraction * xstart + (1 - fraction) * x,
             t=t,
             num_timesteps=self.denoiser.schedule.num_timesteps,
-            generator=torch.Generator().manual_seed(stable_seed(self.seed, self.calls)),
+            generator=generator,
         )
-        total = x.new_zeros(())
-        diagnostics: dict[str, Tensor] = {}
-        for weighted in active:
-            loss = weighted.term(context)
-            diagnostics[weighted.term.name] = loss.detach().mean()
-            # not a mean, so that a frame's gradient does not depend on the length of the window
-            total = total + weighted.weight * loss.sum()
-        (gradient,) = torch.autograd.grad(total, x)
-        return gradient, diagnostics
 
     def _shift(self, gradient: Tensor, t: int) -> Tensor:
         """Convert grad L to the score shift. Non-finite frames get 0."""
@@ -214,6 +215,20 @@ class GuidedDenoiser:
         strength = torch.as_tensor(self.strength, dtype=unit.dtype, device=unit.device)
         scale = strength.view(-1, 1, 1, 1) if strength.ndim else strength
         return -scale / math.sqrt(1.0 - self.denoiser.schedule.abar(t)) * unit
+
+
+def _loss(
+    terms: Sequence[WeightedTerm], context: GuidanceContext
+) -> tuple[Tensor, dict[str, Tensor]]:
+    """Return the weighted sum of the terms, and the mean of each."""
+    total = context.x.new_zeros(())
+    diagnostics: dict[str, Tensor] = {}
+    for weighted in terms:
+        loss = weighted.term(context)
+        diagnostics[weighted.term.name] = loss.detach().mean()
+        # not a mean, so that a frame's gradient does not depend on the length of the window
+        total = total + weighted.weight * loss.sum()
+    return total, diagnostics
 
 
 def _rows(tensor: Tensor | None, rows: Tensor) -> Tensor | None:

@@ -16,6 +16,8 @@ from soundini.joint.protocol import EmbedsImages, JointSpace
 from soundini.perceptual.protocol import PerceptualDistance
 
 Value = TypeVar("Value")
+_CELLS = 12
+"""Rows and columns of the grid on which the centres of local views are chosen."""
 
 
 @dataclass
@@ -73,6 +75,9 @@ class AugmentConfig:
         max_scale: largest side of a view, as a share of the region's side.
         rotation: maximum rotation in degrees, in both directions.
         shift: maximum shift of a full-size view, as a share of the region's side.
+        local: cut the views by :func:`local_views` instead of :func:`affine_views`.
+        size: side of a view in pixels, or 0 for the image encoder's own.
+        noise: standard deviation of the noise that is added to a view.
     """
 
     views: int = 4
@@ -80,6 +85,9 @@ class AugmentConfig:
     max_scale: float = 1.1
     rotation: float = 10.0
     shift: float = 0.1
+    local: bool = False
+    size: int = 0
+    noise: float = 0.0
 
 
 def affine_views(
@@ -144,6 +152,49 @@ def affine_views(
     return torch.stack(views)
 
 
+def local_views(
+    images: Tensor, mask: Tensor, size: int, config: AugmentConfig, generator: torch.Generator
+) -> Tensor:
+    """Crop random views around points of each frame's region, some of them mirrored.
+
+    Unlike :func:`affine_views`, they show the surroundings too, and each frame has its own. Their scale is a share of the root of
+    the region's area.
+
+    Args:
+        generator: a generator on the CPU.
+
+    Shape:
+        ``images``: ``[T, C, H, W]``; ``mask``: ``[T, 1, H, W]``, on the CPU; returns ``[views, T, C, size, size]``.
+    """
+    count, _, height, width = images.shape
+    draw = torch.rand(3, count, config.views, generator=generator)
+    scale = config.min_scale * (config.max_scale / config.min_scale) ** draw[0]
+    side = (scale * mask.sum((1, 2, 3)).sqrt()[:, None]).clamp(max=min(height, width))
+    angle = (2 * draw[1] - 1) * math.radians(config.rotation)
+    mirror = torch.where(draw[2] < 0.5, -1.0, 1.0)
+    # points deep inside the region are the likeliest
+    depth = F.adaptive_avg_pool2d(mask, _CELLS).flatten(1) ** 3 + 1e-12
+    cell = torch.multinomial(depth, config.views, replacement=True, generator=generator)
+    cells = torch.stack([cell % _CELLS, cell // _CELLS], -1)
+    centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _CELLS - 1
+    span = side[..., None] / torch.tensor([width, height])
+    centre = centre.clamp(span - 1, 1 - span)
+    turn = torch.stack([mirror * angle.cos(), -angle.sin(), mirror * angle.sin(), angle.cos()], -1)
+    theta = torch.cat([span[..., None] * turn.unflatten(-1, (2, 2)), centre[..., None]], -1)
+    grids = F.affine_grid(
+        send(theta.flatten(0, 1), images.device).to(images.dtype),
+        [count * config.views, images.shape[1], size, size],
+        align_corners=False,
+    )
+    views = F.grid_sample(
+        images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
+    )
+    # An image encoder's gradient has a pattern of single pixels, which would be woven into the picture.
+    views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
+    smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
+    return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
+
+
 class RegionEmbeddings:
     """Embeds the masked region of every frame, once per step for all terms."""
 
@@ -152,19 +203,23 @@ class RegionEmbeddings:
         self.mask = mask
         self.augment = augment
         self.region = mask_region(mask)
+        self._cpu_mask = mask.float().cpu() if augment.local else mask
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         """Return the embeddings of this step's views, ``[views, T, D]``."""
         return context.once(self, lambda: self._embed(context))
 
     def _embed(self, context: GuidanceContext) -> Tensor:
-        views = affine_views(
-            context.x_in * self.mask,
-            self.region,
-            self.joint.image_size,
-            self.augment,
-            context.generator,
-        )
+        augment = self.augment
+        generator = context.generator
+        size = min(augment.size or self.joint.image_size, self.joint.image_size)
+        if augment.local:
+            views = local_views(context.x_in, self._cpu_mask, size, augment, generator)
+        else:
+            views = affine_views(context.x_in * self.mask, self.region, size, augment, generator)
+        if augment.noise:
+            noise = torch.randn(views.shape, generator=generator)
+            views = views + augment.noise * send(noise, views.device)
         return self.joint.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
 
 

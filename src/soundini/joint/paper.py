@@ -129,17 +129,38 @@ class ClipTowers(nn.Module):
         """Embed images in [-1, 1]. Differentiable.
 
         Shape:
-            ``images``: ``[B, 3, S, S]`` with S = ``image_size``; returns ``[B, dim]`` of unit length.
+            ``images``: ``[B, 3, S, S]`` with S = ``image_size``, or less at a lower cost; returns ``[B, dim]`` of unit length.
         """
         pixels = ((images + 1.0) / 2.0 - self.mean) / self.std
-        return F.normalize(self.network.encode_image(pixels).float(), dim=-1)
+        whole = images.shape[-1] == self.image_size
+        embeds = self.network.encode_image(pixels) if whole else self._encode_small(pixels)
+        return F.normalize(embeds.float(), dim=-1)
+
+    def _encode_small(self, pixels: Tensor) -> Tensor:
+        """Run the image tower on fewer patches, with interpolated positions."""
+        tower = self.network.visual
+        patches = tower.conv1(pixels)
+        positions = tower.positional_embedding
+        grid = positions[1:].T.unflatten(1, tower.grid_size)[None]
+        grid = F.interpolate(grid, patches.shape[2:], mode="bilinear", align_corners=True)
+        first = (tower.class_embedding + positions[0]).expand(len(pixels), 1, -1)
+        tokens = torch.cat([first, (patches + grid).flatten(2).transpose(1, 2)], 1)
+        return tower.ln_post(tower.transformer(tower.ln_pre(tokens))[:, 0]) @ tower.proj
 
     @torch.no_grad()
     def embed_text(self, texts: Sequence[str]) -> Tensor:
         """Embed texts, truncated to 77 tokens, as ``[len(texts), dim]`` of unit length."""
         self.network.to(self.device)  # the text tower may be on the CPU, see park()
-        tokens = _tokenizer()(list(texts)).to(self.device)
-        return F.normalize(self.network.encode_text(tokens).float(), dim=-1)
+        network = self.network
+        tokens = _tokenizer()(list(texts))
+        ends = tokens.argmax(-1)
+        # No token sees those after it, so the padding can be left out. It is most of the work.
+        length = int(ends.max()) + 1
+        x = network.token_embedding(tokens[:, :length].to(self.device))
+        x = x + network.positional_embedding[:length]
+        x = network.transformer(x, attn_mask=network.attn_mask[:length, :length])
+        last = network.ln_final(x[torch.arange(len(x)), ends])
+        return F.normalize((last @ network.text_projection).float(), dim=-1)
 
 
 @lru_cache(maxsize=1)

@@ -13,10 +13,14 @@ from soundini.parsing.parser import embedded_parser, parse_along
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
 _SINGULAR = {"people": "person"} | {part.removesuffix("s"): part for part in _NAMEABLE}
+BACKGROUND = "background"
+"""Name of everything but people."""
 _BETWEEN = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
 """Between the names of two parts."""
 _LEAST_NAMED = 0.005
 """Smallest share of the video that a part must fill to be named in a message."""
+_LEAST_CHOSEN = 0.035
+"""Smallest share that it must fill to be chosen for an edit."""
 
 _FROM = 0.35
 _TO = 0.65
@@ -29,18 +33,27 @@ def parts_of(frame: np.ndarray) -> np.ndarray:
     return np.argmax([layers.of(name) for name in PARTS], 0).astype(np.uint8)
 
 
+def first_seen(regions: Iterable[str], frames: Iterable[np.ndarray]) -> str:
+    """Return the first of some regions that fills a fair part of the frames, or else the background."""
+    shares = np.mean([(embedded_parser()(frame) > 0.5).mean((1, 2)) for frame in frames], 0)
+    for region in regions:
+        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= _LEAST_CHOSEN:
+            return region
+    return BACKGROUND
+
+
 def masks_of_parts(names: str, frames: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
     """Yield masks of one or several parts of a scene, which are steady in time.
 
     Args:
-        names: such as ``sky``, ``person,animal`` or ``Plants and buildings``.
+        names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
     """
     words = [word for word in _BETWEEN.split(names.strip().lower()) if word]
     wanted = [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
-    unknown = [name for name in wanted if name not in _NAMEABLE]
+    unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not wanted:
         raise MaskError(
             "the region {name!r} is unknown; a scene has {parts}, joined by commas",
@@ -59,7 +72,12 @@ def masks_of_parts(names: str, frames: Iterable[np.ndarray]) -> Iterator[np.ndar
     count = 0
     for shares in parse_along(passed()):
         picture = waiting.popleft().astype(np.float32) / 255
-        mask = np.clip((Layers(shares, picture).of(*wanted) - _FROM) / (_TO - _FROM), 0, 1)
+        layers = Layers(shares, picture)
+        if BACKGROUND not in wanted:
+            share = layers.of(*wanted)
+        else:
+            share = 1 - layers.of("person") * np.float32("person" not in wanted)
+        mask = np.clip((share - _FROM) / (_TO - _FROM), 0, 1)
         shown = shown or bool((mask > 0.5).any())
         found += (shares > 0.5).mean((1, 2))
         count += 1

@@ -31,8 +31,9 @@ from soundini.packs.pack import (
 )
 from soundini.settings_files import read_json
 from soundini.state_files import loading
+from soundini.surfaces.prior import MaterialDecoder, light_denoiser
 from soundini.weights.importing import UNETS, converted_file, paper_weights, ready_weights
-from soundini.weights.store import models_folder
+from soundini.weights.store import LIGHT_PACK, PACKS, models_folder
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
@@ -130,7 +131,7 @@ def _copied(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
     return unet
 
 
-PAPER_PACKS = tuple(UNETS)
+PAPER_PACKS = PACKS
 
 _RAFT_ITERATIONS = 20
 
@@ -165,7 +166,7 @@ def find_pack(name: str | Path) -> Path:
     folder = embedded_folder() if str(name) == "embedded" else Path(name)
     if not folder.is_dir():
         raise ModelError(
-            "there is no model pack {name!r}; use embedded, debug, paper-256, paper-512, "
+            "there is no model pack {name!r}; use embedded, debug, paper-cpu, paper-256, paper-512, "
             "paper-512-uncond, or the path of a pack's folder",
             name=str(name),
         )
@@ -188,7 +189,7 @@ def load_pack(
     Without RAFT weights, DIS computes the flow. Without LPIPS weights, the ImageNet network compares backgrounds.
 
     Args:
-        name: ``embedded``, ``debug``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, or a folder.
+        name: ``embedded``, ``debug``, ``paper-cpu``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, or a folder.
         dtype: arithmetic of the denoiser: None for float32, otherwise the type for autocast. On a GPU, the weights of the
             paper's packs are stored in this type.
         flow: ``auto``, ``dis`` or ``raft``.
@@ -201,6 +202,9 @@ def load_pack(
         check_sound_encoder(name, sound_encoder)
         return debug_pack(device)
     encoders = load_encoders(name, device=device, flow=flow, sound_encoder=sound_encoder)
+    if str(name) == LIGHT_PACK:
+        denoiser = light_denoiser().to(device)
+        return ModelPack(**vars(encoders), denoiser=denoiser, decoder=MaterialDecoder())
     if encoders.folder is None:
         unet = models_folder() / UNETS[encoders.name]
         small = converted_file("secondary")
@@ -249,10 +253,12 @@ def _paper_encoders(
     name: str, device: torch.device | str, flow: str, sound_encoder: str
 ) -> Encoders:
     weights = paper_weights(name, sound=None if sound_encoder == "auto" else sound_encoder)
-    _, clip, sound, *_ = weights.values()
+    clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
     joint = PaperJointSpace.from_folders(clip.parent, sound.parent).to(device)
     if flow == "raft":
         ready_weights("raft_large")  # raises an error that says how to get them
+    elif name == LIGHT_PACK:
+        flow = "dis"
     return Encoders(
         name,
         None,

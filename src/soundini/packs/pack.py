@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from importlib import resources
 from pathlib import Path
+from typing import TypeGuard
 
 from safetensors.torch import load_file
 
@@ -14,8 +15,10 @@ from soundini.errors import ModelError, Option
 from soundini.files import file_hash, is_of_system
 from soundini.flow.protocol import FlowEstimator
 from soundini.joint.paper import ClipTowers
-from soundini.joint.protocol import JointSpace
+from soundini.joint.protocol import EmbedsText, JointSpace
 from soundini.state_files import read_state
+from soundini.surfaces.looks import Looks
+from soundini.surfaces.prior import MaterialDecoder
 from soundini.weights.importing import converted_file
 
 WEIGHT_SUFFIXES = (".safetensors",)
@@ -120,10 +123,18 @@ class ModelPack(Encoders):
     Args:
         denoiser: the diffusion prior.
         secondary_file: weights of a small denoiser for gradients, or None.
+        decoder: turns what the prior samples into materials, or None if it samples frames.
     """
 
     denoiser: UNetDenoiser = field(kw_only=True)
     secondary_file: Path | None = field(default=None, kw_only=True)
+    decoder: MaterialDecoder | None = field(default=None, kw_only=True)
+
+    @cached_property
+    def looks(self) -> Looks:
+        """The kinds of material, in the pack's joint space."""
+        assert isinstance(self.joint, EmbedsText)
+        return Looks(self.joint)
 
     @cached_property
     def secondary(self) -> SecondaryDenoiser:
@@ -147,6 +158,11 @@ class ModelPack(Encoders):
                 "cannot read {file}; import its checkpoint again", file=self.secondary_file
             ) from error
         return network.to(next(self.denoiser.parameters()).device)
+
+
+def paints(pack: Encoders) -> TypeGuard[ModelPack]:
+    """Return whether a pack samples materials, with which frames are painted."""
+    return isinstance(pack, ModelPack) and pack.decoder is not None
 
 
 def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:

@@ -18,9 +18,16 @@ from soundini.config.recipe import Recipe, RegionConfig, SoundConfig
 from soundini.config.section import Section, with_values
 from soundini.packs.config import preset_changes
 from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
+from soundini.weights.store import LIGHT_PACK
 
 OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
+
+
+_LIGHT_PRESETS = {
+    "fast": {},
+    "quality": {"sampling.steps": 64, "guidance.augment.views": 4, "output.x264_preset": "medium"},
+}
 
 
 SELF = "self"
@@ -211,7 +218,12 @@ def recipe_of_next_sound(recipe: Recipe) -> Recipe:
 
 
 def preset_for(models: str | Path, name: str) -> Recipe:
-    """Load a preset with the changes that a model pack makes to it."""
+    """Load a preset with the changes that a model pack makes to it.
+
+    The general presets are made for U-Nets. With the light prior, ``fast`` is its own preset, and ``quality`` takes more views.
+    """
+    if str(models) == LIGHT_PACK and name in _LIGHT_PRESETS:
+        return with_values(load_preset(LIGHT_PACK), _LIGHT_PRESETS[name])
     return with_values(load_preset(name), preset_changes(models, name))
 
 

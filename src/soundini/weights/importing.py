@@ -20,6 +20,7 @@ from soundini.weights.files import (
 )
 from soundini.weights.formats import FORMATS, Format, find_format, recognise
 from soundini.weights.store import (
+    LIGHT_PACK,
     OWN_SOUND_ENCODER,
     SOUND_ENCODERS,
     Entry,
@@ -183,12 +184,15 @@ def status_of(entry: Entry, *, check: bool = False) -> Status:
 def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
     """Return the converted weights of a paper pack by name.
 
-    They are its U-Net, a CLIP and a sound encoder, in this order, and then RAFT and LPIPS if they are installed.
+    They are its U-Net, a CLIP and a sound encoder, in this order, and then RAFT and LPIPS if they are installed. The light pack
+    has only a CLIP and a sound encoder.
 
     Args:
         name: name of the pack.
-        sound: name of the sound encoder, or None for the first that is installed.
+        sound: name of the sound encoder, or None for the first that is installed (the light pack: for our own).
     """
+    if name == LIGHT_PACK:
+        return {kind: ready_weights(kind) for kind in (_CLIPS[0], sound or OWN_SOUND_ENCODER)}
     sound = sound or _first_ready((*SOUND_ENCODERS, OWN_SOUND_ENCODER))
     kinds = UNETS[name], _first_ready(_CLIPS), sound
     required = {kind: ready_weights(kind) for kind in kinds}

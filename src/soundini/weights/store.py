@@ -11,7 +11,10 @@ from soundini.errors import ModelError
 from soundini.files import file_hash, home_folder
 from soundini.settings_files import read_yaml
 
-PACKS = ("paper-256", "paper-512", "paper-512-uncond")
+LIGHT_PACK = "paper-cpu"
+"""The pack of the paper whose prior needs no weights."""
+
+PACKS = ("paper-256", "paper-512", "paper-512-uncond", LIGHT_PACK)
 """Names of the packs of the paper."""
 
 SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audio")

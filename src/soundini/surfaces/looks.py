@@ -1,0 +1,138 @@
+"""Kinds of material: where each belongs in a scene, and how it moves. A target is of the kind that CLIP finds nearest.
+
+The table was written by a language model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.joint.protocol import EmbedsText
+from soundini.surfaces.canvas import Flowing
+
+GROUND = "ground,water"
+
+
+@dataclass(frozen=True)
+class Look:
+    """A kind of material.
+
+    Args:
+        phrases: examples of it, for CLIP.
+        regions: parts of the scene that suit it, the best first. Without any of them it takes the background.
+        velocity: its own motion (right, down), in tiles a second.
+        ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
+        rises: how far it reaches above a region that lets it spread, as a share of the region's size.
+    """
+
+    phrases: tuple[str, ...]
+    regions: tuple[str, ...]
+    velocity: tuple[float, float] = (0.0, 0.0)
+    ripple: tuple[float, float] = (0.0, 0.0)
+    rises: float = 0.0
+
+
+LOOKS = {
+    "flames": Look(
+        ("flames", "a burning fire", "an explosion"),
+        ("vehicle", GROUND),
+        velocity=(0.0, -0.55),
+        ripple=(0.012, 2.2),
+        rises=0.45,
+    ),
+    "lava": Look(("lava", "glowing embers", "mud"), (GROUND,), (0.015, 0.02), (0.003, 0.25)),
+    "waves": Look(("ocean waves", "the sea", "a flood"), (GROUND,), (0.02, 0.1), (0.013, 0.55)),
+    "stream": Look(("a river", "a waterfall", "a brook"), (GROUND,), (0.22, 0.08), (0.008, 1.1)),
+    "pond": Look(("a pond", "rain puddles", "a swamp"), (GROUND,), (0.004, 0.0), (0.003, 0.8)),
+    "plants": Look(("a meadow", "flowers", "grass", "a field"), (GROUND,), ripple=(0.002, 0.5)),
+    "soil": Look(("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), (GROUND,)),
+    "clouds": Look(
+        ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
+        ("sky",),
+        velocity=(0.035, 0.0),
+        ripple=(0.004, 0.2),
+    ),
+    "stars": Look(("stars in the night sky", "a galaxy"), ("sky",), (0.006, 0.0)),
+    "coating": Look(("frost", "rust", "gold", "a honeycomb"), ("vehicle", "building", GROUND)),
+    "wall": Look(("ivy", "graffiti", "bricks"), ("building",)),
+    "underwater": Look(("underwater", "bubbles", "a coral reef"), (), (0.0, -0.05), (0.006, 0.5)),
+    "rain": Look(("falling rain", "a blizzard"), (), (0.1, 0.8)),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), (0.06, -0.01), (0.008, 0.25)),
+}
+"""By the name under which a command reports them."""
+
+TEMPLATES = ("a photo of {}", "{}", "a close-up photo of {}")
+PHOTOGRAPHS = ("a photo", "a sharp photograph", "a realistic photo")
+ARTWORKS = (
+    "an abstract painting",
+    "a psychedelic fractal pattern",
+    "digital art, an illustration",
+    "a blurry image",
+    "written text, letters",
+    "a drawing",
+)
+COMMON = 0.8
+"""Share that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
+REALISM = 1.0
+"""Weight of the direction from artworks to photographs in a target."""
+SHARPNESS = 25.0
+"""Inverse temperature of the softmax over the phrases."""
+
+
+class Looks:
+    """The table of looks in a joint space."""
+
+    def __init__(self, space: EmbedsText) -> None:
+        self._space = space
+        phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
+        embeds = space.embed_text([TEMPLATES[0].format(text) for _, text in phrases]).cpu()
+        photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
+        self._common = F.normalize(embeds.mean(0), dim=0)
+        self._realism = photographs - artworks
+        self._phrases = self._centred(embeds, 1)
+        self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
+
+    def embed_words(self, words: str) -> Tensor:
+        """Embed a description in several wordings, ``[D]``."""
+        embeds = self._space.embed_text([template.format(words) for template in TEMPLATES])
+        return F.normalize(embeds.cpu().mean(0), dim=0)
+
+    def targets(self, embeds: Tensor) -> Tensor:
+        """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
+        return F.normalize(self._centred(embeds, COMMON) + REALISM * self._realism, dim=-1)
+
+    def shares(self, embeds: Tensor) -> Tensor:
+        """Return the share of each of :data:`LOOKS` in embeddings ``[T, D]``, ``[T, looks]``."""
+        likeness = self._centred(embeds, 1) @ self._phrases.T
+        return torch.softmax(SHARPNESS * likeness, -1) @ self._members
+
+    def nearest(self, embeds: Tensor, weights: Tensor) -> str:
+        """Name the look that embeddings ``[T, D]`` with weights ``[T]`` have most of."""
+        return list(LOOKS)[int((weights @ self.shares(embeds)).argmax())]
+
+    def flowing(self, embeds: Tensor, times: Sequence[float], speed: float) -> list[Flowing]:
+        """Return the motion of the material in each frame.
+
+        Args:
+            times: of the frames, seconds.
+            speed: factor on all motion.
+        """
+        # Squared, so that a trace of another look does not set a still one adrift.
+        shares = F.normalize(self.shares(embeds).double().square(), p=1, dim=-1)
+        table = torch.tensor([(*look.velocity, *look.ripple) for look in LOOKS.values()])
+        right, down, ripple, frequency = (shares @ table.double()).T
+        seconds = torch.tensor(times, dtype=torch.float64)
+        steps = speed * seconds.diff(prepend=seconds[:1])
+        ways = (torch.stack([right, down, frequency]) * steps).cumsum(1).T.tolist()
+        return [
+            Flowing((x, y), min(speed, 1) * amplitude, phase)
+            for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
+        ]
+
+    def _centred(self, embeds: Tensor, share: float) -> Tensor:
+        return F.normalize(embeds - share * (embeds @ self._common)[:, None] * self._common, dim=-1)

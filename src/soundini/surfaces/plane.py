@@ -1,0 +1,162 @@
+"""The plane that a material lies on, and how it moves through a shot."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from soundini.parsing.layers import PARTS
+from soundini.parsing.parser import embedded_parser
+
+MIN_POINTS = 12
+"""Points of a region that are needed to measure its motion. With fewer, the whole frame's is taken."""
+POINT_STEP = 4
+"""Pixels between two of these points."""
+MAX_SLOPE = 3.0
+"""Limit of the change of scale over one frame height, for thin strips of ground."""
+FREE_DISTORTION = 0.3
+"""Distortion up to which a plane follows its surface exactly, as a share of the region's size."""
+RELAXATION = 0.1
+"""Share by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
+
+
+@dataclass(frozen=True)
+class Orientation:
+    """How a surface faces the camera.
+
+    Args:
+        far: scale at the far edge of the region, where that at the near edge is 1.
+        below: whether the near edge is the lower one.
+        tile: side of a tile at the near edge, as a share of the region's size (the root of its area).
+        shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
+        cover: opacity of the material.
+    """
+
+    far: float
+    below: bool
+    tile: float
+    shading: float
+    cover: float
+
+
+FLOOR = Orientation(far=0.25, below=True, tile=0.95, shading=0.45, cover=1.0)
+CEILING = Orientation(far=0.6, below=False, tile=1.5, shading=0.3, cover=1.0)
+UPRIGHT = Orientation(far=1.0, below=True, tile=1.1, shading=0.8, cover=0.88)
+
+
+def orientation_of(frame: np.ndarray, mask: np.ndarray) -> Orientation:
+    """Tell ground, sky and everything else apart by what a mask mostly covers."""
+    shares = embedded_parser()(frame)
+    weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    parts = dict(zip(PARTS, (shares * weights).sum((1, 2)) / (weights.sum() + 1e-6), strict=True))
+    if parts["ground"] + parts["water"] > 0.65:
+        return FLOOR
+    return CEILING if parts["sky"] > 0.65 else UPRIGHT
+
+
+@dataclass(frozen=True)
+class Plane:
+    """A surface in one frame.
+
+    Args:
+        homography: maps (x, y, 1) in frame heights to tiles, ``[3, 3]``.
+    """
+
+    orientation: Orientation
+    homography: np.ndarray
+
+    @classmethod
+    def of(cls, mask: np.ndarray, orientation: Orientation) -> Plane:
+        """Lay a plane through a region, with a perspective that suits its extent."""
+        points = _points(mask)
+        top, bottom = np.percentile(points[:, 1], (2, 98))
+        near = bottom if orientation.below else top
+        slope = min((1 - orientation.far) / max(bottom - top, 1e-3), MAX_SLOPE)
+        slope = slope if orientation.below else -slope
+        tile = orientation.tile * min(max(region_size(mask), 0.15), 0.9)
+        middle = mask.shape[1] / len(mask) / 2
+        rows = (
+            (1 / tile, 0, -middle / tile),
+            (0, 1 / tile, -near / tile),
+            (0, slope, 1 - slope * near),
+        )
+        return cls(orientation, np.array(rows))
+
+    def followed(self, flow: np.ndarray, light: np.ndarray, mask: np.ndarray) -> Plane:
+        """Return the plane in the next frame.
+
+        Args:
+            flow: from that frame back to this one in pixels, ``[h, w, 2]``.
+            light: brightness of that frame, ``[h, w]``.
+            mask: the region in it, ``[h, w]``.
+        """
+        # The sky has nothing to follow, and moves with the rest of the scene.
+        moving = np.ones_like(mask) if self.orientation is CEILING else mask
+        motion = _motion(flow, light, moving, perspective=self.orientation is FLOOR)
+        moved = replace(self, homography=self.homography @ motion)
+        return moved._relaxed(mask) if mask.max() > 0.5 else moved
+
+    def _relaxed(self, mask: np.ndarray) -> Plane:
+        """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
+        points = _points(mask)
+        middle = points.mean(0)
+        ours, place = _centred(self.homography, middle)
+        fresh, _ = _centred(Plane.of(mask, self.orientation).homography, middle)
+        wanted = _project(fresh, points)
+        apart = np.abs(_project(ours, points) - wanted).mean() / (np.abs(wanted).mean() + 1e-6)
+        share = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
+        return replace(self, homography=_shift(place) @ (ours + share * (fresh - ours)))
+
+
+def region_size(mask: np.ndarray) -> float:
+    """Return the root of a region's area, in frame heights."""
+    return float(np.sqrt(mask.sum(dtype=np.float64))) / len(mask)
+
+
+def _points(mask: np.ndarray) -> np.ndarray:
+    """Return (x, y, 1) of a region's pixels in frame heights, ``[N, 3]``. An empty region counts as the whole frame."""
+    rows, columns = np.nonzero(mask >= 0.5 * mask.max())
+    points = np.stack([columns + 0.5, rows + 0.5, np.full(len(rows), len(mask))], 1) / len(mask)
+    return points[:: max(1, len(points) // 500)]
+
+
+def _project(homography: np.ndarray, points: np.ndarray) -> np.ndarray:
+    projected = points @ homography.T
+    return projected[..., :2] / np.maximum(projected[..., 2:], 0.05)
+
+
+def _shift(by: np.ndarray) -> np.ndarray:
+    return np.array([(1, 0, by[0]), (0, 1, by[1]), (0, 0, 1)])
+
+
+def _centred(homography: np.ndarray, point: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Scale and shift a homography so that it maps a point to (0, 0, 1). Also return where the point was."""
+    scaled = homography / max(homography[2] @ point, 1e-3)
+    place = scaled[:2] @ point
+    return _shift(-place) @ scaled, place
+
+
+def _motion(
+    flow: np.ndarray, light: np.ndarray, mask: np.ndarray, *, perspective: bool
+) -> np.ndarray:
+    """Fit a homography or a similarity to the flow at the more detailed half of a region, in frame heights."""
+    grid = np.s_[POINT_STEP::POINT_STEP, POINT_STEP::POINT_STEP]
+    inside = cv2.erode(mask, np.ones((7, 7)))[grid] > 0.5
+    if inside.sum() < 2 * MIN_POINTS:
+        inside = np.ones_like(inside)
+    if inside.sum() < 2 * MIN_POINTS:
+        return np.eye(3)
+    detail = cv2.cornerMinEigenVal(light, 7)[grid]
+    chosen = inside & (detail >= np.median(detail[inside]))
+    here = np.stack(np.indices(mask.shape)[::-1], -1)[grid][chosen] + 0.5
+    there = here + flow[grid][chosen]
+    if perspective:
+        fitted, _ = cv2.findHomography(here, there, cv2.LMEDS)
+    else:
+        fitted, _ = cv2.estimateAffinePartial2D(here, there, method=cv2.LMEDS)
+    if fitted is None or not np.isfinite(fitted).all():
+        return np.eye(3)
+    pixels = np.diag([len(mask), len(mask), 1.0])
+    return np.linalg.inv(pixels) @ np.vstack([fitted, (0, 0, 1)])[:3] @ pixels

@@ -43,7 +43,7 @@ class DriftConfig(Section):
     """Motion of the effects themselves: right and down, in region heights per second."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on all velocities. With 0, effects do not move by themselves. ``paper-cpu`` uses only this setting of the section."""
+    """Factor on all velocities. With 0, effects do not move by themselves. ``paper-cpu`` uses only this one."""
     fire: Velocity = KINDS["fire"].velocity
     """Flames, which rise."""
     explosion: Velocity = KINDS["explosion"].velocity
@@ -301,6 +301,8 @@ class RegionConfig(Section):
     """Padding around the region, as a share of its size."""
     feather: float = Field(default=0.1, ge=0, le=1)
     """Width of the soft edge, as a share of the region's smaller side."""
+    tight: bool = False
+    """Parts of the scene that are given by name reach up to the outlines of people and animals, and have no soft edge."""
     dilate: float = Field(default=0, ge=-4096, le=4096)
     """Pixels by which the mask grows, or shrinks if negative."""
     invert: bool = False

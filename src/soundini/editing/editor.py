@@ -23,7 +23,6 @@ from soundini.editing.inputs import (
     GLIMPSED_FRAMES,
     PlacedSound,
     Timeline,
-    along_edges,
     suited_region,
 )
 from soundini.editing.methods import METHODS, is_painted
@@ -214,18 +213,18 @@ class SoundEditor:
         )
         along = PlacedSound(heard, config)
         times = [i / frame_rate for i in range(len(frames) + 1)]
-        if paints(self.pack) and mask is None:
+        if paints(self.pack) and mask is None and region is None:
             glimpses = frames[:GLIMPSED_FRAMES:GLIMPSE_STEP]
-            region = region or suited_region(self.pack, settings, along, times[-1], glimpses)
-            settings = along_edges(settings)
+            region = suited_region(self.pack, settings, along, times[-1], glimpses)
         if region is not None:
             if mask is not None:
                 raise MaskError("give either a mask or a region, not both")
-            mask = np.stack(list(masks_of_parts(region, frames)))
+            mask = np.stack(list(masks_of_parts(region, frames, tight=settings.region.tight)))
             settings = settings.replace(region__spread=True)
         elif mask is None:
             mask = np.ones(frames.shape[1:3], np.float32)
-        masks = _as_masks(mask, frames.shape[:3], settings.region.feather)
+        is_sharp = settings.region.tight and region is not None
+        masks = _as_masks(mask, frames.shape[:3], 0 if is_sharp else settings.region.feather)
         camera = CameraPath()
         for frame in frames:
             camera.add(frame)

@@ -179,8 +179,8 @@ def read_inputs(
     Raises:
         SoundiniError: an input is missing, damaged, or of the wrong kind.
     """
-    painted = request.models == LIGHT_PACK
-    is_open = painted and not (request.mask.has_region or request.mask.whole_frame)
+    is_placed = request.mask.has_region or request.mask.whole_frame
+    is_open = request.models == LIGHT_PACK and not is_placed
     side = None if request.mask.region or is_open else FLOW_SIDE  # parts are found in full size
     with Video(request.video, side=side) as reader:
         info = reader.info
@@ -191,8 +191,6 @@ def read_inputs(
         if is_open and paints(pack := load()):
             region = _suited_region(request, pack, sound, reader, first, stop)
             request = request.model_copy(update={"mask": MaskRequest(region=region)})
-        if painted and request.mask.region:
-            request = request.model_copy(update={"recipe": along_edges(request.recipe)})
         camera = CameraPath()
         masks, moments = yield from _spool_masks(reader, request, first, stop, notes, camera)
     try:
@@ -214,11 +212,6 @@ def read_inputs(
     except BaseException:
         masks.close()
         raise
-
-
-def along_edges(recipe: Recipe) -> Recipe:
-    """Return the settings for painting parts of a scene. A soft edge would eat into whoever stands in front."""
-    return recipe.replace(region__feather=0)
 
 
 def suited_region(

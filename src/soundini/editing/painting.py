@@ -11,15 +11,17 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.boxes import Box, edit_size
 from soundini.config.recipe import Recipe
-from soundini.editing.latent import SAME_TARGET, LatentWindow, least_likeness
+from soundini.editing.latent import SAME_TARGET, LatentWindow
 from soundini.editing.plan import Window
 from soundini.editing.window import OwnTerm, WindowInputs
+from soundini.flow.pairs import FlowPairs
 from soundini.geometry import mask_to_model, to_model
 from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
 from soundini.soundtrack.align import UNSEEN, SoundTrack
-from soundini.surfaces.canvas import Canvas, flow_between
+from soundini.surfaces.canvas import Canvas
 from soundini.surfaces.looks import LOOKS
 from soundini.surfaces.plane import Plane, orientation_of, region_size
 
@@ -27,8 +29,6 @@ TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
 MAX_VIEWS = 64
 """Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
-CLOSER = 1.5
-"""Factor by which guidance sees the material larger than the video shows it. This gives it the detail for large frames."""
 
 
 def look_of(pack: ModelPack, track: SoundTrack) -> str:
@@ -37,7 +37,7 @@ def look_of(pack: ModelPack, track: SoundTrack) -> str:
 
 
 def sampled_windows(
-    windows: Sequence[Window], targets: Tensor, shots: Sequence[int]
+    pack: ModelPack, windows: Sequence[Window], targets: Tensor, shots: Sequence[int]
 ) -> list[Window]:
     """Return the windows that need a new material: those that begin a shot, and those in which the target changes.
 
@@ -49,7 +49,7 @@ def sampled_windows(
     for window in windows:
         if sampled and shots[sampled[-1].start] == shots[window.start]:
             keyframes = [w.start + i for w in (sampled[-1], window) for i in w.sampled]
-            if least_likeness(targets[keyframes]) >= SAME_TARGET:
+            if pack.looks.least_likeness(targets[keyframes]) >= SAME_TARGET:
                 continue
         sampled.append(window)
     return sampled
@@ -134,38 +134,33 @@ class Painter:
         It is sampled at full strength. The loudness decides how much of it each frame shows.
         """
         window = surface.window
+        orientation = surface.planes[0].orientation
         box = window.box
         assert box is not None
+        size = window.size
+        if orientation.is_opaque:  # guidance then sees the material all over the picture
+            box = Box(0, 0, *surface.masks[0].shape[::-1])
+            size = edit_size(box, self._recipe.region.size, self._pack.denoiser.stride)
         keyframes = window.sampled
         # A keyframe without a region would see no material, so the nearest frame with one takes its place.
         covered = [i for i, mask in enumerate(surface.masks) if mask.any()]
         shown = [min(covered, key=lambda i, k=keyframe: abs(i - k)) for keyframe in keyframes]
-        height, width = window.size
-        frame_height = len(surface.frames[0])
-        to_frame = np.array(
-            [(box.width / width, 0, box.x), (0, box.height / height, box.y), (0, 0, frame_height)]
-        )
-        closer = np.diag([1, 1, CLOSER])
-        homographies = [closer @ surface.planes[i].homography @ to_frame for i in shown]
         masks = [_risen(surface.masks[i], self._rises) for i in shown]
-        mask = mask_to_model(masks, box, window.size, device=self._device)
+        mask = mask_to_model(masks, box, size, device=self._device)
         picked = [window.start + i for i in keyframes]
         inputs = WindowInputs(
             indices=tuple(self._indices[i] for i in picked),
-            source=to_model(
-                [surface.frames[i] for i in shown], box, window.size, device=self._device
-            ),
+            source=to_model([surface.frames[i] for i in shown], box, size, device=self._device),
             mask=mask,
             sound_embeds=self._track.embeds[picked].to(self._device),
             strength=mask.new_ones(len(picked)),
-            pairs=flow_between(homographies, mask),
+            pairs=FlowPairs.none(mask),
             own_terms=self._terms,
         )
         recipe = self._recipe
         views = recipe.guidance.augment.views * max(1, recipe.window.frames // len(picked))
         recipe = recipe.replace(guidance__augment__views=min(views, MAX_VIEWS))
-        orientation = surface.planes[0].orientation
-        latent = LatentWindow.of(self._pack, inputs, recipe, homographies, orientation)
+        latent = LatentWindow.of(self._pack, inputs, recipe, orientation)
         if surface.continues:
             latent = replace(latent, first=self._latents[-1:])
         return latent, recipe
@@ -183,7 +178,7 @@ class Painter:
             count = len(self._latents)
             latents = self._latents[[max(count - 1 - i, 0) for i in range(len(keyframes))]]
         self._latents = latents.to(self._device)
-        material = self._pack.decoder(self._latents)
+        material = self._pack.decoder(self._latents, surface.planes[0].orientation.grain)
         for i, (frame, mask) in enumerate(zip(surface.frames, surface.masks, strict=True)):
             strength = float(self._track.strength[window.start + i])
             if strength < UNSEEN or not mask.any():
@@ -197,12 +192,13 @@ class Painter:
                 [plane.homography @ np.diag([1, 1, len(frame)])],
                 plane.orientation,
                 spills=self._recipe.region.spread,
+                varied=True,
                 flowing=self._flowing[window.start + i],
             )
             before = bisect_right(keyframes, i) - 1
             span = keyframes[min(before + 1, len(keyframes) - 1)] - keyframes[before]
             now = material.between(before, (i - keyframes[before]) / max(span, 1))
-            painted = (255 * canvas.paint(now, strength)[0]).round().byte()
+            painted = (255 * canvas.paint(now, canvas.texels(now), strength)[0]).round().byte()
             yield painted.permute(1, 2, 0).contiguous().cpu().numpy()
 
 

@@ -60,6 +60,7 @@ class WindowInputs:
         own_terms: guidance terms of the caller, see :data:`OwnTerm`.
         draft_seed: has no effect; terms written for release 0.1.0 may name it.
         drafts: frames to start sampling at instead of ``source``, or None.
+        focus: where the image encoder looks, shaped like ``mask``; or None for the mask.
 
     Shape:
         ``source``, ``drafts``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``;
@@ -77,6 +78,7 @@ class WindowInputs:
     own_terms: tuple[OwnTerm, ...] = ()
     draft_seed: int | None = None
     drafts: Tensor | None = None
+    focus: Tensor | None = None
 
     @property
     def base(self) -> Tensor:
@@ -261,9 +263,8 @@ def noisiest_guided(recipe: Recipe, schedule: NoiseSchedule) -> int:
 def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> list[WeightedTerm]:
     """Return the terms whose lambda is not zero, and the caller's."""
     config = recipe.guidance
-    embeddings = RegionEmbeddings(
-        pack.joint, inputs.mask, AugmentConfig(**config.augment.model_dump())
-    )
+    focus = inputs.mask if inputs.focus is None else inputs.focus
+    embeddings = RegionEmbeddings(pack.joint, focus, AugmentConfig(**config.augment.model_dump()))
     embeds = inputs.sound_embeds
     terms: list[WeightedTerm] = []
     if config.lambda_sound:

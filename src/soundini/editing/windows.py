@@ -167,7 +167,8 @@ class Edit:
         windows = list(filter(self.is_edited, self.windows))
         if is_painted(self.pack, self.recipe):
             shots = np.searchsorted(self.cuts, self.frames, "right").tolist()
-            windows = sampled_windows(windows, self.track.embeds, shots)
+            assert isinstance(self.pack, ModelPack)
+            windows = sampled_windows(self.pack, windows, self.track.embeds, shots)
         return frozenset(window.start for window in windows)
 
     @property

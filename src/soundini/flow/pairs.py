@@ -30,6 +30,12 @@ class FlowPairs:
     visible_fwd: Tensor
     visible_bwd: Tensor
 
+    @classmethod
+    def none(cls, like: Tensor) -> "FlowPairs":
+        """Make no pairs, for frames ``[T, C, H, W]`` of this size."""
+        flow = like.new_zeros(0, 2, *like.shape[-2:])
+        return cls(flow, flow, flow[:, :1], flow[:, :1])
+
     def __len__(self) -> int:
         return self.flow_fwd.shape[0]
 

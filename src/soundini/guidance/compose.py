@@ -73,8 +73,8 @@ class GuidedDenoiser:
             a scene change alike.
         calls: number of earlier steps, on which the terms' random choices depend.
         secondary: the small denoiser for ``secondary`` mode.
-        decode: for a denoiser of latents, makes the frames that the terms see of a clean latent. It is differentiable, and may
-            draw from the step's random generator.
+        decode: for a denoiser of latents, turns a clean latent into frames, and into the pictures that the image encoder
+            sees of them. It is differentiable, and may draw from the step's random generator.
     """
 
     denoiser: UNetDenoiser
@@ -95,7 +95,7 @@ class GuidedDenoiser:
     smooth: Callable[[Tensor], Tensor] | None = None
     calls: int = 0
     secondary: SecondaryDenoiser | None = None
-    decode: Callable[[Tensor, torch.Generator], Tensor] | None = None
+    decode: Callable[[Tensor, torch.Generator], tuple[Tensor, Tensor]] | None = None
 
     def __call__(self, x: Tensor, t: int) -> Prediction:
         """Predict for frames at timestep ``t``, with guidance."""
@@ -105,7 +105,11 @@ class GuidedDenoiser:
         if not active or not self.guide_until <= t <= self.guide_from:
             with torch.no_grad():
                 prediction = self._interpret(x, t, self._output(x, t))
-                return replace(prediction, decoded=self._decoded(prediction.pred_xstart, generator))
+                if self.decode is None:
+                    return prediction
+                return replace(
+                    prediction, decoded=self.decode(prediction.pred_xstart, generator)[0]
+                )
         exact = self.gradient == "exact"
         x_leaf = x.detach().requires_grad_()
         with torch.set_grad_enabled(exact):
@@ -116,10 +120,8 @@ class GuidedDenoiser:
             if self.gradient == "secondary":
                 assert self.secondary is not None
                 xstart = self._hold(self.secondary.estimate(self.denoiser.schedule, x_leaf, t))
-            decoded = self._decoded(xstart, generator)
-            # no noisy frames belong to a noisy latent
-            seen = (x_leaf, xstart) if decoded is None else (decoded, decoded)
-            total, diagnostics = _loss(active, self._context(*seen, t, generator))
+            context = self._context(x_leaf, xstart, t, generator)
+            total, diagnostics = _loss(active, context)
             (gradient,) = torch.autograd.grad(total, x_leaf)
         return Prediction(
             eps=prediction.eps.detach(),
@@ -129,11 +131,8 @@ class GuidedDenoiser:
             else prediction.variance_mix.detach(),
             score_shift=self._shift(gradient, t),
             diagnostics=diagnostics,
-            decoded=None if decoded is None else decoded.detach(),
+            decoded=None if self.decode is None else context.pred_xstart.detach(),
         )
-
-    def _decoded(self, xstart: Tensor, generator: torch.Generator) -> Tensor | None:
-        return None if self.decode is None else self.decode(xstart, generator)
 
     def _interpret(self, x: Tensor, t: int, output: Tensor) -> Prediction:
         prediction = self.denoiser.interpret(x, t, output)
@@ -187,11 +186,16 @@ class GuidedDenoiser:
     def _context(
         self, x: Tensor, xstart: Tensor, t: int, generator: torch.Generator
     ) -> GuidanceContext:
-        fraction = math.sqrt(1.0 - self.denoiser.schedule.abar(t))
+        if self.decode is None:
+            fraction = math.sqrt(1.0 - self.denoiser.schedule.abar(t))
+            x_in = fraction * xstart + (1 - fraction) * x
+        else:  # no noisy frames belong to a noisy latent
+            xstart, x_in = self.decode(xstart, generator)
+            x = xstart
         return GuidanceContext(
             x=x,
             pred_xstart=xstart,
-            x_in=x if x is xstart else fraction * xstart + (1 - fraction) * x,
+            x_in=x_in,
             t=t,
             num_timesteps=self.denoiser.schedule.num_timesteps,
             generator=generator,

@@ -9,6 +9,7 @@ import numpy as np
 from soundini.errors import MaskError
 from soundini.parsing.layers import PARTS, Layers
 from soundini.parsing.parser import embedded_parser, parse_along
+from soundini.parsing.rims import without_rims
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -42,11 +43,31 @@ def first_seen(regions: Iterable[str], frames: Iterable[np.ndarray]) -> str:
     return BACKGROUND
 
 
-def masks_of_parts(names: str, frames: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
+def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
+    if BACKGROUND not in names:
+        return layers.of(*names)
+    return layers.of(*PARTS) if "person" in names else 1 - layers.of("person")
+
+
+def _tightened(
+    mask: np.ndarray, shares: np.ndarray, names: list[str], frame: np.ndarray
+) -> np.ndarray:
+    if BACKGROUND in names:
+        names = [part for part in PARTS if part != "person" or part in names]
+    own = np.isin(PARTS, names)
+    front = np.isin(PARTS, ("person", "animal", "vehicle")) & ~own
+    share = shares[own].sum(0) if "ground" in names else None
+    return without_rims(mask, share, shares[front].sum(0), frame)
+
+
+def masks_of_parts(
+    names: str, frames: Iterable[np.ndarray], *, tight: bool = False
+) -> Iterator[np.ndarray]:
     """Yield masks of one or several parts of a scene, which are steady in time.
 
     Args:
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
+        tight: whether to close the rims that the parser leaves around people and animals.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
@@ -71,13 +92,11 @@ def masks_of_parts(names: str, frames: Iterable[np.ndarray]) -> Iterator[np.ndar
     found = np.zeros(len(PARTS))
     count = 0
     for shares in parse_along(passed()):
-        picture = waiting.popleft().astype(np.float32) / 255
-        layers = Layers(shares, picture)
-        if BACKGROUND not in wanted:
-            share = layers.of(*wanted)
-        else:
-            share = 1 - layers.of("person") * np.float32("person" not in wanted)
-        mask = np.clip((share - _FROM) / (_TO - _FROM), 0, 1)
+        frame = waiting.popleft()
+        picture = frame.astype(np.float32) / 255
+        mask = np.clip((_share_of(Layers(shares, picture), wanted) - _FROM) / (_TO - _FROM), 0, 1)
+        if tight:
+            mask = _tightened(mask, shares, wanted, frame)
         shown = shown or bool((mask > 0.5).any())
         found += (shares > 0.5).mean((1, 2))
         count += 1

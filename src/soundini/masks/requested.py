@@ -46,7 +46,7 @@ def make_masks(
     Raises:
         MaskError: several masks, an empty one, one of another size.
     """
-    radius: float | None = None
+    radius = 0.0 if region.tight and request.region is not None else None
     empty = True
     highest = 0.0
     notes = [] if notes is None else notes
@@ -112,7 +112,7 @@ def _unrefined(
             whole=Option("whole_frame"),
         )
     if request.region is not None:
-        return masks_of_parts(request.region, frames)
+        return masks_of_parts(request.region, frames, tight=region.tight)
     stills: dict[int, np.ndarray] = {}
     for number, path in map(keyed_path, request.paths):
         masks = Masks(path, size, video, region.label, region.invert, stop)

@@ -171,7 +171,7 @@ class Layers:
         mean = _local_mean(small)
         variance = _local_mean(small * small) - mean * mean
         return _Guide(
-            light, _colour_bins(colours), small, mean, variance + np.float32(FLAT_VARIANCE)
+            light, colour_bins(colours), small, mean, variance + np.float32(FLAT_VARIANCE)
         )
 
     def _fit(self, coarse: np.ndarray) -> np.ndarray:
@@ -229,7 +229,8 @@ def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
     return widened(top, high), widened(left, wide)
 
 
-def _colour_bins(picture: np.ndarray) -> np.ndarray:
+def colour_bins(picture: np.ndarray) -> np.ndarray:
+    """Number the colours of a picture in [0, 1], coarsely enough to count them."""
     light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
     bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
     for channel in chroma:

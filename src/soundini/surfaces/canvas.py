@@ -20,14 +20,21 @@ COARSE_SIDE = 96
 """Longer side in pixels of the grid on which smooth fields are computed."""
 NEAREST_TO_HORIZON = 0.15
 """Smallest scale of a plane, as a share of its largest. Beyond it the material no longer shrinks."""
-BENDS = ((0.11, 0.09, 0.43), (0.05, 0.47, 0.71), (0.07, 0.37, -0.13), (0.03, 0.83, 0.59))
-"""Waves that bend the tiles, so that their repetition does not show: amplitude, and frequency along and across, in tiles."""
-RIPPLES = ((1.0, 1.3, 3.1, 1.0), (0.5, -4.3, 6.7, 1.7), (1.0, 2.3, -1.9, 0.8), (0.5, 5.9, 4.7, 1.3))
+PATCHES = ((0.9, 0.37, 0.13), (0.8, -0.11, 0.43), (0.5, 0.61, -0.47), (0.4, 0.59, 0.73))
+"""Waves whose sum divides a surface into patches, so that the tiles do not repeat: amplitude, and two frequencies in tiles."""
+PATCH_SHIFT = (0.755, 0.57)
+"""Shift of the material from one patch to the next, in tiles."""
+DETAIL_SCALE = 2
+DETAIL = 0.45
+"""Times by which the second layer of a material is finer than the first, and its largest weight."""
+RIPPLES = ((1.0, 1.3, 3.1, 1.0), (0.3, -4.3, 6.7, 1.7), (1.0, 2.3, -1.9, 0.8), (0.3, 5.9, 4.7, 1.3))
 """Waves that stir a moving material: amplitude, two frequencies in tiles, and one in time. Half of them act on each axis."""
 SOFTNESS = 0.6
 """Share of the strength's range over which one place goes from bare to covered."""
 SPILL = 0.22
 """Distance over which light spills from a region, as a share of the frame's longer side."""
+LIGHT_RANGE = (0.4, 1.5)
+"""Least and largest factor by which a material changes the light around it."""
 DARK = 0.3
 """Brightest part of a frame below which the material dims with the picture, as in a fade."""
 
@@ -55,8 +62,10 @@ class Canvas:
         source: in [0, 1].
         mask: 1 = paint.
         places: position of each pixel on the material, in tiles.
+        patches: number of each pixel's patch, which changes smoothly; or None for plain tiles.
         footprint: tiles that a pixel spans.
         shade: factor on the material's colours.
+        brightness: of the region before it is painted, ``[T, 1, 1, 1]``.
         spill: share of the material's light that reaches each pixel, or None.
         cover: opacity of the material.
 
@@ -67,8 +76,10 @@ class Canvas:
     source: Tensor
     mask: Tensor
     places: Tensor
+    patches: Tensor | None
     footprint: Tensor
     shade: Tensor
+    brightness: Tensor
     spill: Tensor | None
     cover: float
 
@@ -81,6 +92,7 @@ class Canvas:
         orientation: Orientation,
         *,
         spills: bool = False,
+        varied: bool = False,
         flowing: Flowing | None = None,
     ) -> Canvas:
         """Prepare frames.
@@ -89,47 +101,96 @@ class Canvas:
             source: in [0, 1].
             homographies: for each frame, from its pixels to tiles.
             spills: whether light falls outside the mask.
+            varied: whether to hide that the tiles repeat, and add detail to near ones. It doubles the time of painting.
         """
         height, width = size = source.shape[-2:]
         step = max(1, max(size) // COARSE_SIDE)
         coarse = (max(2, height // step), max(2, width // step))
-        places = _places(homographies, (height, width), coarse, flowing or Flowing()).to(source)
-        down, right = torch.gradient(places, dim=(2, 3))
+        exact = _places(homographies, (height, width), coarse, flowing or Flowing())
+        patches = torch.stack([_wave(exact, *wave, 0) for wave in PATCHES]).sum(0)[:, None]
+        down, right = torch.gradient(exact, dim=(2, 3))
         footprint = (
             torch.maximum(down.square().sum(1), right.square().sum(1)).sqrt()[:, None] / step
         )
-        fields = F.interpolate(
-            torch.cat([places, footprint], 1), size, mode="bilinear", align_corners=True
-        )
+        # Whole tiles make no difference, and float32 would be too coarse after a long way.
+        near = exact - exact.mean((2, 3), keepdim=True).floor()
+        fields = torch.cat([near, patches, footprint], 1).float().to(source.device)
+        fields = F.interpolate(fields, size, mode="bilinear", align_corners=True)
+        places, patches, footprint = fields.split((2, 1, 1), 1)
         spill = None
         if spills:
             spill = _spill(F.adaptive_avg_pool2d(mask, coarse))
-            spill = F.interpolate(spill, size, mode="bilinear")
-        shade = _shade(source, mask, orientation.shading)
-        return cls(source, mask, fields[:, :2], fields[:, 2:], shade, spill, orientation.cover)
+            spill = F.interpolate(spill + orientation.ambient * (1 - spill), size, mode="bilinear")
+        shade, brightness = _shade(source, mask, orientation.shading)
+        return cls(
+            source,
+            mask,
+            places,
+            patches if varied else None,
+            footprint,
+            shade,
+            brightness,
+            spill,
+            orientation.cover,
+        )
 
-    def paint(
-        self, material: Material, strength: float = 1.0, shift: Tensor | None = None
-    ) -> Tensor:
-        """Return the painted frames, in [0, 1]. Differentiable in the material.
+    def texels(self, material: Material, shift: Tensor | None = None) -> Tensor:
+        """Lay a material over the whole frames. Differentiable in the material.
+
+        Args:
+            shift: of the material in tiles, ``[2]``.
+
+        Returns:
+            Its colours, and the order in which places are covered, ``[T, 4, H, W]``.
+        """
+        places = self.places if shift is None else self.places + shift.view(1, 2, 1, 1)
+        footprint = material.tiles.shape[-1] * self.footprint
+        # One more row and column, so that the last texel is interpolated with the first.
+        tiles = F.pad(material.tiles, (0, 1, 0, 1), mode="circular")
+        if self.patches is None:
+            sharp, blurred, order = _look_up(tiles, places).split(3, 1)
+        else:
+            sharp, blurred, order = _patched(tiles, places, self.patches).split(3, 1)
+            sharp = sharp * _detail(tiles, places, footprint)
+        colours = torch.lerp(sharp, blurred, (footprint / 3 - 0.6).clamp(0, 1))
+        return torch.cat([colours, order.detach()], 1)
+
+    def paint(self, material: Material, texels: Tensor, strength: float = 1.0) -> Tensor:
+        """Return the frames with the :meth:`texels` of a material inside the mask, and its light outside, in [0, 1].
 
         Args:
             strength: 0 to 1. A weaker material covers less of the region, beginning with its bright places.
-            shift: of the material in tiles, ``[2]``.
         """
-        places = self.places if shift is None else self.places + shift.view(1, 2, 1, 1)
-        side = material.tiles.shape[-1]
-        # One more row and column, so that the last texel is interpolated with the first.
-        tiles = F.pad(material.tiles, (0, 1, 0, 1), mode="circular")
-        grid = (2 * (places - places.floor()) - 1).permute(0, 2, 3, 1)
-        sharp, blurred, order = F.grid_sample(tiles, grid, align_corners=True).split(3, 1)
-        colours = torch.lerp(sharp, blurred, (side * self.footprint / 3 - 0.5).clamp(0, 1))
+        colours, order = texels.split(3, 1)
         reach = self.mask * (strength * (1 + SOFTNESS))
-        alpha = self.cover * ((order.detach() + reach - 1) / SOFTNESS).clamp(0, 1)
+        alpha = self.cover * ((order + reach - 1) / SOFTNESS).clamp(0, 1)
         lit = self.source
         if self.spill is not None:
-            lit = lit * (1 + strength * material.light[..., None, None] * self.spill)
+            tint = (material.light / self.brightness).clamp(*LIGHT_RANGE) - 1
+            lit = lit * (1 + strength * material.radiance * tint * self.spill)
         return torch.lerp(lit, colours * self.shade, alpha).clamp(0, 1)
+
+
+def _look_up(tiles: Tensor, places: Tensor) -> Tensor:
+    grid = (2 * (places - places.floor()) - 1).permute(0, 2, 3, 1)
+    return F.grid_sample(tiles, grid, align_corners=True)
+
+
+def _patched(tiles: Tensor, places: Tensor, patches: Tensor) -> Tensor:
+    """Look up tiles with another shift in each patch. Where two patches meet, the brighter texel lies on top."""
+    number = patches.floor()
+    shift = places.new_tensor(PATCH_SHIFT).view(1, 2, 1, 1)
+    this = _look_up(tiles, places + number * shift)
+    following = _look_up(tiles, places + (number + 1) * shift)
+    lead = patches - number - 0.5 + 0.35 * (following[:, -1:] - this[:, -1:])
+    return torch.lerp(this, following, (0.5 + 8 * lead).clamp(0, 1))
+
+
+def _detail(tiles: Tensor, places: Tensor, footprint: Tensor) -> Tensor:
+    """Return a factor that adds the material's own fine structure at a smaller scale, where its texels would show."""
+    fine = (tiles[:, :3].mean(1, keepdim=True) + 0.1) / (tiles[:, 3:6].mean(1, keepdim=True) + 0.1)
+    weight = (1.5 - DETAIL_SCALE * footprint).clamp(0, DETAIL)
+    return 1 + weight * (_look_up(fine, DETAIL_SCALE * places) - 1)
 
 
 def flow_between(homographies: Sequence[np.ndarray], mask: Tensor) -> FlowPairs:
@@ -178,29 +239,26 @@ def _places(
     least = NEAREST_TO_HORIZON * depth.abs().amax((2, 3), keepdim=True)
     fixed = projected[:, :2] / torch.maximum(depth, least)
     places = fixed - fixed.new_tensor(flowing.travel).view(1, 2, 1, 1)
-    bends = [_wave(places, *bend, 0) for bend in BENDS]
     ripples = [
         _wave(fixed, flowing.ripple * amplitude, along, across, speed * flowing.phase)
         for amplitude, along, across, speed in RIPPLES
     ]
-    for waves in (bends, ripples):
-        places = places + torch.stack([waves[0] + waves[1], waves[2] + waves[3]], 1)
-    # Whole tiles make no difference, and float32 would be too coarse after a long way.
-    return (places - places.mean((2, 3), keepdim=True).floor()).float()
+    return places + torch.stack([ripples[0] + ripples[1], ripples[2] + ripples[3]], 1)
 
 
 def _wave(places: Tensor, amplitude: float, along: float, across: float, phase: float) -> Tensor:
     return amplitude * torch.sin(math.tau * (along * places[:, 0] + across * places[:, 1] + phase))
 
 
-def _shade(source: Tensor, mask: Tensor, shading: float) -> Tensor:
-    """Return how much brighter each pixel is than its region, so that shadows and shapes show through."""
+def _shade(source: Tensor, mask: Tensor, shading: float) -> tuple[Tensor, Tensor]:
+    """Return a factor that lets a region's shadows and shapes show through, and the region's brightness."""
     light = source.mean(1, keepdim=True)
     brightest = F.adaptive_avg_pool2d(light, 16).amax((2, 3), keepdim=True)
     levels = (light + 0.06).log()
     area = mask.sum((2, 3), keepdim=True).clamp_min(1e-6)
     mean = (levels * mask).sum((2, 3), keepdim=True) / area
-    return (shading * (levels - mean)).exp().clamp(max=1.6) * (brightest / DARK).clamp(max=1)
+    shade = (shading * (levels - mean)).exp().clamp(max=1.6)
+    return shade * (brightest / DARK).clamp(max=1), mean.exp()
 
 
 def _spill(mask: Tensor) -> Tensor:

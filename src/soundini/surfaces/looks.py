@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.joint.protocol import EmbedsText
+from soundini.state_files import read_state
 from soundini.surfaces.canvas import Flowing
 
 GROUND = "ground,water"
@@ -42,27 +44,29 @@ LOOKS = {
         ("flames", "a burning fire", "an explosion"),
         ("vehicle", GROUND),
         velocity=(0.0, -0.55),
-        ripple=(0.012, 2.2),
+        ripple=(0.008, 2.2),
         rises=0.45,
     ),
-    "lava": Look(("lava", "glowing embers", "mud"), (GROUND,), (0.015, 0.02), (0.003, 0.25)),
-    "waves": Look(("ocean waves", "the sea", "a flood"), (GROUND,), (0.02, 0.1), (0.013, 0.55)),
-    "stream": Look(("a river", "a waterfall", "a brook"), (GROUND,), (0.22, 0.08), (0.008, 1.1)),
-    "pond": Look(("a pond", "rain puddles", "a swamp"), (GROUND,), (0.004, 0.0), (0.003, 0.8)),
-    "plants": Look(("a meadow", "flowers", "grass", "a field"), (GROUND,), ripple=(0.002, 0.5)),
+    "lava": Look(("lava", "glowing embers", "mud"), (GROUND,), (0.015, 0.02), (0.002, 0.25)),
+    "waves": Look(("ocean waves", "the sea", "a flood"), (GROUND,), (0.02, 0.1), (0.006, 0.7)),
+    "stream": Look(("a river", "a waterfall", "a brook"), (GROUND,), (0.22, 0.08), (0.004, 1.2)),
+    "pond": Look(
+        ("a pond", "rain falling on puddles", "a swamp"), (GROUND,), (0.004, 0.0), (0.002, 0.8)
+    ),
+    "plants": Look(("a meadow", "flowers", "grass", "a field"), (GROUND,), ripple=(0.0015, 0.5)),
     "soil": Look(("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), (GROUND,)),
     "clouds": Look(
         ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
         ("sky",),
         velocity=(0.035, 0.0),
-        ripple=(0.004, 0.2),
+        ripple=(0.003, 0.2),
     ),
     "stars": Look(("stars in the night sky", "a galaxy"), ("sky",), (0.006, 0.0)),
     "coating": Look(("frost", "rust", "gold", "a honeycomb"), ("vehicle", "building", GROUND)),
     "wall": Look(("ivy", "graffiti", "bricks"), ("building",)),
-    "underwater": Look(("underwater", "bubbles", "a coral reef"), (), (0.0, -0.05), (0.006, 0.5)),
-    "rain": Look(("falling rain", "a blizzard"), (), (0.1, 0.8)),
-    "mist": Look(("fog", "smoke", "a dust storm"), (), (0.06, -0.01), (0.008, 0.25)),
+    "underwater": Look(("underwater", "bubbles", "a coral reef"), (), (0.0, -0.05), (0.004, 0.5)),
+    "rain": Look(("falling rain", "raindrops on a window", "a blizzard"), (), (0.1, 0.8)),
+    "mist": Look(("fog", "smoke", "a dust storm"), (), (0.06, -0.01), (0.005, 0.25)),
 }
 """By the name under which a command reports them."""
 
@@ -76,9 +80,13 @@ ARTWORKS = (
     "written text, letters",
     "a drawing",
 )
-COMMON = 0.8
+MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
+"""What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
+CAPTION = 0.8
 """Share that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
-REALISM = 1.0
+PHOTOGRAPH = 0.5
+"""Least cosine between a target and the mean photograph. Words have half of that."""
+REALISM = 0.5
 """Weight of the direction from artworks to photographs in a target."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
@@ -92,9 +100,12 @@ class Looks:
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
         embeds = space.embed_text([TEMPLATES[0].format(text) for _, text in phrases]).cpu()
         photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
-        self._common = F.normalize(embeds.mean(0), dim=0)
+        self._caption = F.normalize(embeds.mean(0), dim=0)
+        self._photograph = read_state(MEAN_PHOTOGRAPH)["mean"].clone()
         self._realism = photographs - artworks
-        self._phrases = self._centred(embeds, 1)
+        common = torch.stack([self._caption, self._photograph, self._realism], 1)
+        self._common = torch.linalg.qr(common).Q
+        self._phrases = self._distinct(embeds)
         self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
 
     def embed_words(self, words: str) -> Tensor:
@@ -104,11 +115,20 @@ class Looks:
 
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
-        return F.normalize(self._centred(embeds, COMMON) + REALISM * self._realism, dim=-1)
+        caption = CAPTION * (embeds @ self._caption)[:, None] * self._caption
+        photograph = (PHOTOGRAPH - embeds @ self._photograph).clamp(min=0)[
+            :, None
+        ] * self._photograph
+        return F.normalize(embeds - caption + photograph + REALISM * self._realism, dim=-1)
+
+    def least_likeness(self, embeds: Tensor) -> float:
+        """Return the smallest cosine between embeddings ``[T, D]``, apart from what all embeddings have in common."""
+        distinct = self._distinct(embeds.cpu())
+        return float((distinct @ distinct.T).min())
 
     def shares(self, embeds: Tensor) -> Tensor:
         """Return the share of each of :data:`LOOKS` in embeddings ``[T, D]``, ``[T, looks]``."""
-        likeness = self._centred(embeds, 1) @ self._phrases.T
+        likeness = self._distinct(embeds) @ self._phrases.T
         return torch.softmax(SHARPNESS * likeness, -1) @ self._members
 
     def nearest(self, embeds: Tensor, weights: Tensor) -> str:
@@ -134,5 +154,5 @@ class Looks:
             for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
         ]
 
-    def _centred(self, embeds: Tensor, share: float) -> Tensor:
-        return F.normalize(embeds - share * (embeds @ self._common)[:, None] * self._common, dim=-1)
+    def _distinct(self, embeds: Tensor) -> Tensor:
+        return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

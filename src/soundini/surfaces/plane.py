@@ -14,6 +14,8 @@ MIN_POINTS = 12
 """Points of a region that are needed to measure its motion. With fewer, the whole frame's is taken."""
 POINT_STEP = 4
 """Pixels between two of these points."""
+SIZES = (0.15, 0.65)
+"""Sizes of a region, in frame heights, between which a material grows with it."""
 MAX_SLOPE = 3.0
 """Limit of the change of scale over one frame height, for thin strips of ground."""
 FREE_DISTORTION = 0.3
@@ -30,20 +32,35 @@ class Orientation:
         far: scale at the far edge of the region, where that at the near edge is 1.
         below: whether the near edge is the lower one.
         tile: side of a tile at the near edge, as a share of the region's size (the root of its area).
+        grain: factor on the material's finest levels.
         shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
         cover: opacity of the material.
+        ambient: share of the material's light that reaches the whole scene.
     """
 
     far: float
     below: bool
     tile: float
+    grain: float
     shading: float
     cover: float
+    ambient: float
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether the material hides the surface."""
+        return self.cover == 1
 
 
-FLOOR = Orientation(far=0.25, below=True, tile=0.95, shading=0.45, cover=1.0)
-CEILING = Orientation(far=0.6, below=False, tile=1.5, shading=0.3, cover=1.0)
-UPRIGHT = Orientation(far=1.0, below=True, tile=1.1, shading=0.8, cover=0.88)
+FLOOR = Orientation(
+    far=0.28, below=True, tile=1.15, grain=1.0, shading=0.45, cover=1.0, ambient=0.2
+)
+CEILING = Orientation(
+    far=0.6, below=False, tile=2.2, grain=0.5, shading=0.2, cover=1.0, ambient=0.9
+)
+UPRIGHT = Orientation(
+    far=1.0, below=True, tile=1.6, grain=0.8, shading=0.8, cover=0.88, ambient=0.1
+)
 
 
 def orientation_of(frame: np.ndarray, mask: np.ndarray) -> Orientation:
@@ -68,14 +85,20 @@ class Plane:
     homography: np.ndarray
 
     @classmethod
-    def of(cls, mask: np.ndarray, orientation: Orientation) -> Plane:
-        """Lay a plane through a region, with a perspective that suits its extent."""
+    def of(
+        cls, mask: np.ndarray, orientation: Orientation, sizes: tuple[float, float] = SIZES
+    ) -> Plane:
+        """Lay a plane through a region, with a perspective that suits its extent.
+
+        Args:
+            sizes: the range of the region's size within which the tiles grow with it.
+        """
         points = _points(mask)
         top, bottom = np.percentile(points[:, 1], (2, 98))
         near = bottom if orientation.below else top
         slope = min((1 - orientation.far) / max(bottom - top, 1e-3), MAX_SLOPE)
         slope = slope if orientation.below else -slope
-        tile = orientation.tile * min(max(region_size(mask), 0.15), 0.9)
+        tile = orientation.tile * float(np.clip(region_size(mask), *sizes))
         middle = mask.shape[1] / len(mask) / 2
         rows = (
             (1 / tile, 0, -middle / tile),

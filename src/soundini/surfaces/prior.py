@@ -13,9 +13,10 @@ from torch import Tensor, nn
 from soundini.diffusion.denoiser import UNetDenoiser
 from soundini.diffusion.schedule import NoiseSchedule
 
-DEVIATIONS = (0.014, 0.026, 0.038, 0.04, 0.034, 0.026, 0.016)
+DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
 """Standard deviation of the brightness in each level of the pyramid, the finest first."""
-CHROMA = (0.15, 0.35, 0.55, 0.6, 0.6, 0.5, 0.4)
+FINE_LEVELS = 3
+CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
 """Standard deviation of the colour in each level, as a share of that of the brightness."""
 COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
 """Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
@@ -23,13 +24,18 @@ TINT = (0.035, 0.07, 0.07)
 """Standard deviation of the mean colour along these axes."""
 TONING = 0.04
 """Standard deviation of the slope by which colour follows brightness."""
+MAX_CHROMA = 2.5
+"""Limit of the colour along its two axes, which is approached smoothly."""
 MEAN_BRIGHTNESS = -0.3
-SHADOW = 0.35
+SHADOW = 0.5
 """Brightness below which colours fade to grey. CLIP would otherwise make every shadow violet."""
-MAX_LIGHT = (0.45, 0.4, 0.15)
-"""Largest change of the light around a region, along the colour axes."""
-LIGHT = 0.08
-GUIDANCE_GAIN = 32.0
+RADIANCE = 0.04
+"""Standard deviation of the logit of a material's radiance."""
+WEAVE_CYCLES = 24
+WEAVE_SLOPE = 0.22
+WEAVE_DAMPING = 0.75
+"""Stripes with so many cycles in a tile, and up to this slope against an axis, are damped by this share."""
+GUIDANCE_GAIN = 24.0
 """Factor on ``guidance.strength``. The prior knows no pictures, so guidance has to move it by many standard deviations."""
 
 
@@ -39,20 +45,22 @@ class Material:
 
     Args:
         tiles: red, green and blue in [0, 1]; the same, blurred; and the order in which places are covered, 1 first and 0 last.
-        light: relative change of red, green and blue next to the surface.
+        light: the colour of the light that it gives off, in which its bright places count most.
+        radiance: how much that light changes the surroundings, 0 to 1.
 
     Shape:
-        ``tiles``: ``[T, 7, N, N]``; ``light``: ``[T, 3]``.
+        ``tiles``: ``[T, 7, N, N]``; ``light``: ``[T, 3, 1, 1]``; ``radiance``: ``[T, 1, 1, 1]``.
     """
 
     tiles: Tensor
     light: Tensor
+    radiance: Tensor
 
     def between(self, first: int, share: float) -> Material:
         """Interpolate from one moment towards the next."""
-        pair = [first, min(first + 1, len(self.tiles) - 1)]
-        tiles, light = (torch.lerp(x[pair[0]], x[pair[1]], share) for x in (self.tiles, self.light))
-        return Material(tiles[None], light[None])
+        second = min(first + 1, len(self.tiles) - 1)
+        fields = (self.tiles, self.light, self.radiance)
+        return Material(*(torch.lerp(x[first], x[second], share)[None] for x in fields))
 
 
 class _UnitGaussian(nn.Module):
@@ -82,7 +90,7 @@ class MaterialDecoder:
     """Decodes unit Gaussian latents to materials. It has no trained weights.
 
     A latent is a pyramid, packed like a mipmap: the finest level on the left, the others below each other on the right. Three
-    places after the last level hold the mean colour, the toning, and the light that falls on the surroundings.
+    places after the last level hold the mean colour, the toning, and the radiance.
 
     Args:
         side: of a tile in texels, a multiple of 64.
@@ -91,40 +99,48 @@ class MaterialDecoder:
         latents are ``[T, 3, side, 1.5 side]``.
     """
 
-    side: int = 320
+    side: int = 256
 
     @property
     def size(self) -> tuple[int, int]:
         """Height and width of a latent."""
         return self.side, self.side * 3 // 2
 
-    def __call__(self, latents: Tensor) -> Material:
-        """Decode latents. Differentiable."""
-        *levels, tint, toning, light = (latents[..., y, x] for y, x in self._cells())
+    def __call__(self, latents: Tensor, grain: float = 1.0) -> Material:
+        """Decode latents, with a factor on the finest levels. Differentiable."""
+        *levels, tint, toning, radiance = (latents[..., y, x] for y, x in self._cells())
         field = torch.zeros_like(levels[-1])
-        for level, deviation, chroma in zip(
-            levels[::-1], DEVIATIONS[::-1], CHROMA[::-1], strict=True
-        ):
-            scale = deviation * _channels(latents, 1, chroma, chroma)
+        for number, level in reversed(list(enumerate(levels))):
+            deviation = DEVIATIONS[number] * (grain if number < FINE_LEVELS else 1)
+            scale = deviation * _channels(latents, 1, CHROMA[number], CHROMA[number])
             field = (field if field.shape == level.shape else _doubled(field)) + scale * level
         field = field - field.mean((2, 3), keepdim=True)
         brightness = field[:, :1]
         field = field + TONING * toning * _channels(latents, 0, 1, 1) * brightness
         field = field + tint * _channels(latents, *TINT)
+        brightness, chroma = field.split((1, 2), 1)
+        vivid = chroma.square().sum(1, keepdim=True) / MAX_CHROMA**2
+        field = torch.cat([brightness, chroma * (1 + vivid).rsqrt()], 1)
         colours = torch.sigmoid(2 * (_to_rgb(field) + MEAN_BRIGHTNESS))
         grey = colours.mean(1, keepdim=True)
         colours = torch.lerp(grey, colours, (colours.amax(1, keepdim=True) / SHADOW).clamp(max=1))
         blurred = _doubled(_doubled(F.avg_pool2d(colours, 4)))
-        light = _to_rgb(torch.tanh(LIGHT * light) * _channels(latents, *MAX_LIGHT))
-        return Material(torch.cat([colours, blurred, _order(blurred)], 1), 2 * light.flatten(1))
+        return Material(
+            tiles=torch.cat([colours, blurred, _order(blurred)], 1),
+            light=blurred.detach().pow(3).mean((2, 3), keepdim=True).pow(1 / 3),
+            radiance=torch.sigmoid(1 + RADIANCE * radiance[:, :1]),
+        )
 
     def equalise(self, gradient: Tensor) -> Tensor:
         """Give each channel of each level a gradient of unit size. CLIP's own has almost no coarse structure."""
         equal = torch.zeros_like(gradient)
-        for y, x in self._cells():
-            cell = gradient[..., y, x]
-            over = (1, 2, 3) if cell.shape[-1] == 1 else (2, 3)
-            equal[..., y, x] = cell / cell.square().mean(over, keepdim=True).sqrt().clamp_min(1e-30)
+        *levels, tint, toning, radiance = ((..., y, x) for y, x in self._cells())
+        for cell in levels:
+            level = _without_weave(gradient[cell])
+            equal[cell] = level / _size(level, (2, 3))
+        # The radiance is measured against the tint, so that it falls the faster the more weight L_back has.
+        for cell, measure in ((tint, tint), (toning, toning), (radiance, tint)):
+            equal[cell] = gradient[cell] / _size(gradient[measure], (1, 2, 3))
         return equal
 
     def _cells(self) -> Iterator[tuple[slice, slice]]:
@@ -138,6 +154,23 @@ class MaterialDecoder:
             row += length
         for column in range(side, side + 3):
             yield slice(row, row + 1), slice(column, column + 1)
+
+
+def _without_weave(level: Tensor) -> Tensor:
+    """Damp fine horizontal and vertical stripes. A vision transformer's patches weave them into every gradient."""
+    side = level.shape[-1]
+    if side < WEAVE_CYCLES:
+        return level
+    down = torch.fft.fftfreq(side, 1 / side, device=level.device).abs()[:, None]
+    right = torch.fft.rfftfreq(side, 1 / side, device=level.device)
+    cycles = torch.maximum(down, right)
+    upright = (-(torch.minimum(down, right) / cycles.clamp(min=1) / WEAVE_SLOPE).square()).exp()
+    kept = 1 - WEAVE_DAMPING * upright * (cycles / WEAVE_CYCLES).clamp(max=1).square()
+    return torch.fft.irfft2(torch.fft.rfft2(level) * kept)
+
+
+def _size(values: Tensor, over: tuple[int, ...]) -> Tensor:
+    return values.square().mean(over, keepdim=True).sqrt().clamp_min(1e-15)
 
 
 def _channels(like: Tensor, *values: float) -> Tensor:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from soundini.request.edit import EditRequest
 
 BUILTIN = "builtin"
+PAPER = "paper"
 Part = Literal["judge", "spaces", "edits", "loudness", "coherence", "prior"]
 
 
@@ -280,9 +281,10 @@ class Benchmark:
     An interrupted run resumes where it stopped.
     """
 
-    suite: Positional[Annotated[str, arg(metavar="SUITE.yaml|builtin")]]
-    """The suite: what to compare, and on which clips. ``builtin`` needs no files."""
-    run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")]
+    suite: Positional[Annotated[str, arg(metavar="SUITE.yaml|builtin|paper")]]
+    """The suite: what to compare, and on which clips. ``builtin`` needs no files. ``paper`` checks the paper's claims with
+    paper-cpu, and writes claims.md and claims.png."""
+    run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")] = Path("benchmark")
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite."""
@@ -303,6 +305,8 @@ class Benchmark:
         Returns:
             0, or 1 if a job failed.
         """
+        if self.suite == PAPER:
+            return self._check_claims()
         from soundini.cli.progress import counter
         from soundini.lab import report
         from soundini.lab.builtin import make_builtin
@@ -346,6 +350,40 @@ class Benchmark:
             print(f"failed  {line}")
         print(written)
         return 1 if failed else 0
+
+    def _check_claims(self) -> int:
+        """Make the edits that the paper's claims need, and print and write the table."""
+        if self.data or self.photographs or self.i3d or self.page or self.models != "embedded":
+            raise ConfigError("the benchmark paper has its own clips and models; give only --run")
+        from soundini.cli.files import check_picture, strip, write_png
+        from soundini.cli.progress import counter
+        from soundini.editing.editor import SoundEditor
+        from soundini.files import write_error, write_whole
+        from soundini.lab import claims
+        from soundini.lab.claim_edits import CASES, VARIANTS, Examiner
+        from soundini.lab.judge import Judge
+        from soundini.weights.store import LIGHT_PACK
+
+        editor = SoundEditor.from_pretrained(LIGHT_PACK)
+        try:
+            self.run_folder.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise write_error(self.run_folder, error) from None
+        page = self.run_folder / "claims.md"
+        picture = check_picture(self.run_folder / "claims.png", force=self.force)
+        if not self.force and not claims.is_own_page(page):
+            keep_other_files([page])
+        examiner = Examiner(editor, Judge.from_pretrained(), self.run_folder / "edits")
+        with counter() as progress:
+            edits = [(case, name) for case in CASES for name in VARIANTS]
+            results = {
+                edit: examiner.result(*edit) for edit in progress.track(edits, description="edits")
+            }
+        table = claims.page(results)
+        write_whole(page, table)
+        write_png(picture, strip(claims.pictures(results)))
+        print(f"{table}\n{page}\n{picture}")
+        return 0
 
     def _video_network(self, suite: Suite) -> I3D | None:
         """Load the network for FVD if it was requested. The suite needs enough clips."""

@@ -12,14 +12,14 @@ END = "240"
 """Frames 216 to 240 show a bicycle that leans on a wall, while the camera drifts."""
 
 
-def demo_clip() -> Path:
-    """Find the clip without importing its package."""
+def demo_clip(file: str = FILE) -> Path:
+    """Find the clip, or another one of its package, without importing the package."""
     remedy = Message(
         "install it with: pip install 'soundini[demo]', or choose another video with {option}",
         {"option": Option("video")},
     )
     try:
-        matches = [f for f in files(PACKAGE) or () if f.as_posix() == FILE]
+        matches = [f for f in files(PACKAGE) or () if f.as_posix() == file]
     except PackageNotFoundError:
         raise MediaError(
             "the demo video is part of the package {package}, which is not installed; {remedy}",
@@ -31,7 +31,7 @@ def demo_clip() -> Path:
         raise MediaError(
             "{package} is installed, but lacks {file}; {remedy}",
             package=PACKAGE,
-            file=FILE,
+            file=file,
             remedy=remedy,
         )
     return path

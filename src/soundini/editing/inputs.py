@@ -11,6 +11,7 @@ from pathlib import Path
 
 import numpy as np
 import torch
+import torch.nn.functional as F
 
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.editing.camera import CameraPath
@@ -41,7 +42,7 @@ from soundini.request.part import part_bounds
 from soundini.soundtrack.align import SoundTrack, align_sound, align_strength, placed
 from soundini.soundtrack.names import described_kind
 from soundini.surfaces.looks import LOOKS
-from soundini.weights.store import LIGHT_PACK
+from soundini.weights.store import LIGHT_PACK, OWN_SOUND_ENCODER
 
 LONGEST_WINDOW = 10
 """Seconds of sound around a frame that the models with the longest window use."""
@@ -50,6 +51,9 @@ HEARD_PER_SECOND = 4
 GLIMPSED_FRAMES = 49
 GLIMPSE_STEP = 16
 """A region is chosen by the sound at so many moments a second, and by every so many of the first frames."""
+
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a material."""
 
 SAME_LENGTH = 0.05
 """Seconds by which the lengths of two tracks of one recording may differ."""
@@ -119,11 +123,18 @@ class Timeline:
             described = described_kind(words, text_space(pack))
             described = described if described in drawn else ""
             config = config.model_copy(update={"heard_as": described})
-        track = align_sound(sound.sound, middles, seconds, joint, config, sound.began)
+        track = align_sound(
+            sound.sound, middles, seconds, joint, config, sound.began, inside=paints(pack)
+        )
         track = replace(track, described=described)
         if paints(pack):
-            meant = pack.looks.embed_words(words).expand_as(track.meant) if words else track.meant
-            track = replace(track, meant=meant, embeds=pack.looks.targets(meant))
+            looks = pack.looks
+            meant = _steadied(track, seconds)
+            if words:
+                meant = looks.embed_words(words).expand_as(meant)
+            elif pack.sound_encoder == OWN_SOUND_ENCODER:
+                meant = looks.of_scenes(meant)
+            track = replace(track, meant=meant, embeds=looks.targets(meant))
         strength = track.strength
         if (driver := self.driver) is not None:
             _, levels = align_strength(driver.sound, middles, seconds, driver.config, driver.began)
@@ -163,6 +174,13 @@ class Inputs:
     masks: MaskSpool
     notes: tuple[Message, ...]
     region: str = ""
+
+
+def _steadied(track: SoundTrack, seconds: float) -> torch.Tensor:
+    """Average the embeddings over about a second, the loud moments most. A pause is not another sound."""
+    reach = min(round(STEADIED / 2 * len(track.meant) / max(seconds, 1e-3)), len(track.meant))
+    weighted = (track.meant * (track.strength[:, None] ** 2 + 1e-3)).T
+    return F.normalize(F.avg_pool1d(weighted, 2 * reach + 1, 1, reach).T, dim=-1)
 
 
 def read_inputs(

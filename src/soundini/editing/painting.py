@@ -11,19 +11,19 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.boxes import Box, edit_size
 from soundini.config.recipe import Recipe
 from soundini.editing.latent import SAME_TARGET, LatentWindow
 from soundini.editing.plan import Window
 from soundini.editing.window import OwnTerm, WindowInputs
 from soundini.flow.pairs import FlowPairs
 from soundini.geometry import mask_to_model, to_model
+from soundini.masks.parts import without_people
 from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
 from soundini.soundtrack.align import UNSEEN, SoundTrack
 from soundini.surfaces.canvas import Canvas
 from soundini.surfaces.looks import LOOKS
-from soundini.surfaces.plane import Plane, orientation_of, region_size
+from soundini.surfaces.plane import Plane, region_size, survey
 
 TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
@@ -99,6 +99,7 @@ class Painter:
         self._flowing = pack.looks.flowing(track.meant, times, recipe.sampling.drift.speed)
         self._rises = LOOKS[look_of(pack, track)].rises if recipe.region.spread else 0.0
         self._plane: Plane | None = None
+        self._spares_people = False
         self._latents = torch.empty(0)
 
     def surface(
@@ -115,7 +116,8 @@ class Painter:
         small = [shrink(mask, size) for mask in masks]
         if self._plane is None or not continues:
             largest = int(np.argmax([mask.sum() for mask in small]))
-            self._plane = Plane.of(small[largest], orientation_of(frames[largest], small[largest]))
+            orientation, self._spares_people = survey(frames[largest], small[largest])
+            self._plane = Plane.of(small[largest], orientation)
         planes = []
         before = None
         for frame, mask in zip(frames, small, strict=True):
@@ -126,6 +128,8 @@ class Painter:
                 self._plane = self._plane.followed(back, picture[0].mean(0).numpy(), mask)
             planes.append(self._plane)
             before = picture
+        if self._spares_people:
+            masks = list(without_people(frames, masks))
         return Surface(window, frames, masks, planes, continues)
 
     def latent(self, surface: Surface) -> tuple[LatentWindow, Recipe]:
@@ -138,14 +142,14 @@ class Painter:
         box = window.box
         assert box is not None
         size = window.size
-        if orientation.is_opaque:  # guidance then sees the material all over the picture
-            box = Box(0, 0, *surface.masks[0].shape[::-1])
-            size = edit_size(box, self._recipe.region.size, self._pack.denoiser.stride)
         keyframes = window.sampled
         # A keyframe without a region would see no material, so the nearest frame with one takes its place.
         covered = [i for i, mask in enumerate(surface.masks) if mask.any()]
-        shown = [min(covered, key=lambda i, k=keyframe: abs(i - k)) for keyframe in keyframes]
-        masks = [_risen(surface.masks[i], self._rises) for i in shown]
+        shown = [
+            min(covered or keyframes, key=lambda i, k=keyframe: abs(i - k))
+            for keyframe in keyframes
+        ]
+        masks = [surface.masks[i] for i in shown]
         mask = mask_to_model(masks, box, size, device=self._device)
         picked = [window.start + i for i in keyframes]
         inputs = WindowInputs(
@@ -154,7 +158,7 @@ class Painter:
             mask=mask,
             sound_embeds=self._track.embeds[picked].to(self._device),
             strength=mask.new_ones(len(picked)),
-            pairs=FlowPairs.none(mask),
+            pairs=FlowPairs.still(mask[1:]),
             own_terms=self._terms,
         )
         recipe = self._recipe
@@ -188,8 +192,10 @@ class Painter:
             source = torch.tensor(frame).permute(2, 0, 1)[None].contiguous().to(self._device)
             canvas = Canvas.of(
                 source / 255,
-                torch.tensor(_risen(mask, self._rises))[None, None].to(self._device),
-                [plane.homography @ np.diag([1, 1, len(frame)])],
+                torch.tensor(_risen(mask, self._rises * plane.orientation.far))[None, None].to(
+                    self._device
+                ),
+                plane.homography,
                 plane.orientation,
                 spills=self._recipe.region.spread,
                 varied=True,
@@ -207,5 +213,7 @@ def _risen(mask: np.ndarray, share: float) -> np.ndarray:
     rows = round(share * min(region_size(mask), 0.5) * len(mask))
     if rows < 2:
         return mask
-    above = cv2.blur(mask, (1 + rows // 3, rows), anchor=(rows // 6, 0))
+    above = cv2.blur(
+        mask, (1 + rows // 3, rows), anchor=(rows // 6, 0), borderType=cv2.BORDER_CONSTANT
+    )
     return np.maximum(mask, above)

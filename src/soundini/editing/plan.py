@@ -67,14 +67,14 @@ def plan_windows(
         frame_size: height and width of the frame.
         region: padding and model size; if effects may spread, every box is the whole frame.
         stride: the model's stride.
-        cuts: for a prior that paints, the frames at which another shot begins; see :func:`_within_shots`. None for others.
+        cuts: for a prior that paints, the frames at which another shot begins; its boxes are the whole frame too.
     """
-    if cuts is not None:
-        layout = list(_within_shots([0, *cuts, len(bounds)], window))
-    else:
-        layout = list(_by_stride(len(bounds), window))
-        if region.spread:
-            bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
+    if region.spread or cuts is not None:
+        bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
+    count = len(bounds)
+    layout = list(
+        _by_stride(count, window) if cuts is None else _within_shots([0, *cuts, count], window)
+    )
     unions = [_union(bounds[a:b]) for a, b, _ in layout]
     present = [u for u in unions if u is not None]
     if not present:

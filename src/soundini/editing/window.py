@@ -60,7 +60,7 @@ class WindowInputs:
         own_terms: guidance terms of the caller, see :data:`OwnTerm`.
         draft_seed: has no effect; terms written for release 0.1.0 may name it.
         drafts: frames to start sampling at instead of ``source``, or None.
-        focus: where the image encoder looks, shaped like ``mask``; or None for the mask.
+        is_material: whether the image encoder sees a material that fills the picture. It then looks at all of it.
 
     Shape:
         ``source``, ``drafts``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``;
@@ -78,7 +78,7 @@ class WindowInputs:
     own_terms: tuple[OwnTerm, ...] = ()
     draft_seed: int | None = None
     drafts: Tensor | None = None
-    focus: Tensor | None = None
+    is_material: bool = False
 
     @property
     def base(self) -> Tensor:
@@ -263,7 +263,7 @@ def noisiest_guided(recipe: Recipe, schedule: NoiseSchedule) -> int:
 def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> list[WeightedTerm]:
     """Return the terms whose lambda is not zero, and the caller's."""
     config = recipe.guidance
-    focus = inputs.mask if inputs.focus is None else inputs.focus
+    focus = torch.ones_like(inputs.mask) if inputs.is_material else inputs.mask
     embeddings = RegionEmbeddings(pack.joint, focus, AugmentConfig(**config.augment.model_dump()))
     embeds = inputs.sound_embeds
     terms: list[WeightedTerm] = []

@@ -31,10 +31,10 @@ class FlowPairs:
     visible_bwd: Tensor
 
     @classmethod
-    def none(cls, like: Tensor) -> "FlowPairs":
-        """Make no pairs, for frames ``[T, C, H, W]`` of this size."""
-        flow = like.new_zeros(0, 2, *like.shape[-2:])
-        return cls(flow, flow, flow[:, :1], flow[:, :1])
+    def still(cls, visible: Tensor) -> "FlowPairs":
+        """Make pairs between which nothing moves, given what is visible in both frames of each."""
+        flow = torch.zeros_like(visible).expand(-1, 2, -1, -1)
+        return cls(flow, flow, visible, visible)
 
     def __len__(self) -> int:
         return self.flow_fwd.shape[0]

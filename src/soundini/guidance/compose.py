@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import torch
 from torch import Tensor
@@ -42,6 +42,20 @@ class HeldFrames:
     free: Tensor
 
 
+class Decoded(NamedTuple):
+    """What a latent decodes to.
+
+    Args:
+        frames: in [-1, 1].
+        seen: what the image encoder sees of them.
+        carried: what L_flow compares, or None for the frames.
+    """
+
+    frames: Tensor
+    seen: Tensor
+    carried: Tensor | None = None
+
+
 @dataclass
 class GuidedDenoiser:
     """Adds the gradient of weighted terms to a prediction, as ``Prediction.score_shift``.
@@ -73,8 +87,7 @@ class GuidedDenoiser:
             a scene change alike.
         calls: number of earlier steps, on which the terms' random choices depend.
         secondary: the small denoiser for ``secondary`` mode.
-        decode: for a denoiser of latents, turns a clean latent into frames, and into the pictures that the image encoder
-            sees of them. It is differentiable, and may draw from the step's random generator.
+        decode: for a denoiser of latents, decodes a clean one. It is differentiable, and may draw from the step's generator.
     """
 
     denoiser: UNetDenoiser
@@ -95,7 +108,7 @@ class GuidedDenoiser:
     smooth: Callable[[Tensor], Tensor] | None = None
     calls: int = 0
     secondary: SecondaryDenoiser | None = None
-    decode: Callable[[Tensor, torch.Generator], tuple[Tensor, Tensor]] | None = None
+    decode: Callable[[Tensor, torch.Generator], Decoded] | None = None
 
     def __call__(self, x: Tensor, t: int) -> Prediction:
         """Predict for frames at timestep ``t``, with guidance."""
@@ -108,7 +121,7 @@ class GuidedDenoiser:
                 if self.decode is None:
                     return prediction
                 return replace(
-                    prediction, decoded=self.decode(prediction.pred_xstart, generator)[0]
+                    prediction, decoded=self.decode(prediction.pred_xstart, generator).frames
                 )
         exact = self.gradient == "exact"
         x_leaf = x.detach().requires_grad_()
@@ -186,11 +199,12 @@ class GuidedDenoiser:
     def _context(
         self, x: Tensor, xstart: Tensor, t: int, generator: torch.Generator
     ) -> GuidanceContext:
+        carried = None
         if self.decode is None:
             fraction = math.sqrt(1.0 - self.denoiser.schedule.abar(t))
             x_in = fraction * xstart + (1 - fraction) * x
         else:  # no noisy frames belong to a noisy latent
-            xstart, x_in = self.decode(xstart, generator)
+            xstart, x_in, carried = self.decode(xstart, generator)
             x = xstart
         return GuidanceContext(
             x=x,
@@ -199,6 +213,7 @@ class GuidedDenoiser:
             t=t,
             num_timesteps=self.denoiser.schedule.num_timesteps,
             generator=generator,
+            carried=carried,
         )
 
     def _shift(self, gradient: Tensor, t: int) -> Tensor:

@@ -29,6 +29,7 @@ class GuidanceContext:
     Args:
         x_in: sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t, the input of the image encoder.
         generator: random generator for the augmentations of this step.
+        carried: for a prior that paints, the material that each frame carries along the flow; otherwise None.
 
     Shape:
         ``x``, ``pred_xstart``, ``x_in``: ``[T, 3, H, W]``.
@@ -41,6 +42,7 @@ class GuidanceContext:
     num_timesteps: int
     generator: torch.Generator
     _memo: dict[int, object] = field(default_factory=dict)
+    carried: Tensor | None = None
 
     @property
     def progress(self) -> float:
@@ -340,7 +342,7 @@ class FlowGuidance:
 
     def __call__(self, context: GuidanceContext) -> Tensor:
         """Compute the squared difference to the warped neighbours."""
-        frames = context.pred_xstart
+        frames = context.pred_xstart if context.carried is None else context.carried
         if self.anchor is not None:
             frames = torch.cat([self.anchor, frames])
         pairs = self.pairs if isinstance(self.pairs, FlowPairs) else self.pairs(frames)

@@ -2,7 +2,7 @@
 
 import re
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
@@ -41,6 +41,19 @@ def first_seen(regions: Iterable[str], frames: Iterable[np.ndarray]) -> str:
         if sum(shares[PARTS.index(part)] for part in region.split(",")) >= _LEAST_CHOSEN:
             return region
     return BACKGROUND
+
+
+def without_people(
+    frames: Sequence[np.ndarray], masks: Iterable[np.ndarray]
+) -> Iterator[np.ndarray]:
+    """Take the people out of the masks of successive frames."""
+    for frame, mask, shares in zip(frames, masks, parse_along(frames), strict=True):
+        yield mask * _tightened(_mask_of(frame, shares, [BACKGROUND]), shares, [BACKGROUND], frame)
+
+
+def _mask_of(frame: np.ndarray, shares: np.ndarray, names: list[str]) -> np.ndarray:
+    share = _share_of(Layers(shares, frame.astype(np.float32) / 255), names)
+    return np.clip((share - _FROM) / (_TO - _FROM), 0, 1)
 
 
 def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
@@ -93,8 +106,7 @@ def masks_of_parts(
     count = 0
     for shares in parse_along(passed()):
         frame = waiting.popleft()
-        picture = frame.astype(np.float32) / 255
-        mask = np.clip((_share_of(Layers(shares, picture), wanted) - _FROM) / (_TO - _FROM), 0, 1)
+        mask = _mask_of(frame, shares, wanted)
         if tight:
             mask = _tightened(mask, shares, wanted, frame)
         shown = shown or bool((mask > 0.5).any())

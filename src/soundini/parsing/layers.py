@@ -230,7 +230,7 @@ def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
 
 
 def colour_bins(picture: np.ndarray) -> np.ndarray:
-    """Number the colours of a picture in [0, 1], coarsely enough to count them."""
+    """Return the bin of each colour of a picture in [0, 1]. The bins are coarse enough to be counted."""
     light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
     bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
     for channel in chroma:

@@ -120,6 +120,8 @@ def align_sound(
     joint: JointSpace,
     config: SoundConfig,
     began: float = 0.0,
+    *,
+    inside: bool = False,
 ) -> SoundTrack:
     """Align a sound with frames, and embed the sound around each frame.
 
@@ -129,6 +131,7 @@ def align_sound(
         times: middle of each frame, seconds from the start of the first.
         duration: seconds from the start of the first frame to the end of the last.
         began: second of the recording at which the first frame starts, if the sound belongs to the pictures.
+        inside: embed only windows that lie wholly inside the sound. To an encoder, its beginning sounds like a bang.
 
     Raises:
         MediaError: the sound is silent.
@@ -138,7 +141,7 @@ def align_sound(
     config = _without_needless_loop(sound, duration, config, began)
     aligned, strength = align_strength(sound, times, duration, config, began)
     heard = _embed_around(
-        _normalised(sound), times, duration, joint, _of_recording(sound, config, began)
+        _normalised(sound), times, duration, joint, _of_recording(sound, config, began), inside
     )
     heard, named = _weight_by_name(
         heard, sound.called if config.called == "auto" else config.called, joint
@@ -275,13 +278,14 @@ def _embed_around(
     duration: float,
     joint: JointSpace,
     config: SoundConfig,
+    inside: bool,
 ) -> Tensor:
     """Embed the sound around each frame.
 
     Sound before and after the video counts too. Where the sound has not begun or is over, its nearest part counts, since
     silence would hide its kind.
     """
-    before = after = (config.window or joint.window_seconds) / 2
+    before = after = half = (config.window or joint.window_seconds) / 2
     if not config.loop:
         before = min(before, -config.offset)
         after = min(after, config.offset + sound.duration - duration)
@@ -294,8 +298,9 @@ def _embed_around(
         loop=config.loop,
     )
     mono = resample(around.mono(), joint.sample_rate)
+    margin = min(half, length / 2) if inside else 0
     return joint.embed_sound(
         torch.from_numpy(mono.samples[0]),
-        (torch.tensor(list(times), dtype=torch.float64) + before).clamp(0, length),
+        (torch.tensor(list(times), dtype=torch.float64) + before).clamp(margin, length - margin),
         config.window or None,
     )

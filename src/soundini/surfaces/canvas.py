@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -11,8 +10,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.flow.pairs import FlowPairs
-from soundini.flow.warp import inside, warp
 from soundini.surfaces.plane import Orientation
 from soundini.surfaces.prior import Material
 
@@ -88,7 +85,7 @@ class Canvas:
         cls,
         source: Tensor,
         mask: Tensor,
-        homographies: Sequence[np.ndarray],
+        homography: np.ndarray,
         orientation: Orientation,
         *,
         spills: bool = False,
@@ -99,14 +96,14 @@ class Canvas:
 
         Args:
             source: in [0, 1].
-            homographies: for each frame, from its pixels to tiles.
+            homography: from (x, y, 1) in frame heights to tiles.
             spills: whether light falls outside the mask.
             varied: whether to hide that the tiles repeat, and add detail to near ones. It doubles the time of painting.
         """
         height, width = size = source.shape[-2:]
         step = max(1, max(size) // COARSE_SIDE)
         coarse = (max(2, height // step), max(2, width // step))
-        exact = _places(homographies, (height, width), coarse, flowing or Flowing())
+        exact = _places(homography, (height, width), coarse, flowing or Flowing())
         patches = torch.stack([_wave(exact, *wave, 0) for wave in PATCHES]).sum(0)[:, None]
         down, right = torch.gradient(exact, dim=(2, 3))
         footprint = (
@@ -116,7 +113,7 @@ class Canvas:
         near = exact - exact.mean((2, 3), keepdim=True).floor()
         fields = torch.cat([near, patches, footprint], 1).float().to(source.device)
         fields = F.interpolate(fields, size, mode="bilinear", align_corners=True)
-        places, patches, footprint = fields.split((2, 1, 1), 1)
+        places, patches, footprint = fields.expand(len(source), -1, -1, -1).split((2, 1, 1), 1)
         spill = None
         if spills:
             spill = _spill(F.adaptive_avg_pool2d(mask, coarse))
@@ -193,48 +190,20 @@ def _detail(tiles: Tensor, places: Tensor, footprint: Tensor) -> Tensor:
     return 1 + weight * (_look_up(fine, DETAIL_SCALE * places) - 1)
 
 
-def flow_between(homographies: Sequence[np.ndarray], mask: Tensor) -> FlowPairs:
-    """Return the flow of a plane between frames. Only what both masks cover counts as visible.
-
-    Args:
-        homographies: for each frame, from its pixels to tiles.
-    """
-    height, width = mask.shape[-2:]
-    pixels = _pixels((height, width), (height, width))
-    matrices = torch.from_numpy(np.stack(homographies))
-
-    def direction(here: slice, there: slice) -> tuple[Tensor, Tensor]:
-        moved = torch.linalg.pinv(matrices[there]) @ matrices[here] @ pixels
-        flow = moved[:, :2] / moved[:, 2:].clamp_min(1e-3) - pixels[:2]
-        flow = flow.unflatten(2, (height, width)).float().to(mask)
-        return flow, inside(flow) * (mask[here] * warp(mask[there], flow) > 0.5)
-
-    earlier = slice(None, -1)
-    later = slice(1, None)
-    forward, visible_forward = direction(earlier, later)
-    backward, visible_backward = direction(later, earlier)
-    return FlowPairs(forward, backward, visible_forward, visible_backward)
-
-
-def _pixels(size: tuple[int, int], grid: tuple[int, int]) -> Tensor:
-    """Return (x, y, 1) on a grid from the first pixel's centre to the last one's, ``[3, N]``."""
-    rows, columns = (
-        torch.linspace(0.5, length - 0.5, count, dtype=torch.float64)
-        for length, count in zip(size, grid, strict=True)
-    )
-    y, x = torch.meshgrid(rows, columns, indexing="ij")
-    return torch.stack([x, y, torch.ones_like(x)]).flatten(1)
-
-
 def _places(
-    homographies: Sequence[np.ndarray],
+    homography: np.ndarray,
     size: tuple[int, int],
     grid: tuple[int, int],
     flowing: Flowing,
 ) -> Tensor:
-    """Return positions on the material for a grid over the frames, ``[T, 2, h, w]``."""
-    matrices = torch.from_numpy(np.stack(homographies))
-    projected = (matrices @ _pixels(size, grid)).unflatten(2, grid)
+    """Return positions on the material for a grid from the first pixel to the last, ``[1, 2, h, w]``."""
+    rows, columns = (
+        torch.linspace(0.5, length - 0.5, count, dtype=torch.float64) / size[0]
+        for length, count in zip(size, grid, strict=True)
+    )
+    y, x = torch.meshgrid(rows, columns, indexing="ij")
+    points = torch.stack([x, y, torch.ones_like(x)])
+    projected = torch.tensordot(torch.from_numpy(homography), points, 1)[None]
     depth = projected[:, 2:]
     least = NEAREST_TO_HORIZON * depth.abs().amax((2, 3), keepdim=True)
     fixed = projected[:, :2] / torch.maximum(depth, least)

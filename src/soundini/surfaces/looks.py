@@ -41,7 +41,7 @@ class Look:
 
 LOOKS = {
     "flames": Look(
-        ("flames", "a burning fire", "an explosion"),
+        ("flames", "blazing orange flames", "a fireball"),
         ("vehicle", GROUND),
         velocity=(0.0, -0.55),
         ripple=(0.008, 2.2),
@@ -49,7 +49,8 @@ LOOKS = {
     ),
     "lava": Look(("lava", "glowing embers", "mud"), (GROUND,), (0.015, 0.02), (0.002, 0.25)),
     "waves": Look(("ocean waves", "the sea", "a flood"), (GROUND,), (0.02, 0.1), (0.006, 0.7)),
-    "stream": Look(("a river", "a waterfall", "a brook"), (GROUND,), (0.22, 0.08), (0.004, 1.2)),
+    "falls": Look(("a waterfall",), (GROUND,), (0.0, 0.3), (0.003, 1.5)),
+    "stream": Look(("a river", "rapids", "a brook"), (GROUND,), (0.22, 0.08), (0.004, 1.2)),
     "pond": Look(
         ("a pond", "rain falling on puddles", "a swamp"), (GROUND,), (0.004, 0.0), (0.002, 0.8)
     ),
@@ -65,10 +66,23 @@ LOOKS = {
     "coating": Look(("frost", "rust", "gold", "a honeycomb"), ("vehicle", "building", GROUND)),
     "wall": Look(("ivy", "graffiti", "bricks"), ("building",)),
     "underwater": Look(("underwater", "bubbles", "a coral reef"), (), (0.0, -0.05), (0.004, 0.5)),
-    "rain": Look(("falling rain", "raindrops on a window", "a blizzard"), (), (0.1, 0.8)),
+    "rain": Look(("falling rain", "a blizzard"), (), (0.1, 0.8)),
+    "drops": Look(("raindrops on a window",), (), (0.0, 0.02), (0.001, 0.6)),
     "mist": Look(("fog", "smoke", "a dust storm"), (), (0.06, -0.01), (0.005, 0.25)),
 }
 """By the name under which a command reports them."""
+
+MATERIALS = {
+    "a burning fire, a bonfire": "fire flames on a black background",
+    "an explosion, a blast": "a glowing orange fireball",
+    "a thunderstorm, lightning": "dark storm clouds with lightning",
+    "a rainy day, rain, wet street, umbrellas": "rain falling on puddles, with ripples",
+    "ocean waves, the sea": "deep blue ocean waves with white foam",
+    "a river, a stream, a waterfall": "the rapids of a river, rushing water with foam",
+    "snow, a blizzard in winter": "a smooth blanket of fresh white snow",
+    "bubbles in an aquarium": "clear blue water with rays of light and bubbles, underwater",
+}
+"""The scenes that our sound encoder knows, and what to show for each."""
 
 TEMPLATES = ("a photo of {}", "{}", "a close-up photo of {}")
 PHOTOGRAPHS = ("a photo", "a sharp photograph", "a realistic photo")
@@ -84,12 +98,15 @@ MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
 """What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
 CAPTION = 0.8
 """Share that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
-PHOTOGRAPH = 0.5
+PHOTOGRAPH = 0.42
 """Least cosine between a target and the mean photograph. Words have half of that."""
 REALISM = 0.5
 """Weight of the direction from artworks to photographs in a target."""
+OWN_SOUND = 0.08
+"""Weight of what is peculiar to a sound, beside its material. The peculiar part of a phrase has about 0.45."""
+SCENE_SHARPNESS = 30.0
 SHARPNESS = 25.0
-"""Inverse temperature of the softmax over the phrases."""
+"""Inverse temperatures of the softmax over the scenes, and over the phrases."""
 
 
 class Looks:
@@ -106,12 +123,26 @@ class Looks:
         common = torch.stack([self._caption, self._photograph, self._realism], 1)
         self._common = torch.linalg.qr(common).Q
         self._phrases = self._distinct(embeds)
+        scenes = space.embed_text([TEMPLATES[0].format(text) for text in MATERIALS])
+        self._scenes = self._distinct(scenes.cpu())
+        self._materials = space.embed_text(
+            [TEMPLATES[0].format(text) for text in MATERIALS.values()]
+        ).cpu()
         self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
 
     def embed_words(self, words: str) -> Tensor:
         """Embed a description in several wordings, ``[D]``."""
         embeds = self._space.embed_text([template.format(words) for template in TEMPLATES])
         return F.normalize(embeds.cpu().mean(0), dim=0)
+
+    def of_scenes(self, embeds: Tensor) -> Tensor:
+        """Move embeddings ``[T, D]`` of our sound encoder from scenes to their materials.
+
+        It learned from photographs of whole scenes, so a crackle alone would give a forest under smoke.
+        """
+        distinct = self._distinct(embeds)
+        weights = torch.softmax(SCENE_SHARPNESS * distinct @ self._scenes.T, -1)
+        return F.normalize(weights @ self._materials + OWN_SOUND * distinct, dim=-1)
 
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""

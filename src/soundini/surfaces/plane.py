@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 import cv2
@@ -46,11 +47,6 @@ class Orientation:
     cover: float
     ambient: float
 
-    @property
-    def is_opaque(self) -> bool:
-        """Whether the material hides the surface."""
-        return self.cover == 1
-
 
 FLOOR = Orientation(
     far=0.28, below=True, tile=1.15, grain=1.0, shading=0.45, cover=1.0, ambient=0.2
@@ -59,18 +55,34 @@ CEILING = Orientation(
     far=0.6, below=False, tile=2.2, grain=0.5, shading=0.2, cover=1.0, ambient=0.9
 )
 UPRIGHT = Orientation(
-    far=1.0, below=True, tile=1.6, grain=0.8, shading=0.8, cover=0.88, ambient=0.1
+    far=1.0, below=True, tile=1.6, grain=0.8, shading=0.6, cover=0.92, ambient=0.1
 )
 
+VEIL = Orientation(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68, ambient=0.6)
+"""For a region that is most of a scene, which has to stay visible."""
 
-def orientation_of(frame: np.ndarray, mask: np.ndarray) -> Orientation:
-    """Tell ground, sky and everything else apart by what a mask mostly covers."""
+
+def survey(frame: np.ndarray, mask: np.ndarray) -> tuple[Orientation, bool]:
+    """Tell ground, sky, a thing and a whole scene apart by what a mask mostly covers.
+
+    Returns:
+        Its orientation, and whether it takes in people who are not what it is about.
+    """
     shares = embedded_parser()(frame)
     weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
-    parts = dict(zip(PARTS, (shares * weights).sum((1, 2)) / (weights.sum() + 1e-6), strict=True))
-    if parts["ground"] + parts["water"] > 0.65:
+    inside = (shares * weights).sum((1, 2))
+    parts = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
+    people = PARTS.index("person")
+    has_bystanders = inside[people] > 0.5 * shares[people].sum() and 0.005 < parts["person"] < 0.6
+    return _orientation(parts, float(weights.mean())), bool(has_bystanders)
+
+
+def _orientation(parts: Mapping[str, float], area: float) -> Orientation:
+    if parts["ground"] + parts["water"] > 0.7 and parts["animal"] + parts["vehicle"] < 0.07:
         return FLOOR
-    return CEILING if parts["sky"] > 0.65 else UPRIGHT
+    if parts["sky"] > 0.7:
+        return CEILING
+    return VEIL if area > 0.55 else UPRIGHT
 
 
 @dataclass(frozen=True)
@@ -173,7 +185,7 @@ def _motion(
         return np.eye(3)
     detail = cv2.cornerMinEigenVal(light, 7)[grid]
     chosen = inside & (detail >= np.median(detail[inside]))
-    here = np.stack(np.indices(mask.shape)[::-1], -1)[grid][chosen] + 0.5
+    here = np.moveaxis(np.indices(mask.shape)[::-1], 0, -1)[grid][chosen] + 0.5
     there = here + flow[grid][chosen]
     if perspective:
         fitted, _ = cv2.findHomography(here, there, cv2.LMEDS)

@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.diffusion.denoiser import UNetDenoiser
+from soundini.diffusion.noise import gaussian
 from soundini.diffusion.schedule import NoiseSchedule
 
 DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
@@ -20,22 +21,26 @@ CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
 """Standard deviation of the colour in each level, as a share of that of the brightness."""
 COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
 """Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
-TINT = (0.035, 0.07, 0.07)
+TINT = (0.04, 0.12, 0.09)
 """Standard deviation of the mean colour along these axes."""
 TONING = 0.04
 """Standard deviation of the slope by which colour follows brightness."""
 MAX_CHROMA = 2.5
 """Limit of the colour along its two axes, which is approached smoothly."""
-MEAN_BRIGHTNESS = -0.3
+GREEN = 0.3
+"""Share by which green is stronger than the axis says, and magenta weaker, as in nature."""
+MEAN_BRIGHTNESS = -0.15
 SHADOW = 0.5
 """Brightness below which colours fade to grey. CLIP would otherwise make every shadow violet."""
 RADIANCE = 0.04
 """Standard deviation of the logit of a material's radiance."""
-WEAVE_CYCLES = 24
-WEAVE_SLOPE = 0.22
-WEAVE_DAMPING = 0.75
-"""Stripes with so many cycles in a tile, and up to this slope against an axis, are damped by this share."""
-GUIDANCE_GAIN = 24.0
+SWATCH_BRIGHTNESS = (-0.9, 0.0, 1.3)
+SWATCH_COLOURS = ((0.0, 0.0), (1.7, 0.0), (-1.2, -0.5), (0.4, -1.7), (0.6, 2.0))
+"""Along the colour axes: grey, orange, blue, green and pink."""
+SWATCH_TONING = 0.5
+SWATCH_MOTTLE = 4.0
+"""Standard deviation of the noise in a swatch. CLIP makes little of a flat colour."""
+GUIDANCE_GAIN = 25.0
 """Factor on ``guidance.strength``. The prior knows no pictures, so guidance has to move it by many standard deviations."""
 
 
@@ -45,21 +50,23 @@ class Material:
 
     Args:
         tiles: red, green and blue in [0, 1]; the same, blurred; and the order in which places are covered, 1 first and 0 last.
+        field: the tiles along the colour axes, before their range is limited. L_flow on colours would favour black and white.
         light: the colour of the light that it gives off, in which its bright places count most.
         radiance: how much that light changes the surroundings, 0 to 1.
 
     Shape:
-        ``tiles``: ``[T, 7, N, N]``; ``light``: ``[T, 3, 1, 1]``; ``radiance``: ``[T, 1, 1, 1]``.
+        ``tiles``: ``[T, 7, N, N]``; ``field``: ``[T, 3, N, N]``; ``light``: ``[T, 3, 1, 1]``; ``radiance``: ``[T, 1, 1, 1]``.
     """
 
     tiles: Tensor
+    field: Tensor
     light: Tensor
     radiance: Tensor
 
     def between(self, first: int, share: float) -> Material:
         """Interpolate from one moment towards the next."""
         second = min(first + 1, len(self.tiles) - 1)
-        fields = (self.tiles, self.light, self.radiance)
+        fields = (self.tiles, self.field, self.light, self.radiance)
         return Material(*(torch.lerp(x[first], x[second], share)[None] for x in fields))
 
 
@@ -118,26 +125,44 @@ class MaterialDecoder:
         brightness = field[:, :1]
         field = field + TONING * toning * _channels(latents, 0, 1, 1) * brightness
         field = field + tint * _channels(latents, *TINT)
-        brightness, chroma = field.split((1, 2), 1)
+        brightness, warmth, magenta = field.split(1, 1)
+        chroma = torch.cat([warmth, magenta - GREEN * magenta * torch.tanh(3 * magenta)], 1)
         vivid = chroma.square().sum(1, keepdim=True) / MAX_CHROMA**2
-        field = torch.cat([brightness, chroma * (1 + vivid).rsqrt()], 1)
-        colours = torch.sigmoid(2 * (_to_rgb(field) + MEAN_BRIGHTNESS))
+        limited = torch.cat([brightness, chroma * (1 + vivid).rsqrt()], 1)
+        colours = torch.sigmoid(2 * (_to_rgb(limited) + MEAN_BRIGHTNESS))
         grey = colours.mean(1, keepdim=True)
         colours = torch.lerp(grey, colours, (colours.amax(1, keepdim=True) / SHADOW).clamp(max=1))
         blurred = _doubled(_doubled(F.avg_pool2d(colours, 4)))
         return Material(
             tiles=torch.cat([colours, blurred, _order(blurred)], 1),
+            field=field,
             light=blurred.detach().pow(3).mean((2, 3), keepdim=True).pow(1 / 3),
             radiance=torch.sigmoid(1 + RADIANCE * radiance[:, :1]),
         )
+
+    def swatches(self, device: torch.device) -> tuple[Tensor, Tensor]:
+        """Return latents of plain colours that sampling may start from, and mottled pictures of them in [-1, 1]."""
+        brightness, colour = torch.cartesian_prod(
+            torch.arange(len(SWATCH_BRIGHTNESS)), torch.arange(len(SWATCH_COLOURS))
+        ).T
+        chroma = F.pad(torch.tensor(SWATCH_COLOURS)[colour], (1, 0))
+        mean = chroma + F.pad(torch.tensor(SWATCH_BRIGHTNESS)[brightness, None], (0, 2))
+        latents = torch.zeros(len(mean), 3, *self.size)
+        *levels, tint, toning, _ = ((..., y, x) for y, x in self._cells())
+        latents[tint] = (mean / torch.tensor(TINT))[..., None, None]
+        latents[toning] = (SWATCH_TONING * chroma / TONING)[..., None, None]
+        mottled = latents.clone()
+        noise = SWATCH_MOTTLE * gaussian(0, 0, 0, self.size)
+        for level in levels:
+            mottled[:, 0][level] = noise[level]
+        return latents.to(device), 2 * self(mottled.to(device)).tiles[:, :3] - 1
 
     def equalise(self, gradient: Tensor) -> Tensor:
         """Give each channel of each level a gradient of unit size. CLIP's own has almost no coarse structure."""
         equal = torch.zeros_like(gradient)
         *levels, tint, toning, radiance = ((..., y, x) for y, x in self._cells())
         for cell in levels:
-            level = _without_weave(gradient[cell])
-            equal[cell] = level / _size(level, (2, 3))
+            equal[cell] = gradient[cell] / _size(gradient[cell], (2, 3))
         # The radiance is measured against the tint, so that it falls the faster the more weight L_back has.
         for cell, measure in ((tint, tint), (toning, toning), (radiance, tint)):
             equal[cell] = gradient[cell] / _size(gradient[measure], (1, 2, 3))
@@ -154,19 +179,6 @@ class MaterialDecoder:
             row += length
         for column in range(side, side + 3):
             yield slice(row, row + 1), slice(column, column + 1)
-
-
-def _without_weave(level: Tensor) -> Tensor:
-    """Damp fine horizontal and vertical stripes. A vision transformer's patches weave them into every gradient."""
-    side = level.shape[-1]
-    if side < WEAVE_CYCLES:
-        return level
-    down = torch.fft.fftfreq(side, 1 / side, device=level.device).abs()[:, None]
-    right = torch.fft.rfftfreq(side, 1 / side, device=level.device)
-    cycles = torch.maximum(down, right)
-    upright = (-(torch.minimum(down, right) / cycles.clamp(min=1) / WEAVE_SLOPE).square()).exp()
-    kept = 1 - WEAVE_DAMPING * upright * (cycles / WEAVE_CYCLES).clamp(max=1).square()
-    return torch.fft.irfft2(torch.fft.rfft2(level) * kept)
 
 
 def _size(values: Tensor, over: tuple[int, ...]) -> Tensor:

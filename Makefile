@@ -25,7 +25,7 @@ FUZZ_CASES ?= 10000
 .DEFAULT_GOAL := demo
 
 demo: $(VENV)/.installed-demo
-	$(BIN)/soundini demo -o $(DEMO)
+	$(BIN)/soundini demo --sampled -o $(DEMO)
 
 web: $(VENV)/.installed-web
 	$(BIN)/soundini web
@@ -86,7 +86,7 @@ sheets: $(VENV)/.installed-demo
 	$(BIN)/python bench/contact_sheets.py "$(CLIP)" "$(SOUNDS)"
 
 $(VENV)/.installed-demo: pyproject.toml constraints.txt | $(BIN)/python
-	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[demo]'
+	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[demo,paper]'
 	$(COMPILE)
 	@touch $@
 

@@ -70,7 +70,7 @@ nav:
       - All settings: settings-all.md
   - Research:
       - The models: model-cards.md
-      - The paper's models: paper-scale.md
+      - The paper's method: paper-scale.md
       - Training: training.md
       - Comparison: comparison.md
       - The models, measured: measured.md

@@ -70,6 +70,12 @@ def import_tiny(folder: Path, home: Path) -> Path:
     return home
 
 
+def import_tiny_clip(home: Path) -> Path:
+    """Install what paper-cpu needs."""
+    others = set(PUBLISHED.values()) - {"clip_vit_b32"}
+    return import_tiny(write_published(home / "published", *others), home)
+
+
 def random_raft(seed: int = 0, variant: str = "small", iterations: int = 2) -> RAFTFlow:
     """RAFT with random weights: right shapes, a meaningless flow."""
     network = empty_raft(variant)

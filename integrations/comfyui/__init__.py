@@ -11,8 +11,9 @@ import numpy as np
 import torch
 from PIL import Image
 
-from soundini import MediaError, Sound, SoundEditor, layer, load_preset, masks_of_parts
+from soundini import MediaError, Recipe, Sound, SoundEditor, layer, load_preset, masks_of_parts
 from soundini.events import FrameDone, MasksReady, StepDone
+from soundini.request.edit import preset_for
 
 _STRENGTH = (
     "How much of the effect there is: 0.5 is half the flames, 1 as much as the sound asks for."
@@ -62,8 +63,9 @@ class EditBySound:
                 "mask": ("MASK", {"tooltip": "White is edited; one for all frames, or one each."}),
                 "region": ("STRING", {"default": "", "tooltip": f"Instead of a mask: {PARTS}."}),
                 "heard_as": ("STRING", {"default": "", "tooltip": "What the sound is: rain."}),
-                "models": ("STRING", {"default": "embedded", "tooltip": "Or a pack's folder."}),
+                "models": ("STRING", {"default": "embedded", "tooltip": "Or paper-cpu, or a folder."}),
                 "keep_loaded": ("BOOLEAN", {"default": True, "tooltip": _KEEP_LOADED}),
+                "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
             },
         }
 
@@ -80,6 +82,7 @@ class EditBySound:
         heard_as: str = "",
         models: str = "embedded",
         keep_loaded: bool = True,
+        text: str = "",
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
         with _gradients(), _memory(models, keep_loaded):
@@ -93,7 +96,7 @@ class EditBySound:
                 mask=None if mask is None else _fitted(mask, source.shape[1:3]),
                 region=region.strip() or None,
                 frame_rate=fps,
-                recipe=load_preset(preset).replace(effect__amount=min(strength, _MAX_AMOUNT)),
+                recipe=_recipe(models, preset, strength, text),
                 seed=seed,
                 heard_as=heard_as.strip() or None,
             )
@@ -196,6 +199,11 @@ def _gradients() -> Iterator[None]:
     """Switch gradients on, which guide the edit. ComfyUI runs its nodes without them."""
     with torch.inference_mode(False), torch.enable_grad():
         yield
+
+
+def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
+    recipe = preset_for(models, preset) if models == "paper-cpu" else load_preset(preset)
+    return recipe.replace(effect__amount=min(strength, _MAX_AMOUNT), guidance__text=text.strip())
 
 
 def _frames(images: torch.Tensor) -> np.ndarray:

@@ -26,6 +26,16 @@ def test_demo_on_media_of_ones_own(run, tmp_path):
     assert sorted(p.name for p in folder.iterdir()) == names
 
 
+def test_demo_without_a_network_ends_well_after_the_drawing(run, tmp_path, monkeypatch):
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    own = ("--video", make.write_video(tmp_path / "own.mp4", 3), "--models", "debug")
+    code, out, err = run("demo", *own, "--sampled", "-o", tmp_path / "demo")
+    assert code == 0
+    assert out.index("The result is") < out.index("it is downloaded first")
+    assert "the sampled edit is left out" in out + err
+    assert [path.name for path in (tmp_path / "demo").glob("*.mp4")] == ["demo.mp4"]
+
+
 def test_demo_into_a_file_is_refused(run, tmp_path):
     taken = tmp_path / "demo"
     taken.touch()

@@ -9,6 +9,7 @@ import pytest
 
 import imitated_gpu
 import media_factory as make
+import paper_factory
 from soundini.media.video import Video
 
 pytestmark = pytest.mark.skipif(not imitated_gpu.IS_POSSIBLE, reason="torch is too old")
@@ -41,9 +42,14 @@ def test_it_refuses_what_a_gpu_refuses():
     run_python("-c", MISTAKES)
 
 
-@pytest.mark.parametrize("models", ["embedded"])
-def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, models):
-    asked = ["edit", video, "--sound", sound, "--heard-as", "fire", "--box", "24,12,40,40"]
+@pytest.mark.parametrize("models", ["embedded", "paper-cpu"])
+def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, home, models):
+    asked = ["edit", video, "--sound", sound, "--box", "24,12,40,40"]
+    if models == "paper-cpu":
+        paper_factory.import_tiny_clip(home)
+        asked += ["--set", "region.spread=true"]
+    else:
+        asked += ["--heard-as", "fire"]
     asked += ["--models", models, "--stride", "3"]
     for setting in ("sampling.steps=2", "region.size=32", "compute.dtype=float32", "output.crf=0"):
         asked += ["--set", setting]

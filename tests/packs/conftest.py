@@ -35,7 +35,7 @@ def packs(home):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(loading, "_RAFT_ITERATIONS", 1)
         patch.setenv("SOUNDINI_HOME", str(home))
-        return {n: loading.load_pack(n) for n in loading.PAPER_PACKS}
+        return {n: loading.load_pack(n) for n in loading.UNETS}
 
 
 @pytest.fixture

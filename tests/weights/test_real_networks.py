@@ -13,6 +13,7 @@ from safetensors.torch import load_file
 import media_factory as make
 from soundini import edit_file, load_preset
 from soundini.demo import START, demo_clip
+from soundini.demo.sounds import crackle, write_wav
 from soundini.files import file_hash
 from soundini.joint.paper import ClipTowers
 from soundini.media.video import Video
@@ -112,6 +113,28 @@ def test_a_text_chooses_the_effect_and_guides_the_sampling(clip_file, tmp_path):
     pictures = torch.cat([photograph(demo_clip(), int(START) + 1), photograph(edited, 1)])
     before, after = (towers.embed_images(pictures) @ towers.embed_text(["deep snow"])[0]).tolist()
     assert after > before + 0.02
+
+
+def test_the_losses_alone_make_what_is_heard(clip_file, tmp_path):
+    towers = ClipTowers(load_file(import_checkpoint(clip_file).weights))
+    write_wav(tmp_path / "sound.wav", crackle(4.0))
+    things = ("flames", "ocean waves", "a meadow", "snow", "a grey wall", "a bicycle")
+    sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
+
+    def flames(**settings):
+        recipe = load_preset("paper-cpu").replace(
+            sampling__steps=12, sound__envelope="off", **settings
+        )
+        part = {"start": int(START), "end": int(START) + 3, "whole_frame": True}
+        edited = tmp_path / f"{len(settings)}.mp4"
+        edit_file(
+            demo_clip(), tmp_path / "sound.wav", edited, models="paper-cpu", recipe=recipe, **part
+        )
+        likeness = towers.embed_images(photograph(edited, 1)) @ sentences.T
+        return float((100 * likeness).softmax(1)[0, 0])
+
+    assert flames() > 0.8
+    assert flames(guidance__strength=0) < 0.1
 
 
 @torch.no_grad()

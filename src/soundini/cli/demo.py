@@ -7,8 +7,8 @@ from typing import Annotated
 from tyro.conf import arg
 
 from soundini.cli.files import check_picture
-from soundini.cli.options import Force, option
-from soundini.errors import MediaError
+from soundini.cli.options import Force, option, print_warning, shown
+from soundini.errors import MediaError, SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
 
@@ -28,12 +28,15 @@ class Demo:
     """fast, quality or paper."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
+    sampled: bool = False
+    """Then also flood the clip by guided diffusion, with paper-cpu. This downloads CLIP (605 MB) if it is missing."""
     force: Force = False
     """Replace files that soundini did not write."""
 
     def run(self) -> int:
         """Make the sound, edit the clip, and print where the result is."""
         from soundini.demo import END, FILE, PACKAGE, START, demo_clip
+        from soundini.weights.store import LIGHT_PACK
 
         own = self.video is not None
         video = self.video or demo_clip()
@@ -49,7 +52,7 @@ class Demo:
         if not own:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)
-        sound = self.sound or self._crackle()
+        sound = self.sound or self._synthetic("crackle", "a fire's crackle")
         request = EditRequest(
             video=video,
             sound=sound,
@@ -63,28 +66,59 @@ class Demo:
         from soundini.cli.job import do_edit
 
         done = do_edit(request, force=self.force)
-        self._before_after(request, strip)
+        self._before_after([request], strip)
         print(f"\nThe result is {done.path}; {strip} shows it under the source.")
+        if self.sampled and _has_clip():
+            changes = {
+                "sound": self.sound or self._synthetic("surf", "surf"),
+                "output": self.output / "demo-sampled.mp4",
+                "recipe": preset_for(LIGHT_PACK, self.preset),
+                "models": LIGHT_PACK,
+            }
+            second = EditRequest(**{**dict(request), **changes})
+            sampled = do_edit(second, force=self.force)
+            self._before_after([request, second], strip)
+            print(f"\nDrawn: {done.path}. Sampled: {sampled.path}. {strip} shows both.")
         return 0
 
-    def _crackle(self) -> str:
-        from soundini.demo.sounds import crackle, write_wav
+    def _synthetic(self, name: str, what: str) -> str:
+        from soundini.demo import sounds
 
-        path = self.output / "crackle-synthetic.wav"
-        write_wav(path, crackle(4.0))
-        print(f"sound: {path}, a fire's crackle that is SYNTHETIC: computed, not recorded")
+        path = self.output / f"{name}-synthetic.wav"
+        sounds.write_wav(path, getattr(sounds, name)(4.0))
+        print(f"sound: {path}, {what} that is SYNTHETIC: computed, not recorded")
         return str(path)
 
     @staticmethod
-    def _before_after(request: EditRequest, path: Path) -> None:
+    def _before_after(requests: list[EditRequest], path: Path) -> None:
         from soundini.cli.files import spread, strip, write_png
         from soundini.media.video import Video
 
+        request = requests[0]
         assert request.start is not None
-        with Video(request.output) as reader:
-            edited = [f.rgb for f in reader.frames()]
+        edits = []
+        for each in requests:
+            with Video(each.output) as reader:
+                edits.append([f.rgb for f in reader.frames()])
         first = int(request.start)
         with Video(request.video) as reader:
-            source = [f.rgb for f in reader.frames(first, first + len(edited))]
-        chosen = spread(len(edited), 4)
-        write_png(path, strip([[source[i] for i in chosen], [edited[i] for i in chosen]]))
+            source = [f.rgb for f in reader.frames(first, first + len(edits[0]))]
+        chosen = spread(len(source), 4)
+        write_png(path, strip([[frames[i] for i in chosen] for frames in (source, *edits)]))
+
+
+def _has_clip() -> bool:
+    """Download CLIP if it is missing. Without a network, say so and return False."""
+    from soundini.cli.fetching import fetch
+    from soundini.joint.paper import import_open_clip
+    from soundini.weights.store import LIGHT_PACK
+
+    print("\nNow the paper's method: guided diffusion with CLIP, in about a minute.")
+    print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)
+    try:
+        import_open_clip()
+        fetch([LIGHT_PACK], yes=True)
+    except SoundiniError as error:
+        print_warning(f"the sampled edit is left out: {shown(error.message)}")
+        return False
+    return True

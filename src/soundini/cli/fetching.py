@@ -39,7 +39,7 @@ def fetch(
 ) -> int:
     """Print the plan, ask, then download and import the files."""
     from soundini.weights.fetching import fetching, plan_fetch
-    from soundini.weights.store import PACKS
+    from soundini.weights.store import LIGHT_PACK, PACKS
 
     plan = plan_fetch(names, sound_encoder=sound_encoder)
     _print_plan(plan)
@@ -52,7 +52,8 @@ def fetch(
     packs = [name for name in names if name in PACKS]
     print(f"{', '.join(names)}: ready")
     for name in packs:
-        print(f"next: soundini edit VIDEO --sound SOUND --box X,Y,W,H --models {name} -o out.mp4")
+        place = "" if name == LIGHT_PACK else " --box X,Y,W,H"
+        print(f"next: soundini edit VIDEO --sound SOUND{place} --models {name} -o out.mp4")
     return 0
 
 

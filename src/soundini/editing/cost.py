@@ -16,7 +16,7 @@ from soundini.diffusion.timing import time_network
 from soundini.editing.drawn import drawing_bytes
 from soundini.editing.edit import FileEdit
 from soundini.editing.footprint import footprint
-from soundini.editing.methods import METHODS, draws_effects, evaluations
+from soundini.editing.methods import METHODS, draws_effects, evaluations, is_painted
 from soundini.editing.plan import Window
 from soundini.errors import ConfigError, Option
 from soundini.events import FitStepDone, StepDone
@@ -37,6 +37,9 @@ _FREE_SHARE = 0.85
 """Share of the free memory that is used: allocators leave gaps, and libraries need room."""
 _LIMIT_SHARE = 0.9
 """Share of ``compute.memory`` that is used."""
+_PAINTING_BYTES = 260
+_PAINTING_STEPS = 0.15e-6
+"""Bytes that a pixel takes while it is painted, and its time in sampling steps."""
 _GUIDANCE = 1.35
 """Time of a guided step, in steps without guidance."""
 
@@ -86,11 +89,28 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
     chosen = _first_that_fits(
         recipe, lambda way: taken.need(way.window.frames, way.compute, exact=exact), free
     )
+    if is_painted(pack, recipe):  # one material serves all frames
+        return chosen.compute, _time_views(pack, recipe) * evaluations(recipe, pack)
     seconds, timed_side = time_network(pack.denoiser)
     window = recipe.window
     overlapped = frames * window.frames / (window.frames - window.overlap)
     scale = _GUIDANCE * (side / timed_side) ** 2
     return chosen.compute, seconds * scale * evaluations(recipe, pack) * overlapped
+
+
+def _time_views(pack: ModelPack, recipe: Recipe) -> float:
+    """Return the seconds of a step whose cost is the image encoder's."""
+    augment = recipe.guidance.augment
+    side = min(augment.size or pack.joint.image_size, pack.joint.image_size)
+    device = next(pack.denoiser.parameters()).device
+    views = torch.zeros(augment.views * recipe.window.frames, 3, side, side, device=device)
+    began = time.perf_counter()
+    with torch.enable_grad():
+        (gradient,) = torch.autograd.grad(
+            pack.joint.embed_images(views.requires_grad_()).sum(), views
+        )
+    float(gradient.sum())  # reading the result waits for the device
+    return _GUIDANCE * (time.perf_counter() - began)
 
 
 def fit_to_memory(edit: FileEdit) -> FileEdit:
@@ -175,6 +195,10 @@ def _memory_need(edit: FileEdit) -> Callable[[Recipe], float]:
     drawing = 0
     if draws_effects(pack, edit.recipe):
         drawing = drawing_bytes(edit.recipe, box, frame_size)
+    frame_bytes = _FRAME_BYTES
+    if is_painted(pack, edit.recipe):
+        drawing = _PAINTING_BYTES * pixels
+        frame_bytes += 4  # its own mask
     taken = None
     if isinstance(pack, ModelPack) and METHODS[edit.recipe.method].samples:
         taken = footprint(pack, edit.recipe, edit.windows[0].size)
@@ -188,7 +212,7 @@ def _memory_need(edit: FileEdit) -> Callable[[Recipe], float]:
             return step
         after_last = 1 if window.overlap else window.stride
         native = min((together - 1) * window.stride + after_last, len(edit.frames))
-        held = pixels * (_FRAME_BYTES * native + 1.5 * _CODEC_FRAMES)
+        held = pixels * (frame_bytes * native + 1.5 * _CODEC_FRAMES)
         return held + max(step, drawing)
 
     return need
@@ -216,7 +240,11 @@ def _time_sampling(edit: FileEdit) -> float:
     step, fit_step = _time_steps(edit, count)
     fits = setting(edit.recipe, method.fit_steps) if method.fit_steps else 0
     fits *= sum(heard > 0 for heard in edit.sampled_counts)
-    return edit.evaluations * step / method.pictures(count) + fits * fit_step
+    seconds = edit.evaluations * step / method.pictures(count) + fits * fit_step
+    if is_painted(edit.pack, edit.recipe):
+        frames = sum(map(len, filter(edit.is_edited, edit.windows)))
+        seconds += _PAINTING_STEPS * step * frames * edit.info.height * edit.info.width
+    return seconds
 
 
 def _time_steps(edit: FileEdit, count: int) -> tuple[float, float]:

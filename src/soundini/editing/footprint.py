@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -19,6 +20,8 @@ from soundini.packs.pack import ModelPack
 
 _WORKING = 3
 """Copies of the largest activation that a pass without a gradient holds."""
+_LATENTS = 20
+"""Latents that the decoder of the light prior takes as much memory as, for each of these copies."""
 _AUTOCAST = 0.85
 """Bytes that a network keeps under autocast, as a share of those in float32: its norms stay in float32."""
 
@@ -64,8 +67,12 @@ def footprint(pack: ModelPack, recipe: Recipe, size: tuple[int, int]) -> Footpri
     The network runs without memory (on torch's ``meta`` device) and what it would keep for its gradient is added up. The
     losses run on one grey frame and on two: the difference is what a frame holds, and the pair that it makes.
     """
-    once, largest = network_bytes(pack.denoiser, size, recompute=False)
-    again, _ = network_bytes(pack.denoiser, size, recompute=True)
+    if pack.decoder is None:
+        once, largest = network_bytes(pack.denoiser, size, recompute=False)
+        again, _ = network_bytes(pack.denoiser, size, recompute=True)
+    else:
+        once = again = 0
+        largest = _LATENTS * 3 * 4 * math.prod(pack.decoder.size)
     joint = pack.joint
     device = next(pack.denoiser.parameters()).device
     towers = []

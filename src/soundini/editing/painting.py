@@ -149,8 +149,7 @@ class Painter:
             min(covered or keyframes, key=lambda i, k=keyframe: abs(i - k))
             for keyframe in keyframes
         ]
-        masks = [surface.masks[i] for i in shown]
-        mask = mask_to_model(masks, box, size, device=self._device)
+        mask = mask_to_model([surface.masks[i] for i in shown], box, size, device=self._device)
         picked = [window.start + i for i in keyframes]
         inputs = WindowInputs(
             indices=tuple(self._indices[i] for i in picked),

@@ -11,7 +11,7 @@ import torch
 
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import load_sounds
-from soundini.editing.methods import METHODS, preview_recipe
+from soundini.editing.methods import METHODS, is_painted, preview_recipe
 from soundini.editing.plan import plan_windows
 from soundini.editing.window import stride_of
 from soundini.media.video import Video
@@ -100,7 +100,7 @@ class Excerpt:
         return excerpts
 
     def extended(self, edit: FileEdit) -> FileEdit:
-        """Give the prepared excerpt the windows of the long edit, as if its largest mask held throughout.
+        """Give the prepared excerpt the windows of the long edit, as if its largest mask and its sound held throughout.
 
         The result can only count windows and evaluations. It cannot run.
         """
@@ -108,10 +108,13 @@ class Excerpt:
         box = max(filter(None, edit.masks.bounds), key=lambda box: box.width * box.height)
         size = edit.info.height, edit.info.width
         bounds = [box] * len(self.frames)
-        windows = plan_windows(bounds, size, recipe.region, recipe.window, stride_of(edit.pack))
+        cuts = () if is_painted(edit.pack, recipe) else None
+        stride = stride_of(edit.pack)
+        windows = plan_windows(bounds, size, recipe.region, recipe.window, stride, cuts)
         strength = recipe.effect.amount * torch.from_numpy(self.strength)
-        track = replace(edit.track, strength=strength.clamp(0, 1))
-        return replace(edit, frames=self.frames, windows=windows, track=track)
+        embeds = edit.track.embeds[:1].expand(len(strength), -1)
+        track = replace(edit.track, strength=strength.clamp(0, 1), embeds=embeds)
+        return replace(edit, frames=self.frames, windows=windows, track=track, cuts=())
 
 
 def _strength(

@@ -66,7 +66,8 @@ def measure(editor: SoundEditor) -> None:
             command = [sys.executable, "-m", "soundini", "edit", str(folder / f"{times}.mp4")]
             command += ["--sound", str(folder / "surf.wav"), "--models", "paper-cpu"]
             command += ["-o", str(folder / f"edit-{times}.mp4")]
-            _, seconds, memory = run_measured(command, os.environ | {"OMP_NUM_THREADS": "1"})
+            usage = run_measured(command, os.environ | {"OMP_NUM_THREADS": "1"})
+            seconds, memory = usage.cpu_seconds, usage.peak_gb
             rows.append(
                 f"| {2 * times} | {seconds:.0f} | {seconds / one_pass:.0f} | {memory:.2f} |"
             )

@@ -22,6 +22,7 @@ def test_the_presets_load():
         "paper-256",
         "paper-512",
         "paper-512-uncond",
+        "paper-cpu",
         "quality",
     ]
     for name in preset_names():

@@ -39,7 +39,7 @@ from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.packs.pack import Encoders, ModelPack, paints
 from soundini.request.edit import SELF, EditRequest, MaskRequest
 from soundini.request.part import part_bounds
-from soundini.soundtrack.align import SoundTrack, align_sound, align_strength, placed
+from soundini.soundtrack.align import UNSEEN, SoundTrack, align_sound, align_strength, placed
 from soundini.soundtrack.names import described_kind
 from soundini.surfaces.looks import LOOKS
 from soundini.weights.store import LIGHT_PACK, OWN_SOUND_ENCODER
@@ -140,6 +140,8 @@ class Timeline:
             _, levels = align_strength(driver.sound, middles, seconds, driver.config, driver.began)
             strength = torch.from_numpy(levels)
         strength = (recipe.effect.amount * strength).clamp(0, 1)
+        if paints(pack):  # a release never quite ends, and every shot in it would be sampled
+            strength = strength * (strength >= UNSEEN)
         track = replace(track, strength=strength)
         motion = effect_motion(
             joint,

@@ -20,7 +20,7 @@ from soundini.geometry import mask_to_model, to_model
 from soundini.masks.parts import without_people
 from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
-from soundini.soundtrack.align import UNSEEN, SoundTrack
+from soundini.soundtrack.align import SoundTrack
 from soundini.surfaces.canvas import Canvas
 from soundini.surfaces.looks import LOOKS
 from soundini.surfaces.plane import Plane, region_size, survey
@@ -184,7 +184,7 @@ class Painter:
         material = self._pack.decoder(self._latents, surface.planes[0].orientation.grain)
         for i, (frame, mask) in enumerate(zip(surface.frames, surface.masks, strict=True)):
             strength = float(self._track.strength[window.start + i])
-            if strength < UNSEEN or not mask.any():
+            if strength == 0 or not mask.any():
                 yield frame
                 continue
             plane = surface.planes[i]

@@ -196,6 +196,8 @@ def describe_sound(edit: FileEdit, *, with_end: bool = True) -> str:
     ends += f"; it is edited as {label}, as you say" if label else ""
     if edit.track.described:
         ends += f"; the text describes {edit.track.described}, so that is drawn"
+    if edit.look:
+        ends += f"; the kind of material is {edit.look}"
     if edit.region:
         ends += f"; the region that suits it is {edit.region} (choose another with --region)"
     if not names:

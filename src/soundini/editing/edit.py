@@ -13,6 +13,7 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.inputs import read_inputs
 from soundini.editing.methods import METHODS, is_painted
+from soundini.editing.painting import look_of
 from soundini.editing.passes import run_in_turn
 from soundini.editing.plan import Window, plan_windows
 from soundini.editing.window import check_settings, heard_keyframes, stride_of
@@ -25,7 +26,7 @@ from soundini.masks.requested import MaskSpool
 from soundini.media.sound import Sound
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo
-from soundini.packs.pack import Encoders
+from soundini.packs.pack import Encoders, paints
 from soundini.request.edit import EditRequest, Effect
 from soundini.soundtrack.align import UNSEEN
 from soundini.soundtrack.hearing import sound_warning
@@ -182,6 +183,11 @@ class FileEdit(Edit):
         It is empty if the models have no classes.
         """
         return mean_names(self.pack.joint, self.track.heard[self.track.strength > 0])
+
+    @property
+    def look(self) -> str:
+        """The kind of material that is painted, or nothing if the models do not paint."""
+        return look_of(self.pack, self.track) if paints(self.pack) else ""
 
     @property
     def doubts(self) -> tuple[Message, ...]:

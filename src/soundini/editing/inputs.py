@@ -128,13 +128,7 @@ class Timeline:
         )
         track = replace(track, described=described)
         if paints(pack):
-            looks = pack.looks
-            meant = _steadied(track, seconds)
-            if words:
-                meant = looks.embed_words(words).expand_as(meant)
-            elif pack.sound_encoder == OWN_SOUND_ENCODER:
-                meant = looks.of_scenes(meant)
-            track = replace(track, meant=meant, embeds=looks.targets(meant))
+            track = _with_materials(track, pack, words, seconds)
         strength = track.strength
         if (driver := self.driver) is not None:
             _, levels = align_strength(driver.sound, middles, seconds, driver.config, driver.began)
@@ -176,6 +170,16 @@ class Inputs:
     masks: MaskSpool
     notes: tuple[Message, ...]
     region: str = ""
+
+
+def _with_materials(track: SoundTrack, pack: ModelPack, words: str, seconds: float) -> SoundTrack:
+    """Give a track the targets of a prior that paints. Words take the place of the sound."""
+    meant = _steadied(track, seconds)
+    if words:
+        meant = pack.looks.embed_words(words).expand_as(meant)
+    elif pack.sound_encoder == OWN_SOUND_ENCODER:
+        meant = pack.looks.of_scenes(meant)
+    return replace(track, meant=meant, embeds=pack.looks.targets(meant))
 
 
 def _steadied(track: SoundTrack, seconds: float) -> torch.Tensor:

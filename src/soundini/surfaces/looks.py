@@ -5,7 +5,7 @@ The table was written by a language model.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -115,7 +115,7 @@ class Looks:
     def __init__(self, space: EmbedsText) -> None:
         self._space = space
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
-        embeds = space.embed_text([TEMPLATES[0].format(text) for _, text in phrases]).cpu()
+        embeds = self._embed(text for _, text in phrases)
         photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
         self._caption = F.normalize(embeds.mean(0), dim=0)
         self._photograph = read_state(MEAN_PHOTOGRAPH)["mean"].clone()
@@ -123,11 +123,8 @@ class Looks:
         common = torch.stack([self._caption, self._photograph, self._realism], 1)
         self._common = torch.linalg.qr(common).Q
         self._phrases = self._distinct(embeds)
-        scenes = space.embed_text([TEMPLATES[0].format(text) for text in MATERIALS])
-        self._scenes = self._distinct(scenes.cpu())
-        self._materials = space.embed_text(
-            [TEMPLATES[0].format(text) for text in MATERIALS.values()]
-        ).cpu()
+        self._scenes = self._distinct(self._embed(MATERIALS))
+        self._materials = self._embed(MATERIALS.values())
         self._members = F.one_hot(torch.tensor([i for i, _ in phrases])).float()
 
     def embed_words(self, words: str) -> Tensor:
@@ -147,9 +144,8 @@ class Looks:
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
         caption = CAPTION * (embeds @ self._caption)[:, None] * self._caption
-        photograph = (PHOTOGRAPH - embeds @ self._photograph).clamp(min=0)[
-            :, None
-        ] * self._photograph
+        missing = (PHOTOGRAPH - embeds @ self._photograph).clamp(min=0)
+        photograph = missing[:, None] * self._photograph
         return F.normalize(embeds - caption + photograph + REALISM * self._realism, dim=-1)
 
     def least_likeness(self, embeds: Tensor) -> float:
@@ -184,6 +180,9 @@ class Looks:
             Flowing((x, y), min(speed, 1) * amplitude, phase)
             for (x, y, phase), amplitude in zip(ways, ripple.tolist(), strict=True)
         ]
+
+    def _embed(self, phrases: Iterable[str]) -> Tensor:
+        return self._space.embed_text([TEMPLATES[0].format(text) for text in phrases]).cpu()
 
     def _distinct(self, embeds: Tensor) -> Tensor:
         return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

@@ -14,7 +14,7 @@ COMPILE = cd "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("p
 	&& "$(abspath $(BIN))/python" -m compileall -q -j 0 -x '$(NOT_IMPORTED)' $(COMPILED)
 export PYTHONDONTWRITEBYTECODE :=
 # One thread per process. tests/conftest.py sets the number of processes, and which tests stay together in one.
-PYTEST = OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4
+PYTEST = OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --durations 15
 CHECKED := src tests bench docs/hooks
 # Modules of Python that lack names on some systems. Only files that import one are checked for the other systems.
 SYSTEM_MODULES := os|sys|signal|resource|ctypes|fcntl|select|socket|asyncio|multiprocessing|subprocess|mmap|errno|time

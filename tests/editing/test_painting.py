@@ -25,7 +25,7 @@ from soundini.media.video import Video
 from soundini.packs.loading import load_pack
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.surfaces import looks
-from soundini.surfaces.plane import UPRIGHT
+from soundini.surfaces.plane import FLOOR, UPRIGHT, VEIL
 from soundini.surfaces.prior import MaterialDecoder
 
 RECIPE = load_preset("paper-cpu").replace(
@@ -171,6 +171,17 @@ def test_a_long_shot_goes_on_without_a_seam(pack, monkeypatch, same):
     assert events[0].windows == 3
     assert len(steps) == steps[-1].step == steps[-1].total == (4 if same < 1 else 12)
     assert events[-1].seams.ratio < 1.5
+
+
+def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
+    def edited(orientation):
+        monkeypatch.setattr("soundini.editing.painting.survey", lambda *_: (orientation, False))
+        return edit(pack, still(1))
+
+    monkeypatch.setattr("soundini.editing.painting.look_of", lambda *_: "clouds")
+    np.testing.assert_array_equal(edited(FLOOR), edited(VEIL))
+    monkeypatch.setattr("soundini.editing.painting.look_of", lambda *_: "waves")
+    assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
 
 
 def test_a_cut_starts_afresh(pack):

@@ -22,8 +22,8 @@ from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
 from soundini.soundtrack.align import SoundTrack
 from soundini.surfaces.canvas import Canvas
-from soundini.surfaces.looks import LOOKS
-from soundini.surfaces.plane import Plane, region_size, survey
+from soundini.surfaces.looks import LOOKS, SKY
+from soundini.surfaces.plane import FLOOR, VEIL, Plane, region_size, survey
 
 TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
@@ -97,7 +97,8 @@ class Painter:
         self._terms = terms
         self._device = next(pack.denoiser.parameters()).device
         self._flowing = pack.looks.flowing(track.meant, times, recipe.sampling.drift.speed)
-        self._rises = LOOKS[look_of(pack, track)].rises if recipe.region.spread else 0.0
+        self._look = LOOKS[look_of(pack, track)]
+        self._rises = self._look.rises if recipe.region.spread else 0.0
         self._plane: Plane | None = None
         self._spares_people = False
         self._latents = torch.empty(0)
@@ -117,6 +118,8 @@ class Painter:
         if self._plane is None or not continues:
             largest = int(np.argmax([mask.sum() for mask in small]))
             orientation, self._spares_people = survey(frames[largest], small[largest])
+            if orientation is FLOOR and self._look.regions == (SKY,):
+                orientation = VEIL  # clouds do not lie on the ground
             self._plane = Plane.of(small[largest], orientation)
         planes = []
         before = None

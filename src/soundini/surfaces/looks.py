@@ -18,6 +18,7 @@ from soundini.state_files import read_state
 from soundini.surfaces.canvas import Flowing
 
 GROUND = "ground,water"
+SKY = "sky"
 
 
 @dataclass(frozen=True)
@@ -58,11 +59,11 @@ LOOKS = {
     "soil": Look(("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), (GROUND,)),
     "clouds": Look(
         ("storm clouds", "lightning", "a sunset", "northern lights", "fireworks"),
-        ("sky",),
+        (SKY,),
         velocity=(0.035, 0.0),
         ripple=(0.003, 0.2),
     ),
-    "stars": Look(("stars in the night sky", "a galaxy"), ("sky",), (0.006, 0.0)),
+    "stars": Look(("stars in the night sky", "a galaxy"), (SKY,), (0.006, 0.0)),
     "coating": Look(("frost", "rust", "gold", "a honeycomb"), ("vehicle", "building", GROUND)),
     "wall": Look(("ivy", "graffiti", "bricks"), ("building",)),
     "underwater": Look(("underwater", "bubbles", "a coral reef"), (), (0.0, -0.05), (0.004, 0.5)),

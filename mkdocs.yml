@@ -72,7 +72,7 @@ nav:
       - The models: model-cards.md
       - The paper's method: paper-scale.md
       - Training: training.md
-      - Comparison: comparison.md
+      - The paper's claims: comparison.md
       - The models, measured: measured.md
       - Costs: bench.md
       - Decisions: decisions.md

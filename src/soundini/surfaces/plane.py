@@ -71,7 +71,7 @@ def survey(frame: np.ndarray, mask: np.ndarray) -> tuple[Orientation, bool]:
     shares = embedded_parser()(frame)
     weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
     inside = (shares * weights).sum((1, 2))
-    parts = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
+    parts: dict[str, float] = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
     people = PARTS.index("person")
     has_bystanders = inside[people] > 0.5 * shares[people].sum() and 0.005 < parts["person"] < 0.6
     return _orientation(parts, float(weights.mean())), bool(has_bystanders)

@@ -11,7 +11,7 @@ import pytest
 
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.run import LocalBatch
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import GuidanceConfig, Recipe
 from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
 from soundini.web.guard import key_of
@@ -72,7 +72,8 @@ def test_batch_goes_on(stored, home):
     assert begun.read_text().startswith(before)
     record = json.loads(output.with_suffix(".recipe.json").read_text())
     assert record["format"] == FORMAT
-    assert record["request"]["recipe"]["guidance"] == asked["recipe"]["guidance"], "as it began"
+    used, began = (GuidanceConfig(**r["recipe"]["guidance"]) for r in (record["request"], asked))
+    assert used == began
 
 
 def test_server_goes_on(stored):

@@ -183,7 +183,7 @@ def _with_materials(track: SoundTrack, pack: ModelPack, words: str, seconds: flo
 
 
 def _steadied(track: SoundTrack, seconds: float) -> torch.Tensor:
-    """Average the embeddings over about a second, the loud moments most. A pause is not another sound."""
+    """Average the embeddings over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
     reach = min(round(STEADIED / 2 * len(track.meant) / max(seconds, 1e-3)), len(track.meant))
     weighted = (track.meant * (track.strength[:, None] ** 2 + 1e-3)).T
     return F.normalize(F.avg_pool1d(weighted, 2 * reach + 1, 1, reach).T, dim=-1)

@@ -35,7 +35,7 @@ def parts_of(frame: np.ndarray) -> np.ndarray:
 
 
 def first_seen(regions: Iterable[str], frames: Iterable[np.ndarray]) -> str:
-    """Return the first of some regions that fills a fair part of the frames, or else the background."""
+    """Return the first region that is large enough in the frames to be edited, or else the background."""
     shares = np.mean([(embedded_parser()(frame) > 0.5).mean((1, 2)) for frame in frames], 0)
     for region in regions:
         if sum(shares[PARTS.index(part)] for part in region.split(",")) >= _LEAST_CHOSEN:

@@ -92,7 +92,7 @@ class Canvas:
         varied: bool = False,
         flowing: Flowing | None = None,
     ) -> Canvas:
-        """Prepare frames.
+        """Compute where each pixel lies on the material, and how it is lit.
 
         Args:
             source: in [0, 1].

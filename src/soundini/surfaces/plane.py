@@ -11,7 +11,7 @@ import numpy as np
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 
-MIN_POINTS = 12
+MIN_POINTS = 24
 """Points of a region that are needed to measure its motion. With fewer, the whole frame's is taken."""
 POINT_STEP = 4
 """Pixels between two of these points."""
@@ -179,9 +179,9 @@ def _motion(
     """Fit a homography or a similarity to the flow at the more detailed half of a region, in frame heights."""
     grid = np.s_[POINT_STEP::POINT_STEP, POINT_STEP::POINT_STEP]
     inside = cv2.erode(mask, np.ones((7, 7)))[grid] > 0.5
-    if inside.sum() < 2 * MIN_POINTS:
+    if inside.sum() < MIN_POINTS:
         inside = np.ones_like(inside)
-    if inside.sum() < 2 * MIN_POINTS:
+    if inside.sum() < MIN_POINTS:
         return np.eye(3)
     detail = cv2.cornerMinEigenVal(light, 7)[grid]
     chosen = inside & (detail >= np.median(detail[inside]))

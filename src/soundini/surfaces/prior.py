@@ -169,7 +169,7 @@ class MaterialDecoder:
         return equal
 
     def _cells(self) -> Iterator[tuple[slice, slice]]:
-        """Yield the rows and columns of each level, and of the three single places."""
+        """Yield the rows and columns of each level, then those of the mean colour, the toning and the radiance."""
         side = self.side
         yield slice(0, side), slice(0, side)
         row = 0

@@ -1,7 +1,5 @@
 import gc
 import os
-import sys
-from pathlib import Path
 
 import numpy as np
 import pytest
@@ -10,13 +8,9 @@ import torch
 from soundini.media.sound import Sound
 from soundini.packs.loading import load_pack
 
-# So that the tests of every folder can `import media_factory`.
-sys.path.insert(0, str(Path(__file__).parent))
-
-
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
-FIRST = (*TOGETHER, "training", "docs", "cli", "editing", "web")
+FIRST = (*TOGETHER, "lab", "docs", "cli", "editing", "web")
 """Folders that take longest; what takes long must not begin last."""
 
 

@@ -9,8 +9,8 @@ import media_factory as make
 from soundini.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.editing.drawn import drawing_bytes
-from soundini.flow.dis import one_thread
 from soundini.media.video import Video
+from soundini.threads import one_thread
 
 
 def test_each_thread_draws_one_frame(monkeypatch):
@@ -20,6 +20,20 @@ def test_each_thread_draws_one_frame(monkeypatch):
         monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
         taken.append(drawing_bytes(Recipe(), Box(0, 0, 96, 64), (64, 96)))
     assert taken[1] == 3 * taken[0]
+
+
+def test_overlapping_limits_of_opencv_end_with_the_last():
+    before = cv2.getNumThreads()
+    cv2.setNumThreads(3)
+    job, player = one_thread(), one_thread()
+    job.__enter__()
+    player.__enter__()
+    job.__exit__(None, None, None)
+    during = cv2.getNumThreads()
+    player.__exit__(None, None, None)
+    after = cv2.getNumThreads()
+    cv2.setNumThreads(before)
+    assert (during, after) == (1, 3)
 
 
 def test_the_decoder_takes_no_more_threads_than_opencv(tmp_path, monkeypatch):

@@ -13,7 +13,7 @@ import traceback
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[1])]
+sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parents[1] / "support")]
 
 MEMORY = 12 << 30
 """Bytes of address space: what asks for more is a defect, and the machine is not to suffer from it."""

@@ -12,10 +12,10 @@ import numpy as np
 from soundini.effects.stage import Hearth, Stage, View, choose_stage
 from soundini.effects.water import HAS_GROUND, HAS_WATER
 from soundini.effects.waves import FOCAL_LENGTH, vanishing_row, vanishing_shift
-from soundini.flow.dis import one_thread
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink
+from soundini.threads import one_thread
 
 COMPARED_SIZE = (192, 108)
 """Width and height at which frames are compared."""

@@ -20,11 +20,11 @@ from soundini.effects.canvas import blend as mix
 from soundini.effects.registry import EFFECTS
 from soundini.effects.scene import Moment, Scene, matte_of
 from soundini.effects.stage import Stage
-from soundini.flow.dis import one_thread
 from soundini.kinds import KINDS
 from soundini.parsing.layers import Layers
 from soundini.parsing.parser import parse_along
 from soundini.parsing.resize import shrink
+from soundini.threads import one_thread
 
 SMALLEST_AMOUNT = 0.02
 """Amount of an effect below which nothing of it is visible."""

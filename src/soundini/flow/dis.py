@@ -1,8 +1,6 @@
 """Optical flow with OpenCV's dense inverse search (DIS), which is fast, needs no weights and is not differentiable."""
 
 import math
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import cv2
 import numpy as np
@@ -11,6 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.flow.warp import resize_flow
+from soundini.threads import one_thread
 
 _LUMA = (0.299, 0.587, 0.114)
 _MIN_SIDE = 64
@@ -58,14 +57,3 @@ def _greys(frames: Tensor) -> list[np.ndarray]:
     luma = (frames * frames.new_tensor(_LUMA).view(1, 3, 1, 1)).sum(dim=1)
     levels = ((luma + 1) * 127.5).round().clamp(0, 255).to(torch.uint8)
     return list(levels.cpu().numpy())
-
-
-@contextmanager
-def one_thread() -> Iterator[None]:
-    """Limit OpenCV to one thread, on whose number DIS depends."""
-    threads = cv2.getNumThreads()
-    cv2.setNumThreads(1)
-    try:
-        yield
-    finally:
-        cv2.setNumThreads(threads)

@@ -9,8 +9,8 @@ import cv2
 import numpy as np
 
 from soundini.errors import MaskError
-from soundini.flow.dis import one_thread
 from soundini.masks.shapes import bounds
+from soundini.threads import one_thread
 
 Flow = Callable[[np.ndarray, np.ndarray], np.ndarray]
 """Computes the flow from one RGB frame to another, ``[H, W, 2]`` in pixels."""

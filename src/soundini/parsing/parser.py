@@ -14,11 +14,11 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
-from soundini.flow.dis import one_thread
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 from soundini.perceptual.distances import SCALE_CHANNELS, EfficientNetFeatures
 from soundini.state_files import load_weights, naming, read_state
+from soundini.threads import one_thread
 
 WEIGHTS_FILE = "scene.safetensors"
 

@@ -1,7 +1,7 @@
 """A GPU for machines without one: its tensors hold real data, and refuse what CUDA refuses.
 
-Run any command of soundini on it with ``python tests/imitated_gpu.py edit ... --device gpu``. It changes torch for good, so
-tests start it as a process. Code that asks for ``cuda`` by name does not run on it.
+Run any command of soundini on it with ``python tests/support/imitated_gpu.py edit ... --device gpu``. It changes torch for
+good, so tests start it as a process. Code that asks for ``cuda`` by name does not run on it.
 """
 
 import sys

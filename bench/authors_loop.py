@@ -32,7 +32,7 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.denoiser import Prediction
 from soundini.diffusion.sampling import sample
-from soundini.editing.window import WindowInputs, guidance_terms, sample_window, sampling_plan
+from soundini.sampling.window import WindowInputs, guidance_terms, sample_window, sampling_plan
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.guidance.compose import GuidedDenoiser

@@ -6,7 +6,7 @@ import torch
 
 import media_factory as make
 from soundini.boxes import Box, edit_size, roi_box
-from soundini.editing.paste import add_smooth_change, blend, paste_change
+from soundini.sampling.paste import add_smooth_change, blend, paste_change
 from soundini.errors import ModelError
 from soundini.geometry import mask_to_model, to_model
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from soundini.cli.main import parse
-from soundini.cli.settings import describe, values_of
+from soundini.config.help import describe, values_of
 from soundini.config.presets import load_preset, setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings

@@ -12,6 +12,7 @@ import torch
 from PIL import Image
 
 from soundini import MediaError, Recipe, Sound, SoundEditor, layer, load_preset, masks_of_parts
+from soundini.effects.registry import all_effects
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.request.edit import preset_for
 
@@ -20,6 +21,8 @@ _STRENGTH = (
 )
 _MAX_AMOUNT = 4.0
 """Limit of ``effect.amount``. Graphs of earlier releases may hold a larger strength."""
+_BY_SOUND = "as heard"
+_EFFECT = "The effect to draw. By default the sound chooses it."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
@@ -66,6 +69,7 @@ class EditBySound:
                 "models": ("STRING", {"default": "embedded", "tooltip": "Or paper-cpu, or a folder."}),
                 "keep_loaded": ("BOOLEAN", {"default": True, "tooltip": _KEEP_LOADED}),
                 "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
+                "effect": ([_BY_SOUND, *all_effects()], {"tooltip": _EFFECT}),
             },
         }
 
@@ -83,6 +87,7 @@ class EditBySound:
         models: str = "embedded",
         keep_loaded: bool = True,
         text: str = "",
+        effect: str = _BY_SOUND,
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
         with _gradients(), _memory(models, keep_loaded):
@@ -99,6 +104,7 @@ class EditBySound:
                 recipe=_recipe(models, preset, strength, text),
                 seed=seed,
                 heard_as=heard_as.strip() or None,
+                effect=None if effect == _BY_SOUND else effect,
             )
             bar, steps, step, done = comfy.utils.ProgressBar(len(source)), 0, 0, 0
             with closing(events):
@@ -203,7 +209,8 @@ def _gradients() -> Iterator[None]:
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
     recipe = preset_for(models, preset) if models == "paper-cpu" else load_preset(preset)
-    return recipe.replace(effect__amount=min(strength, _MAX_AMOUNT), guidance__text=text.strip())
+    recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
+    return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
 
 
 def _frames(images: torch.Tensor) -> np.ndarray:

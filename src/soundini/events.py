@@ -35,7 +35,7 @@ class MasksReady:
         frames: frames to edit.
         windows: windows in which they are sampled.
         steps: total number of network evaluations, each over the frames of a window.
-        size: height and width at the model's resolution.
+        size: height and width at the model's resolution, or of the frames if nothing is sampled.
     """
 
     frames: int
@@ -143,10 +143,10 @@ class EditDone:
     """All frames are finished.
 
     Args:
-        seconds: wall time of sampling, including windows that were finished in an earlier run.
-        temporal: coherence figures, or None for a single frame.
+        seconds: wall time of drawing and sampling, including windows that were finished in an earlier run.
+        temporal: coherence figures, or None for a single frame and for a file that is only drawn into.
         losses: means of the guidance terms at the last guided step of the last window.
-        seams: how visible the borders of windows are, or None for a single window.
+        seams: how visible the borders of windows are, or None for a single window and without sampling.
         follows: rank correlation between the strength of the sound and the change of each frame, -1 to 1. None for few frames,
             or if the sound neither rises nor falls.
     """

@@ -1,32 +1,43 @@
 """Measure free memory, and the memory that this process uses."""
 
+from __future__ import annotations
+
 import ctypes
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import psutil
-import torch
 
+if TYPE_CHECKING:
+    import torch
+
+FREE_FRACTION = 0.85
+"""Fraction of the free memory that is used: allocators leave gaps, and libraries need room."""
 CGROUPS = Path("/sys/fs/cgroup")
 OWN_CGROUPS = Path("/proc/self/cgroup")
 
 
-def free_bytes(device: torch.device) -> int:
+def free_bytes(device: torch.device | None = None) -> int:
     """Return the free bytes of a device, within container limits.
 
     GPU memory that PyTorch has reserved but does not use counts as free.
     """
-    if device.type == "cuda":
+    if device is not None and device.type == "cuda":
+        import torch
+
         idle = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
         return torch.cuda.mem_get_info(device)[0] + idle
     return min([psutil.virtual_memory().available, *_free_in_cgroups()])
 
 
-def used_bytes(device: torch.device) -> int:
+def used_bytes(device: torch.device | None = None) -> int:
     """Return the bytes that this process uses: of tensors on a GPU, otherwise of resident memory."""
-    if device.type == "cuda":
+    if device is not None and device.type == "cuda":
+        import torch
+
         return torch.cuda.memory_allocated(device)
     return psutil.Process().memory_info().rss
 

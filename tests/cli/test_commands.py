@@ -1,4 +1,4 @@
-from soundini.cli.settings import describe
+from soundini.config.help import describe
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names, walk_settings
 

@@ -8,7 +8,7 @@ from PIL import Image
 
 import media_factory as make
 from soundini.cli import progress
-from soundini.editing.footprint import Footprint
+from soundini.sampling.footprint import Footprint
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 

@@ -4,7 +4,7 @@ import pytest
 from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.editing.methods import (
+from soundini.sampling.methods import (
     METHODS,
     evaluations,
 )

@@ -10,8 +10,8 @@ from soundini.boxes import Box
 from soundini.config.presets import override
 from soundini.config.recipe import DriftConfig
 from soundini.editing.drawn import draw_frames
-from soundini.editing.motion import EffectMotion, effect_position
-from soundini.editing.window import start_level, starts_at_drawing
+from soundini.sampling.motion import EffectMotion, effect_position
+from soundini.sampling.window import start_level, starts_at_drawing
 from soundini.media.sound import Sound
 from soundini.packs.debug import debug_pack
 from soundini.packs.loading import load_pack

@@ -12,7 +12,7 @@ from soundini.boxes import Box
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.sampling import SamplingStep
-from soundini.editing.plan import Window, plan_windows
+from soundini.sampling.plan import Window, plan_windows
 from soundini.editing.windows import Edit
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.masks.shapes import bounds

@@ -8,7 +8,7 @@ import pytest
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
-from soundini.editing.methods import METHODS, evaluations
+from soundini.sampling.methods import METHODS, evaluations
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.packs.debug import debug_pack

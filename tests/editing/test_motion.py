@@ -9,7 +9,7 @@ import torch
 import media_factory as make
 from soundini.config.recipe import DriftConfig, SamplingConfig
 from soundini.editing.camera import CameraPath
-from soundini.editing.motion import EffectMotion, effect_motion, moving_noise, pairs_of_effect
+from soundini.sampling.motion import EffectMotion, effect_motion, moving_noise, pairs_of_effect
 from soundini.flow.pairs import FlowPairs
 from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound

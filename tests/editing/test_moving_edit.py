@@ -7,7 +7,7 @@ import pytest
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
 from soundini.config.recipe import DriftConfig
-from soundini.editing.motion import effect_position
+from soundini.sampling.motion import effect_position
 from soundini.lab.metrics import detail_kept
 from soundini.media.sound import Sound
 

@@ -14,9 +14,9 @@ from soundini import SoundEditor, edit_file, load_preset
 from soundini.cli import main
 from soundini.config.recipe import RegionConfig, WindowConfig
 from soundini.editing import files
-from soundini.editing.latent import LatentWindow
-from soundini.editing.plan import plan_windows
-from soundini.editing.window import WindowInputs
+from soundini.sampling.latent import LatentWindow
+from soundini.sampling.plan import plan_windows
+from soundini.sampling.window import WindowInputs
 from soundini.events import MasksReady, StepDone
 from soundini.flow.pairs import FlowPairs
 from soundini.masks.shapes import bounds
@@ -143,7 +143,7 @@ def test_the_effect_grows_with_the_strength_from_nothing(pack):
 
 
 def test_the_material_stays_on_its_surface_while_the_camera_pans(pack, monkeypatch):
-    monkeypatch.setattr("soundini.editing.latent.OWN_ANGLE", 0)
+    monkeypatch.setattr("soundini.sampling.latent.OWN_ANGLE", 0)
     wide = make.texture(64, 140)
     source = np.stack([wide[:, 3 * i : 3 * i + 96] for i in range(7)])
     edited = edit(pack, source, np.ones((64, 96)))
@@ -163,7 +163,7 @@ def test_the_material_moves_by_itself(pack, monkeypatch):
 
 @pytest.mark.parametrize("same", [0.6, 2], ids=["steady sound", "changing sound"])
 def test_a_long_shot_goes_on_without_a_seam(pack, monkeypatch, same):
-    monkeypatch.setattr("soundini.editing.painting.SAME_TARGET", same)
+    monkeypatch.setattr("soundini.sampling.painting.SAME_TARGET", same)
     recipe = RECIPE.replace(window__stride=3)
     events = list(SoundEditor(pack).stream(still(19), NOISE, mask=MASK, recipe=recipe))
     steps = [event for event in events if isinstance(event, StepDone)]
@@ -175,12 +175,12 @@ def test_a_long_shot_goes_on_without_a_seam(pack, monkeypatch, same):
 
 def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
     def edited(orientation):
-        monkeypatch.setattr("soundini.editing.painting.survey", lambda *_: (orientation, False))
+        monkeypatch.setattr("soundini.sampling.painting.survey", lambda *_: (orientation, False))
         return edit(pack, still(1))
 
-    monkeypatch.setattr("soundini.editing.painting.look_of", lambda *_: "clouds")
+    monkeypatch.setattr("soundini.sampling.painting.look_of", lambda *_: "clouds")
     np.testing.assert_array_equal(edited(FLOOR), edited(VEIL))
-    monkeypatch.setattr("soundini.editing.painting.look_of", lambda *_: "waves")
+    monkeypatch.setattr("soundini.sampling.painting.look_of", lambda *_: "waves")
     assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
 
 
@@ -225,7 +225,7 @@ def frames_of(path):
 def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch, stop_at):
     from soundini.jobs.store import WindowFiles
 
-    monkeypatch.setattr("soundini.editing.painting.SAME_TARGET", 2)
+    monkeypatch.setattr("soundini.sampling.painting.SAME_TARGET", 2)
     recipe = RECIPE.replace(window__stride=3, output__crf=0)
 
     def run(name, store=None):

@@ -4,7 +4,7 @@ import pytest
 
 from soundini.boxes import Box
 from soundini.config.recipe import RegionConfig, WindowConfig
-from soundini.editing.plan import plan_windows
+from soundini.sampling.plan import plan_windows
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 10, 28, 100, 241])

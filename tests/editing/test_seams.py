@@ -7,8 +7,8 @@ from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.sampling import SamplingStep
-from soundini.editing.figures import SeamMeter, border_pairs, rank_correlation
-from soundini.editing.plan import Window
+from soundini.editing.metrics import SeamMeter, border_pairs, rank_correlation
+from soundini.sampling.plan import Window
 from soundini.editing.windows import fade_from
 from soundini.flow.pairs import FlowPairs
 

@@ -5,7 +5,7 @@ import torch
 
 from soundini.config.presets import load_preset, override
 from soundini.diffusion.schedule import NoiseSchedule
-from soundini.editing.window import WindowInputs, noisiest_guided, sample_window
+from soundini.sampling.window import WindowInputs, noisiest_guided, sample_window
 from soundini.flow.pairs import FlowPairs
 from soundini.packs.loading import load_pack
 
@@ -36,7 +36,7 @@ def test_a_strength_of_nothing_computes_no_term(monkeypatch):
     def forbidden(*_):
         raise AssertionError("a term was made")
 
-    monkeypatch.setattr("soundini.editing.window.guidance_terms", forbidden)
+    monkeypatch.setattr("soundini.sampling.window.guidance_terms", forbidden)
     pack = load_pack("debug")
     recipe = override(load_preset("fast"), ["guidance.strength=0", "sampling.steps=2"])
     steps = list(sample_window(pack, window_inputs(pack), recipe))

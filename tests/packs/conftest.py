@@ -6,7 +6,7 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.editing.window import WindowInputs
+from soundini.sampling.window import WindowInputs
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.packs import loading

@@ -10,7 +10,7 @@ from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
 from soundini.editing import cost
 from soundini.editing.cost import forecast, ways_to_compute
-from soundini.editing.footprint import Footprint, footprint, network_bytes
+from soundini.sampling.footprint import Footprint, footprint, network_bytes
 from soundini.memory import free_bytes
 from soundini.packs.loading import load_pack
 

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from paper_factory import last_step, paper_recipe
-from soundini.editing.window import RecomputedFlow, flow_of, set_up_models
+from soundini.sampling.window import RecomputedFlow, flow_of, set_up_models
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 

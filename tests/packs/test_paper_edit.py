@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from paper_factory import last_step, paper_recipe
-from soundini.editing.window import set_up_models
+from soundini.sampling.window import set_up_models
 from soundini.errors import ConfigError
 from soundini.flow.dis import DISFlow
 from soundini.packs import loading
@@ -40,7 +40,7 @@ def test_labels_come_from_the_recipe(packs, inputs):
 
 def test_flow_that_carries_no_gradient_is_measured_once(packs, inputs, monkeypatch):
     asked = []
-    monkeypatch.setattr("soundini.editing.window.estimate_pairs", lambda *_: asked.append(1))
+    monkeypatch.setattr("soundini.sampling.window.estimate_pairs", lambda *_: asked.append(1))
     pack = replace(packs["paper-256"], flow=DISFlow())
     settings = paper_recipe("sampling.steps=1", "guidance.lambda_background=0")
     assert settings.guidance.flow_on == "predicted"

@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from paper_factory import paper_recipe
-from soundini.editing.window import guidance_terms
+from soundini.sampling.window import guidance_terms
 from soundini.packs.loading import load_pack
 
 pytestmark = pytest.mark.usefixtures("paper_home")

@@ -7,7 +7,7 @@ import torch
 
 from paper_factory import last_step, paper_recipe
 from soundini.config.presets import override
-from soundini.editing.window import guidance_terms
+from soundini.sampling.window import guidance_terms
 from soundini.errors import ModelError
 
 pytestmark = pytest.mark.usefixtures("paper_home")

@@ -10,7 +10,7 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.adm import AdmConfig
 from soundini.diffusion.sampling import SamplingStep
-from soundini.editing.window import WindowInputs, sample_window
+from soundini.sampling.window import WindowInputs, sample_window
 from soundini.files import HOME_VARIABLE
 from soundini.flow.raft import RAFTFlow, empty_raft
 from soundini.joint.paper import ClipConfig

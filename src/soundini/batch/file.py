@@ -18,8 +18,9 @@ from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message
-from soundini.packs.loading import PAPER_PACKS
+from soundini.weights.store import PACKS
 from soundini.request.edit import (
+    NO_SOUND,
     SELF,
     EditRequest,
     Effect,
@@ -28,11 +29,12 @@ from soundini.request.edit import (
     recipe_of_next_sound,
 )
 from soundini.request.paths import keyed_path
-from soundini.request.record import read_request
+from soundini.request.plugins import require_plugins
+from soundini.request.record import Record, read_request
 from soundini.settings_files import parse_table, parse_yaml, read_text
 
 MAX_EDITS = 10_000
-_PACKS = ("embedded", "debug", *PAPER_PACKS)
+_PACKS = ("embedded", "debug", *PACKS)
 _SLOT = re.compile(r"\{(\w*)\}")
 _JSON_LINES = {".jsonl", ".ndjson"}
 _NO_TABLES = {".yaml", ".yml", ".json"}
@@ -330,17 +332,17 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
         return
     for video in videos:
         try:
-            sounds = _sounds(settings, place, video.stem)
+            sounds = _sounds(settings, place, video.stem, [recipe for *_, recipe in recipes])
             asked = settings.mask or (MaskRequest(),)
             masks = [m for mask in asked for m in _masks(mask, place, video.stem)]
         except ConfigError as error:
             yield Row(video.name, where, problem=error.message)
             continue
         for sound, mask, (preset, file, recipe) in itertools.product(sounds, masks, recipes):
-            name = f"{video.name} by {SELF if sound == SELF else Path(sound).name}"
+            name = f"{video.name} by {Path(sound).name or recipe.effect.name}"
             names = {
                 "video": video.stem,
-                "sound": Path(sound).stem,
+                "sound": Path(sound).stem or recipe.effect.name,
                 "mask": _mask_name(mask),
                 "recipe": preset,
                 "folder": place.seen(video.parent),
@@ -387,6 +389,8 @@ def _recipe(
                 "{file} holds the settings of several sounds; name the others with also, or write also: [] to leave them out",
                 file=file,
             )
+        if (record := Record.read(file)) is not None:
+            require_plugins(record.plugins)
         recipe = stored["recipe"]
         name = file.name.split(".", 1)[0]
     return name, file, override(recipe, _own_settings(settings, place))
@@ -396,7 +400,8 @@ def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str
     """Return a further sound of an edit, from its name or its keys."""
     keys = {"sound": more} if isinstance(more, str) else more
     settings = settings_from(_normalized(keys, SoundSettings), SoundSettings)
-    sounds = _sounds(settings, place, video)
+    recipe = override(recipe_of_next_sound(recipe), _own_settings(settings, place))
+    sounds = _sounds(settings, place, video, [recipe])
     masks = [m for mask in settings.mask or (MaskRequest(),) for m in _masks(mask, place, video)]
     if len(sounds) != 1 or len(masks) != 1:
         raise ConfigError("also: each entry takes one sound and one place; add an entry for others")
@@ -404,7 +409,7 @@ def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str
         sound=sounds[0],
         driven_by=_driver(settings, place),
         mask=masks[0],
-        recipe=override(recipe_of_next_sound(recipe), _own_settings(settings, place)),
+        recipe=recipe,
     )
 
 
@@ -438,7 +443,9 @@ def _videos(settings: RowSettings, place: Place) -> list[Path]:
     return found
 
 
-def _sounds(settings: SoundSettings, place: Place, video: str) -> list[str]:
+def _sounds(settings: SoundSettings, place: Place, video: str, recipes: Sequence[Recipe]) -> list[str]:
+    if not settings.sound and all(recipe.effect.name for recipe in recipes):
+        return [NO_SOUND]
     if not settings.sound:
         raise ConfigError("there is no sound; name one or more with sound:, or self")
     texts = [_of_video(text, video) for text in settings.sound]

@@ -16,16 +16,16 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import Batch, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
-from soundini.editing.files import ModelCache, preparing_edit
-from soundini.editing.methods import weight_hashes
+from soundini.editing.files import preparing_edit
+from soundini.editing.models import ModelCache, weight_hashes
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.files import sync_folder, write_error
 from soundini.generators import finish, map_events
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder
 from soundini.media.layer import layer_files
-from soundini.packs.pack import file_hash
-from soundini.request.edit import SELF, EditRequest
+from soundini.files import file_hash
+from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
@@ -302,7 +302,7 @@ class Manifest:
             "row": row.number,
             "state": outcome.state,
             "video": self._near(request.video),
-            "sound": SELF if request.sound == SELF else self._near(request.sound),
+            "sound": request.sound if request.sound in (SELF, NO_SOUND) else self._near(request.sound),
             "output": self._near(request.output),
             "recipe": self._near(sidecar_path(request.output)) if succeeded else None,
             "seconds": None if outcome.seconds is None else round(outcome.seconds, 2),

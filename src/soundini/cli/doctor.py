@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from dataclasses import dataclass
+from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
 from soundini.cli.options import Models
@@ -26,15 +27,20 @@ class Doctor:
 
     def run(self) -> int:
         """Print everything. Each missing part has its own line."""
-        from soundini.compute import pick_device, pick_dtype
-        from soundini.packs.loading import load_pack
         from soundini.request.record import versions
 
         print("versions")
         for name, version in versions().items():
             _print_row(name, version)
-        _compute()
         _codecs()
+        if find_spec("torch") is None and self.models == "embedded":
+            print("compute")
+            _print_row("torch", "none, so effects are only drawn; to sample, run: pip install soundini")
+            return 0
+        from soundini.compute import pick_device, pick_dtype
+        from soundini.packs.loading import load_pack
+
+        _compute()
         device = pick_device()
         pack = load_pack(self.models, device=device, dtype=pick_dtype("auto", device))
         _weights(pack)
@@ -126,7 +132,7 @@ def _chosen(found: object, otherwise: str) -> str:
 def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.config.presets import load_preset, preset_of
-    from soundini.editing.cost import forecast
+    from soundini.sampling.cost import forecast
     from soundini.memory import free_bytes
 
     preset = preset_of(pack.name)

@@ -28,6 +28,7 @@ from soundini.cli.options import (
 )
 from soundini.config.presets import load_preset, override
 from soundini.errors import ConfigError, MaskError, Message
+from soundini.files import file_hash
 from soundini.request.edit import EditRequest
 from soundini.request.record import Record, versions
 
@@ -96,8 +97,6 @@ class Edit(EditOptions):
 
 def _compared(record: Record, request: EditRequest, output: Path) -> list[str]:
     """Say whether an edit made again is the one that was recorded, and if not, why."""
-    from soundini.packs.pack import file_hash
-
     lines = [
         f"warning     {Path(name).name} is another file than the recipe was made with"
         for name, digest in record.inputs.items()
@@ -158,14 +157,14 @@ class Preview(EditOptions):
         with tempfile.TemporaryDirectory() as folder:
             request = self.request(Path(folder) / "preview.mp4")
             output = check_picture(self.output, request.inputs, force=self.force)
-            from soundini.editing.preview import preview_requests
+            from soundini.editing.preview import Overview, drawn_only
 
+            request = drawn_only(request)
+            excerpts = [None] if self.exact else Overview.of(request).around_loudest(self.frames)
             try:
-                shown = self._edited(
-                    preview_requests(request, self.frames, exact=self.exact), request
-                )
+                shown = self._edited(request, excerpts)
             except MaskError:  # the mask may be empty around the loudest moments
-                shown = self._edited([request], request)
+                shown = self._edited(request, [None])
         frames, edited, numbers = zip(*shown, strict=True)
         write_png(output, strip([frames, edited]))
         names = ", ".join(map(str, numbers))
@@ -173,31 +172,32 @@ class Preview(EditOptions):
         return 0
 
     def _edited(
-        self, requests: Sequence[EditRequest], whole: EditRequest
+        self, request: EditRequest, excerpts: Sequence[range | None]
     ) -> list[tuple[np.ndarray, np.ndarray, int]]:
-        """Return source, edit and number of the frames to show, from some parts of a whole edit."""
+        """Return source, edit and number of the frames to show, from some excerpts of an edit."""
         from soundini.cli.job import prepare, print_sounds
         from soundini.events import FrameDone
 
         shown: list[tuple[np.ndarray, np.ndarray, int]] = []
-        for request in requests:
-            edit = prepare(request, Console())
-            with closing(edit):
+        pack = None
+        for excerpt in excerpts:
+            with closing(prepare(request, Console(), pack, excerpt)) as edit:
+                pack = edit.pack
                 if not shown:
                     print_sounds(edit)
-                    _warn_of_places(edit, whole)
-                wanted = self.frames if len(requests) == 1 else 1
+                if not shown and excerpt is not None:
+                    _warn_of_places(edit)
+                wanted = self.frames if len(excerpts) == 1 else 1
                 few = edit.cut(choose(edit, wanted), neighbours=False)
-            with closing(few):
                 frames = [frame.rgb for frame in few.sources()]
                 edited = [event.rgb for event in few.run(frames) if isinstance(event, FrameDone)]
             shown += zip(frames, edited, few.frames, strict=True)
         return shown
 
 
-def _warn_of_places(edit: FileEdit, whole: EditRequest) -> None:
-    is_part = (edit.request.start, edit.request.end) != (whole.start, whole.end)
-    if is_part and any(alone.stages and not alone.request.mask.has_region for alone in edit.each):
+def _warn_of_places(edit: FileEdit) -> None:
+    passes = zip(edit.passes, edit.request.each, strict=True)
+    if any(one.cues.layouts and not alone.mask.has_region for one, alone in passes):
         print_warning(
             "only a few seconds were read, so the edit may put the effect at another place; "
             "--exact reads the whole video"
@@ -206,7 +206,7 @@ def _warn_of_places(edit: FileEdit, whole: EditRequest) -> None:
 
 def choose(edit: FileEdit, wanted: int) -> list[int]:
     """Choose frames with a mask: spread over the part, or the one where the sound's loudest moment is best seen."""
-    covered = [i for i, b in enumerate(edit.masks.bounds) if b is not None]
+    covered = [i for i, b in enumerate(edit.passes[0].region.bounds) if b is not None]
     if wanted > 1:
         return [covered[i] for i in spread(len(covered), wanted)]
     loudest = max(covered, key=lambda i: float(edit.track.strength[i]))

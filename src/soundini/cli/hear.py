@@ -15,14 +15,12 @@ from tyro.conf import FlagCreatePairsOff, Positional, arg
 from soundini.cli.files import check_picture
 from soundini.cli.options import Force, option, shown
 from soundini.errors import ConfigError
-from soundini.kinds import KINDS, NO_EFFECT
 
 if TYPE_CHECKING:
-    from soundini.soundtrack.hearing import Hearing
+    from soundini.soundtrack.hearing import SoundTrack
 
 _LEAST_SHOWN = 0.05
 """Smallest share of a class that is listed next to the likeliest."""
-_COLOURS = {name: kind.color for name, kind in KINDS.items()} | {NO_EFFECT: "#d6d3d1"}
 _OTHERS = ("#78716c", "#e879f9", "#facc15")
 _POINTS = 1200
 """Points of a waveform."""
@@ -55,22 +53,21 @@ class Hear:
         if self.plot is not None:
             check_picture(self.plot, self.sounds, force=self.force)
         from soundini.config.recipe import SoundConfig
-        from soundini.joint.protocol import NamesSounds
+        from soundini.editing.models import load_listener
         from soundini.media.notes import input_notes
         from soundini.media.sound import load_sound
-        from soundini.packs.loading import load_encoders
         from soundini.soundtrack.hearing import hear
 
-        joint = load_encoders(self.models).joint
-        if not isinstance(joint, NamesSounds):
+        listener = load_listener(self.models)
+        if listener is None:
             raise ConfigError(
                 "the models {models} have no words for sounds; listen with --models embedded",
                 models=self.models,
             )
-        found: list[tuple[str, Hearing]] = []
+        found: list[tuple[str, SoundTrack]] = []
         for path in self.sounds:
             sound = load_sound(path)
-            heard = hear(sound, joint, SoundConfig(), sound.duration)
+            heard = hear(sound, listener, SoundConfig())
             print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
             for note in input_notes(path, pictures=False):
                 print(f"warning: {shown(note)}", file=sys.stderr)
@@ -84,48 +81,40 @@ class Hear:
         return 0
 
 
-def _table(path: Path, heard: Hearing) -> str:
-    from soundini.joint.listening import stretches
+def _table(path: Path, heard: SoundTrack) -> str:
+    from soundini.soundtrack.hearing import stretches
 
-    seconds = heard.sound.duration
-    best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean.items())[:3])
-    lines = [f"{path}: {best} ({seconds:.1f} s)"]
-    moments = [
-        (time, {name: float(values[i]) for name, values in heard.shares.items()})
-        for i, time in enumerate(heard.times.tolist())
-    ]
-    for part in stretches(moments, seconds):
-        inside = [row for time, row in moments if part.begin <= time <= part.end]
-        means = {name: sum(row[name] for row in inside) / len(inside) for name in inside[0]}
-        others = sorted((n for n in means if n != part.name), key=lambda n: -means[n])
-        also_heard = ", ".join(
-            f"{name} {means[name]:.0%}" for name in others[:2] if means[name] >= _LEAST_SHOWN
-        )
-        span = f"{part.begin:.1f} to {part.end:.1f} s"
-        lines.append(f"  {span:>16}  {part.name:<12} {part.share:>4.0%}  {also_heard}".rstrip())
+    best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:3])
+    lines = [f"{path}: {best} ({heard.aligned.duration:.1f} s)"]
+    for begin, end, means in stretches(heard):
+        (name, share), *others = list(means.items())[:3]
+        also = ", ".join(f"{other} {p:.0%}" for other, p in others if p >= _LEAST_SHOWN)
+        span = f"{begin:.1f} to {end:.1f} s"
+        lines.append(f"  {span:>16}  {name:<12} {share:>4.0%}  {also}".rstrip())
     return "\n".join(lines)
 
 
-def _json_line(path: Path, heard: Hearing) -> str:
+def _json_line(path: Path, heard: SoundTrack) -> str:
+    columns = zip(heard.heard.names, heard.heard.shares.T.tolist(), strict=True)
     return json.dumps(
         {
             "file": str(path),
-            "mean": {name: round(share, 4) for name, share in heard.mean.items()},
-            "times": [round(time, 3) for time in heard.times.tolist()],
-            "shares": {n: [round(v, 4) for v in s.tolist()] for n, s in heard.shares.items()},
+            "mean": {name: round(share, 4) for name, share in heard.mean_heard.items()},
+            "times": [round(time, 3) for time in heard.aligned.times.tolist()],
+            "shares": {name: [round(v, 4) for v in column] for name, column in columns},
         }
     )
 
 
-def _doubt(path: Path, heard: Hearing) -> str:
+def _doubt(path: Path, heard: SoundTrack) -> str:
     """Describe why an edit by the sound may show something else, or return an empty text."""
     from soundini.soundtrack.hearing import sound_warning
 
-    doubt = sound_warning(heard.mean)
+    doubt = sound_warning(heard.mean_heard)
     return f"{path}: {shown(doubt)}" if doubt is not None else ""
 
 
-def write_hearing(path: Path, sounds: Sequence[tuple[str, Hearing]]) -> None:
+def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
     """Draw the waveform, the envelope and the shares of the classes of some sounds below each other, as a PNG."""
     try:
         from matplotlib.figure import Figure
@@ -133,30 +122,31 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, Hearing]]) -> None:
         raise ConfigError(
             "--plot needs matplotlib; run: pip install 'soundini[benchmark]'"
         ) from None
-    import numpy as np
-
+    from soundini.effects.registry import all_effects
     from soundini.files import write_whole
     from soundini.media.loudness import peaks
 
+    colours = {name: effect.color for name, effect in all_effects().items()} | {"none": "#d6d3d1"}
     figure = Figure(figsize=(10, _HEIGHT * len(sounds)), layout="constrained")
     for part, (title, heard) in zip(
         figure.subfigures(len(sounds), 1, squeeze=False)[:, 0], sounds, strict=True
     ):
         wave, shares = part.subplots(2, 1, sharex=True)
-        best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean.items())[:2])
+        best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:2])
         part.suptitle(f"{title}: {best}", fontsize="medium")
+        assert heard.sound is not None
         times, loud = peaks(heard.sound, _POINTS)
         wave.fill_between(times, -loud, loud, color="#a8a29e", linewidth=0)
-        wave.plot(heard.times, heard.strength, color="#c2410c", label="effect")
+        wave.plot(heard.aligned.times, heard.strength, color="#c2410c", label="effect")
         wave.set(ylim=(-1, 1.05), yticks=[])
         wave.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.0))
-        names = sorted(heard.shares, key=lambda name: -float(np.mean(heard.shares[name])))
+        names = list(heard.heard.mean)
         spare = iter(_OTHERS * len(names))
         shares.stackplot(
-            heard.times,
-            [heard.shares[name] for name in names],
+            heard.aligned.times,
+            [heard.heard.shares[:, heard.heard.names.index(name)] for name in names],
             labels=names,
-            colors=[_COLOURS.get(name) or next(spare) for name in names],
+            colors=[colours.get(name) or next(spare) for name in names],
         )
         shares.set(ylim=(0, 1), xlim=(0, heard.sound.duration), xlabel="seconds", ylabel="share")
         shares.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.3))

@@ -27,19 +27,21 @@ from soundini.request.paths import sidecar_path
 
 if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
+    from soundini.editing.passes import Pass
     from soundini.jobs.job import Job
-    from soundini.packs.pack import Encoders
+    from soundini.packs.files import Pack
     from soundini.request.edit import EditRequest
 
 
-def prepare(request: EditRequest, console: Console, pack: Encoders | None = None) -> FileEdit:
+def prepare(request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None) -> FileEdit:
     """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
         from soundini.editing.files import preparing_edit
+        from soundini.editing.inputs import Reading
 
         gc.enable()
-        return finish(preparing_edit(request, pack), show)
+        return finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
 
 
 def do_edit(
@@ -74,8 +76,9 @@ def do_edit(
 
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
-        for path, alone in zip(curves, edit.each, strict=False):
-            write_curve(path, times, alone.track.strength.tolist(), alone.track.moments)
+        for path, one in zip(curves, edit.passes, strict=False):
+            moments = one.track.aligned.moments.tolist()
+            write_curve(path, times, one.cues.strength.tolist(), moments)
         job = _new_job(edit, folder) if keep else None
         if job is None:
             return _watch(edit, run_edit(edit), console, preview)
@@ -175,35 +178,36 @@ def _watch(
 
 def print_sounds(edit: FileEdit) -> None:
     """Print the detected sounds and warnings, before the work starts. Several sounds are named."""
-    for alone in edit.each:
-        name = f"{alone.request.sound_path}: " if len(edit.each) > 1 else ""
-        print(f"{name}{describe_sound(alone)}", flush=True)
-        for warning in alone.warnings:
-            if warning not in alone.notes:
-                print_warning(f"{name}{shown(warning)}")
-    for note in dict.fromkeys(note for alone in edit.each for note in alone.notes):
+    for one, request in zip(edit.passes, edit.request.each, strict=True):
+        is_named = len(edit.passes) > 1 and request.sound
+        name = f"{request.sound_path}: " if is_named else ""
+        print(f"{name}{describe_sound(one)}", flush=True)
+        for warning in (*one.doubts, *one.silences):
+            print_warning(f"{name}{shown(warning)}")
+    for note in edit.notes:
         print_warning(note)
 
 
-def describe_sound(edit: FileEdit, *, with_end: bool = True) -> str:
+def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     """Describe the detected sound, what the user says it is, and when it ends if that is early."""
-    names = edit.heard
-    label = edit.request.recipe.sound.heard_as
-    until = edit.heard_until if with_end else None
+    track = one.track
+    until = one.heard_until if with_end else None
     ends = f", and ends after {until:.1f} s" if until is not None else ""
-    if edit.track.named:
-        ends = f" (its name says {' and '.join(edit.track.named)}){ends}"
-    ends += f"; it is edited as {label}, as you say" if label else ""
-    if edit.track.described:
-        ends += f"; the text describes {edit.track.described}, so that is drawn"
-    if edit.look:
-        ends += f"; the kind of material is {edit.look}"
-    if edit.region:
-        ends += f"; the region that suits it is {edit.region} (choose another with --region)"
-    if not names:
-        return f"the sound is ready{ends}"
-    best = ", ".join(f"{name} {share:.0%}" for name, share in list(names.items())[:3])
-    return f"the sound is heard as {best}{ends}"
+    if one.recipe.effect.name:
+        follows = "there is no sound" if track.sound is None else f"the sound is ready{ends}"
+        return f"{follows}; the effect is {one.cues.names[0]}, as you say"
+    if track.named:
+        ends = f" (its name says {' and '.join(track.named)}){ends}"
+    if label := one.recipe.sound.heard_as:
+        ends += f"; it is edited as {label}, as you say"
+    if track.described:
+        ends += f"; the text describes {track.described}, so that is drawn"
+    if look := one.sampler and one.sampler.look:
+        ends += f"; the kind of material is {look}"
+    if region := one.region.chosen:
+        ends += f"; the region that suits it is {region} (choose another with --region)"
+    best = [f"{name} {share:.0%}" for name, share in list(track.mean_heard.items())[:3]]
+    return f"the sound is heard as {', '.join(best)}{ends}" if best else f"the sound is ready{ends}"
 
 
 def _summarise(
@@ -214,7 +218,7 @@ def _summarise(
         print(f"layer       {done.layer}")
     print(f"recipe      {done.recipe}")
     resumed = end.seconds > done.seconds
-    share = "of sampling in all, before and since" if resumed else "of them sampling"
+    share = "of sampling, including earlier runs" if resumed else "of them sampling"
     sampling = f" ({end.seconds:.1f} {share})" if sampled else ""
     print(f"seconds     {done.seconds:.1f}{sampling}")
     if end.temporal is not None:

@@ -18,6 +18,7 @@ from soundini.cli.batch import Batch
 from soundini.cli.demo import Demo
 from soundini.cli.doctor import Doctor
 from soundini.cli.edit import Edit, MaskPreview, Preview, Resume
+from soundini.cli.effects import Effects
 from soundini.cli.hear import Hear
 from soundini.cli.jobs import Jobs
 from soundini.cli.measure import Benchmark, Evaluate, Measure, Study
@@ -26,7 +27,7 @@ from soundini.cli.settings import Settings
 from soundini.cli.train import Data, Train
 from soundini.cli.web import Web
 from soundini.cli.weights import Weights
-from soundini.errors import ConfigError, SoundiniError
+from soundini.errors import ConfigError, SoundiniError, needing_torch
 
 _MASK_PREVIEW = "mask preview"
 _DASHED = re.compile(r"-.+", re.DOTALL)
@@ -48,6 +49,7 @@ Command = (
     | Annotated[Jobs, tyro.conf.subcommand("jobs")]
     | Annotated[Preview, tyro.conf.subcommand("preview")]
     | Annotated[Hear, tyro.conf.subcommand("hear")]
+    | Annotated[Effects, tyro.conf.subcommand("effects")]
     | Annotated[MaskPreview, tyro.conf.subcommand(_MASK_PREVIEW)]
     | Annotated[Web, tyro.conf.subcommand("web")]
     | Annotated[Demo, tyro.conf.subcommand("demo")]
@@ -95,7 +97,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 def run_command(run: Callable[[], int]) -> int:
     """Run a command, and print an error that the user can fix as one line on stderr."""
     try:
-        return run()
+        with needing_torch():
+            return run()
     except SoundiniError as error:
         return _fail(shown(error.message), error.exit_code, error)
     except KeyboardInterrupt as error:

@@ -50,7 +50,7 @@ class Measure:
         if self.json is not None and not self.force:
             keep_other_files([self.json])
         from soundini.files import write_whole
-        from soundini.packs.pack import file_hash
+        from soundini.files import file_hash
         from soundini.request.paths import sidecar_path
         from soundini.request.record import Record
 
@@ -118,12 +118,11 @@ class Measure:
 
 def _sound_classes(text: str) -> list[str]:
     """Parse the classes of one or several sounds: ``fire``, ``Flames, rain`` or ``fire-to-rain``."""
-    from soundini.kinds import KINDS, NO_EFFECT
+    from soundini.lab.data import CLASSES
     from soundini.soundtrack.names import class_of
 
-    known = [*KINDS, NO_EFFECT]
     return [
-        "-to-".join(class_of(word, known) for word in item.split("-to-"))
+        "-to-".join(class_of(word, CLASSES) for word in item.split("-to-"))
         for item in text.split(",")
         if item.strip()
     ]

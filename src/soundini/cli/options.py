@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import tyro
 from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 
-from soundini.cli.settings import describe, values_of
+from soundini.config.help import describe, values_of
 from soundini.config.presets import override, preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
@@ -23,6 +23,7 @@ from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, Option, shell_command
 from soundini.request.edit import EditRequest, Effect, MaskRequest, preset_for, recipe_of_next_sound
+from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
 
 _CHOICE = "|"
@@ -129,7 +130,7 @@ class RecipeOptions:
     """How to edit."""
 
     sound: Annotated[str | None, option("SOUND", "-s")] = None
-    """An audio file, any video with sound, or "self" for the sound of VIDEO."""
+    """An audio file, any video with sound, or "self" for the sound of VIDEO. With --effect it may be left out."""
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the strength of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
@@ -188,17 +189,21 @@ class EditOptions:
         settings |= {name: value for name, value in asked.items() if value is not None}
         remedies = {
             "video": "name the VIDEO to edit",
-            "sound": "name a sound: --sound fire.wav (or --sound self for the video's own)",
+            "sound": "name a sound: --sound fire.wav (or --sound self for the video's own), or an effect: --effect fire",
             "output": "name the output: -o out.mp4",
         }
+        if settings["recipe"].effect.name:
+            del remedies["sound"]
         for name, remedy in remedies.items():
-            if name not in settings:
+            if not settings.get(name):
                 raise ConfigError(remedy)
         request = EditRequest.model_validate(settings)
-        if options.recipe is None or mask is not None:
+        record = None if options.recipe is None else Record.read(options.recipe)
+        if record is None:
             return request
-        record = Record.read(options.recipe)
-        return request if record is None else record.unpack_masks(request)
+        if request.recipe.effect.name == record.request.recipe.effect.name:
+            require_plugins(record.plugins)
+        return request if mask is not None else record.unpack_masks(request)
 
 
 def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
@@ -225,12 +230,12 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
         given = {name: value for name, value in given.items() if value is not None}
         if number < len(effects):
             effect = effects[number].model_copy(update=given)
-        elif options.sound is None:
-            raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
         else:
             effect = Effect(**given, recipe=recipe_of_next_sound(settings["recipe"]))
             effects.append(effect)
         effects[number] = effect.model_copy(update={"recipe": override(effect.recipe, own)})
+        if not (effect.sound or effects[number].recipe.effect.name):
+            raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
     return effects
 
 

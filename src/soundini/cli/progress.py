@@ -26,9 +26,11 @@ from rich.table import Column
 from soundini.batch.events import Begun, Lost
 from soundini.cli.files import check_picture, write_png
 from soundini.cli.options import shown
-from soundini.events import EditEvent, FitStepDone, MaskMade, MasksReady, StepDone
+from soundini.events import EditEvent, FitStepDone, FrameDone, MaskMade, MasksReady, StepDone
 
 if TYPE_CHECKING:
+    import numpy as np
+
     from soundini.batch.file import Outcome, Row
     from soundini.batch.run import RowEvent
 
@@ -92,6 +94,8 @@ class EditProgress(_Bars):
         self._fit = self._bar.add_task("fitting", total=None, losses="", visible=False)
         self._task = self._bar.add_task("editing", total=None, losses="")
         self._windows = 1
+        self._frames = 0
+        """Frames of an edit that takes no steps."""
         self._fitted = 0.0
         self._began = self._seen = time.perf_counter()
 
@@ -100,9 +104,19 @@ class EditProgress(_Bars):
         if isinstance(event, MasksReady):
             self._began = time.perf_counter()
             self._windows = event.windows
+            self._frames = 0 if event.steps else event.frames
             height, width = event.size
-            what = f"{event.frames} frames in {event.windows} windows of {width}x{height}"
-            self._console.print(f"{what}, {event.steps} steps", highlight=False)
+            what = f"of {width}x{height}"
+            if event.steps:
+                what = f"in {event.windows} windows {what}, {event.steps} steps"
+            self._console.print(f"{event.frames} frames {what}", highlight=False)
+        elif isinstance(event, FrameDone) and self._frames:
+            done = event.index + 1
+            self._bar.update(self._task, completed=done, total=self._frames)
+            if done > 1 and self._is_due():
+                now = time.perf_counter() - self._began
+                left = now / done * (self._frames - done)
+                print(f"frame {done}/{self._frames}, {now:.0f} s, about {left:.0f} s left", flush=True)
         elif isinstance(event, FitStepDone | StepDone):
             fits = isinstance(event, FitStepDone)
             losses = format_losses(event.losses)
@@ -140,6 +154,8 @@ class BatchProgress(_Bars):
         self._checked = self._total = 0
         self._all = self._bar.add_task("checking", total=None, about="")
         self._rows: dict[int, TaskID] = {}
+        self._drawn: set[int] = set()
+        """Rows that take no steps."""
 
     def show_check(self, row: Row, total: int) -> None:
         """Show that a row was checked."""
@@ -164,6 +180,12 @@ class BatchProgress(_Bars):
             self._say(row, f"lost     {row.name}; it continues elsewhere ({event.why})")
         elif isinstance(event, Outcome):
             self._end(row, event)
+        elif isinstance(event, MasksReady) and not event.steps:
+            self._drawn.add(row.number)
+        elif isinstance(event, FrameDone) and row.number in self._drawn:
+            self._bar.update(self._rows[row.number], completed=event.index + 1, total=row.frames)
+            if self._is_due():
+                self._say(row, f"frame {event.index + 1}/{row.frames}")
         elif isinstance(event, FitStepDone | StepDone):
             self._bar.update(self._rows[row.number], completed=event.step, total=event.total)
             if self._is_due():
@@ -197,22 +219,29 @@ def counter() -> Progress:
 
 
 class PreviewFile:
-    """A PNG that shows the current window while it is sampled."""
+    """A PNG that shows the current window while it is sampled, or else the last frame."""
 
     def __init__(
         self, path: Path | None, inputs: Iterable[Path] = (), *, force: bool = False
     ) -> None:
         self._path = check_picture(path, inputs, force=force) if path is not None else None
         self._written = -_SECONDS_BETWEEN_PREVIEWS
+        self._frames = 0
 
     def show(self, event: EditEvent) -> None:
         """Write the event's picture, at most twice a second, and always the last one."""
-        if self._path is None or not isinstance(event, StepDone):
-            return
+        if isinstance(event, MasksReady):
+            self._frames = 0 if event.steps else event.frames
+        if isinstance(event, StepDone):
+            self._write(event.preview, is_last=event.step == event.total)
+        elif isinstance(event, FrameDone) and self._frames:
+            self._write(event.rgb, is_last=event.index + 1 == self._frames)
+
+    def _write(self, picture: np.ndarray, *, is_last: bool) -> None:
         now = time.perf_counter()
-        if event.step == event.total or now - self._written >= _SECONDS_BETWEEN_PREVIEWS:
+        if self._path is not None and (is_last or now - self._written >= _SECONDS_BETWEEN_PREVIEWS):
             self._written = now
-            write_png(self._path, event.preview)
+            write_png(self._path, picture)
 
 
 def format_losses(losses: Mapping[str, float]) -> str:

@@ -7,31 +7,10 @@ from typing import Annotated, Literal, Union, get_args, get_origin
 import tyro
 from pydantic.fields import FieldInfo
 
+from soundini.config.help import describe, values_of
 from soundini.config.presets import load_preset, preset_names, setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
-
-
-def describe(field: FieldInfo) -> str:
-    """Return one line that says what a setting does."""
-    return " ".join((field.description or "").replace("``", "").split())
-
-
-def values_of(field: FieldInfo) -> str:
-    """Return the values that a setting takes."""
-    kind = field.annotation
-    if get_origin(kind) is Literal:
-        return "|".join(map(str, get_args(kind)))
-    if get_origin(kind) in (Union, UnionType):
-        return "|".join(values_of(FieldInfo.from_annotation(part)) for part in get_args(kind))
-    names = {"ge": ">= {}", "gt": "> {}", "le": "<= {}", "lt": "< {}"}
-    limits = [
-        text.format(getattr(m, name))
-        for m in field.metadata
-        for name, text in names.items()
-        if getattr(m, name, None) is not None
-    ]
-    return ", ".join([getattr(kind, "__name__", str(kind)), *limits])
 
 
 @dataclass(frozen=True)

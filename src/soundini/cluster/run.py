@@ -21,7 +21,7 @@ from soundini.batch.place import Place, RemotePlace, refuse_links
 from soundini.batch.run import LocalBatch, RowEvent, attempt, check_row, job_of
 from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.pool import Pool
-from soundini.editing.files import ModelCache
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.generators import finish

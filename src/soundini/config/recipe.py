@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from fractions import Fraction
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
@@ -19,7 +20,6 @@ from soundini.config.written import (
     parse_time,
 )
 from soundini.errors import Message
-from soundini.kinds import KINDS
 
 _PARSERS = {
     "heard_as": parse_heard_as,
@@ -33,6 +33,7 @@ _PARSERS = {
 }
 """Parsers of the sound settings that people write as text."""
 Written = Annotated[str, Field(max_length=100, coerce_numbers_to_str=True)]
+Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 Velocity = tuple[
     Annotated[float, Field(ge=-20, le=20)],
     Annotated[float, Field(ge=-20, le=20)],
@@ -44,26 +45,26 @@ class DriftConfig(Section):
 
     speed: float = Field(default=1.0, ge=0, le=10)
     """Factor on all velocities. With 0, effects do not move by themselves. ``paper-cpu`` uses only this one."""
-    fire: Velocity = KINDS["fire"].velocity
+    fire: Velocity = (0.0, -0.9)
     """Flames, which rise."""
-    explosion: Velocity = KINDS["explosion"].velocity
+    explosion: Velocity = (0.0, -0.25)
     """Fire and smoke of an explosion."""
-    thunderstorm: Velocity = KINDS["thunderstorm"].velocity
+    thunderstorm: Velocity = (0.0, 0.0)
     """A storm, which stands still; lightning strikes with every onset of the sound."""
-    rain: Velocity = KINDS["rain"].velocity
+    rain: Velocity = (0.15, 1.8)
     """Drops."""
-    snow_wind: Velocity = KINDS["snow_wind"].velocity
+    snow_wind: Velocity = (0.12, 0.35)
     """Flakes, which sway as they fall."""
-    sea: Velocity = KINDS["sea"].velocity
+    sea: Velocity = (0.12, 0.0)
     """Waves, along the longer side of the region."""
-    river: Velocity = KINDS["river"].velocity
+    river: Velocity = (0.0, 0.7)
     """Running water, which falls over ledges and runs sideways in waves."""
-    underwater: Velocity = KINDS["underwater"].velocity
+    underwater: Velocity = (0.0, -0.18)
     """Bubbles."""
 
-    def velocity(self, name: str) -> Velocity:
-        """Return the velocity of a class of effects, or 0 if it is unknown."""
-        right, down = getattr(self, name, (0.0, 0.0)) if name != "speed" else (0.0, 0.0)
+    def velocity(self, name: str, declared: Velocity = (0.0, 0.0)) -> Velocity:
+        """Return the velocity of an effect. One without a setting here moves as it declares."""
+        right, down = self.model_dump(exclude={"speed"}).get(name, declared)
         return self.speed * right, self.speed * down
 
 
@@ -279,13 +280,20 @@ class SoundConfig(Section):
 
 
 class EffectConfig(Section):
-    """The effect as a whole."""
+    """The effect that is drawn."""
 
+    name: str = Field(default="", max_length=100)
+    """Effect to draw whatever the sound is, which is then optional; ``soundini effects`` lists them."""
+    settings: dict[str, bool | int | float | str] = Field(default={}, max_length=100)
+    """The effects' own settings, such as ``effect.settings.size=2``; ``soundini effects`` lists them."""
     amount: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect: 0.5 is half the flames, and 2 twice as many for a quiet sound. A loud sound has the full effect at
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
+
+    def __hash__(self) -> int:
+        return hash((self.name, self.amount, self.exposures, *sorted(self.settings.items())))
 
 
 class RegionConfig(Section):
@@ -448,11 +456,10 @@ class Recipe(Section):
 
     seed: int = Field(default=0, ge=0, lt=2**63)
     """Seed of the noise and the augmentations, which depend on it and on the frame index alone."""
-    method: Literal["soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"] = (
-        "soundini"
-    )
+    method: Method = "soundini"
     """Method of editing. ``soundini`` draws the effect and refines it by sampling. If ``sampling.draft`` is 0 or the models draw
-    no effects, it only samples, as in the paper. ``drawn`` only draws, without a diffusion model. The others are baselines."""
+    no effects, it only samples, as in the paper. ``drawn`` only draws, without a diffusion model. ``auto`` is ``drawn`` with
+    the embedded models, until a setting of sampling or guidance is given, and otherwise ``soundini``. The others are baselines."""
     effect: EffectConfig = EffectConfig()
     sampling: SamplingConfig = SamplingConfig()
     guidance: GuidanceConfig = GuidanceConfig()
@@ -465,3 +472,15 @@ class Recipe(Section):
     vqgan: VqganClipConfig = VqganClipConfig()
     compute: ComputeConfig = ComputeConfig()
     output: OutputConfig = OutputConfig()
+
+    def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
+        """Turn sampling on if one of its settings is given."""
+        turns_on = self.method == "auto" and any(map(is_of_sampling, names))
+        return {"method": "soundini"} if turns_on else {}
+
+
+def is_of_sampling(name: str) -> bool:
+    """Return whether a dotted name is of a setting, or a section, that only sampling reads."""
+    dotted = f"{name}."
+    sampling = ("sampling.", "guidance.", "window.", "region.size.")
+    return dotted.startswith(sampling) and not dotted.startswith("sampling.drift.")

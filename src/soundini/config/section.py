@@ -1,7 +1,7 @@
 """Base class of all settings, and functions that make settings from nested values."""
 
 import difflib
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Annotated, Any, Literal, Self, TypeVar, get_args, get_origin
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationInfo, field_validator
@@ -54,6 +54,10 @@ class Section(BaseModel):
         """
         return with_values(self, {name.replace("__", "."): v for name, v in values.items()})
 
+    def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
+        """Return the settings that change along with those of some dotted names."""
+        return {}
+
 
 def _choices(kind: Any) -> tuple[Any, ...]:
     """Return the values that a ``Literal`` in a setting's type allows."""
@@ -79,12 +83,13 @@ def with_values(settings: SettingsT, values: Mapping[str, Any]) -> SettingsT:
     """
     nested = settings.model_dump()
     known = setting_names(type(settings))
-    for name, value in values.items():
+    implied = settings.implied_by(values) if isinstance(settings, Section) else {}
+    for name, value in {**implied, **values}.items():
         *path, last = name.split(".")
         _refuse_unknown(nest([*path, last], value), type(settings), "", known)
         section = nested
         for part in path:
-            section = section[part]
+            section = section.get(part)
             if not isinstance(section, dict):
                 raise ConfigError(
                     "unknown setting {name}; {suggest}", name=name, suggest=suggest(name, known)

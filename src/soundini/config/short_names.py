@@ -11,6 +11,7 @@ OF_MASK = {
 OF_EDIT = {
     "seed": "seed",
     "method": "method",
+    "effect": "effect.name",
     "amount": "effect.amount",
     "strength": "guidance.strength",
     "text": "guidance.text",

@@ -1,6 +1,5 @@
 """Noise that depends only on the seed and the frame index, not on the window or the batch."""
 
-import hashlib
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,14 +9,9 @@ import torch
 from torch import Tensor
 
 from soundini.diffusion.transfer import send
+from soundini.seeds import stable_seed
 
 NoiseKind = Literal["shared", "independent", "evolving"]
-
-
-def stable_seed(*numbers: int) -> int:
-    """Hash integers to a 63-bit seed that is the same everywhere."""
-    digest = hashlib.blake2b("/".join(map(str, numbers)).encode(), digest_size=8).digest()
-    return int.from_bytes(digest, "little") >> 1
 
 
 def gaussian(

@@ -5,43 +5,48 @@ from __future__ import annotations
 import difflib
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from functools import wraps
+from dataclasses import dataclass, replace
+from functools import partial, wraps
 from pathlib import Path
-from typing import Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 
 import numpy as np
 from pydantic import ValidationError, validate_call
 
-from soundini.compute import pick_device, pick_dtype
 from soundini.config.recipe import Recipe
 from soundini.config.section import settings_from
-from soundini.editing.camera import CameraPath
+from soundini.cues.camera import CameraPath
+from soundini.cues.sheet import Footage
+from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import (
-    GLIMPSE_STEP,
-    GLIMPSED_FRAMES,
-    PlacedSound,
-    Timeline,
-    suited_region,
-)
-from soundini.editing.methods import METHODS, is_painted
-from soundini.editing.plan import plan_windows
-from soundini.editing.window import OwnTerm, stride_of
-from soundini.editing.windows import Edit
-from soundini.errors import ConfigError, MaskError, MediaError
+from soundini.editing.inputs import suited_region
+from soundini.editing.metrics import LazyWarpError
+from soundini.editing.passes import Region, plan_pass
+from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.masks.parts import masks_of_parts
 from soundini.masks.shapes import bounds, feather
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
-from soundini.packs.loading import load_pack
-from soundini.packs.pack import ModelPack, paints
-from soundini.request.edit import EditRequest, Effect, MaskRequest, preset_for, recipe_of_next_sound
+from soundini.packs.config import EMBEDDED
+from soundini.packs.files import Pack, embedded_pack
+from soundini.request.edit import (
+    NO_SOUND,
+    EditRequest,
+    Effect,
+    MaskRequest,
+    is_sampled,
+    preset_for,
+    recipe_of_next_sound,
+)
 from soundini.request.paths import sidecar_path
-from soundini.soundtrack.align import align_strength, placed
+from soundini.soundtrack.align import PlacedSound, sound_start
 from soundini.soundtrack.hearing import hear
+
+if TYPE_CHECKING:
+    from soundini.packs.pack import ModelPack
+    from soundini.sampling.window import OwnTerm
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -53,8 +58,8 @@ class EditResult:
 
     Args:
         frames: ``uint8``.
-        seconds: wall time of the sampling.
-        temporal: coherence figures, or None for a single frame.
+        seconds: wall time of drawing and sampling.
+        temporal: coherence figures, or None for a single frame. Without sampling, they are computed when they are read.
         losses: the guidance terms at their last step.
 
     Shape:
@@ -92,8 +97,9 @@ class SoundEditor:
         True
     """
 
-    def __init__(self, pack: ModelPack, *, terms: Sequence[OwnTerm] = ()) -> None:
-        self.pack = pack
+    def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
+        self._pack = pack
+        self._load: Callable[[], ModelPack] | None = None
         self.terms = tuple(terms)
 
     @classmethod
@@ -121,17 +127,29 @@ class SoundEditor:
             ModelError: the pack is missing or damaged.
             ConfigError: the device does not exist.
         """
-        chosen = pick_device(device)
-        arithmetic = pick_dtype(dtype, chosen)
-        pack = load_pack(
-            name, device=chosen, dtype=arithmetic, flow=flow, sound_encoder=sound_encoder
-        )
-        return cls(pack, terms=terms)
+        load = partial(_load_pack, name, device, dtype, flow, sound_encoder)
+        is_plain = device in ("auto", "cpu") and flow == sound_encoder == "auto"
+        if name != EMBEDDED or not is_plain:
+            return cls(load(), terms=terms)
+        editor = cls(embedded_pack(), terms=terms)
+        editor._load = load
+        return editor
+
+    @property
+    def pack(self) -> ModelPack:
+        """The models. Those of the embedded pack that only sampling needs are loaded when they are first asked for."""
+        if self._load is not None and not self._pack.has_prior:
+            self._pack = self._load()
+        return cast("ModelPack", self._pack)
+
+    @pack.setter
+    def pack(self, pack: ModelPack) -> None:
+        self._pack = pack
 
     def __call__(
         self,
         frames: np.ndarray,
-        sound: Sound | np.ndarray,
+        sound: Sound | np.ndarray | None = None,
         *,
         mask: np.ndarray | None = None,
         region: str | None = None,
@@ -140,6 +158,7 @@ class SoundEditor:
         recipe: Recipe | str = "fast",
         seed: int | None = None,
         heard_as: str | None = None,
+        effect: str | None = None,
     ) -> EditResult:
         """Edit a clip; see :meth:`stream` for the arguments.
 
@@ -158,6 +177,7 @@ class SoundEditor:
             recipe=recipe,
             seed=seed,
             heard_as=heard_as,
+            effect=effect,
         ):
             if isinstance(event, FrameDone):
                 out[event.index] = event.rgb
@@ -169,7 +189,7 @@ class SoundEditor:
     def stream(
         self,
         frames: np.ndarray,
-        sound: Sound | np.ndarray,
+        sound: Sound | np.ndarray | None = None,
         *,
         mask: np.ndarray | None = None,
         region: str | None = None,
@@ -178,6 +198,7 @@ class SoundEditor:
         recipe: Recipe | str = "fast",
         seed: int | None = None,
         heard_as: str | None = None,
+        effect: str | None = None,
     ) -> Iterator[EditEvent]:
         """Edit a clip and yield typed events. Stop iterating to cancel.
 
@@ -193,6 +214,7 @@ class SoundEditor:
             seed: overrides the recipe's.
             heard_as: what the sound is (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`; overrides the
                 recipe's.
+            effect: name of the effect to draw, whatever the sound is. Then the sound may be left out.
 
         Shape:
             ``frames``: ``[T, H, W, 3]``; ``sound`` array: ``[N]`` or ``[channels, N]``; ``mask``: ``[H, W]`` or ``[T, H, W]``.
@@ -202,20 +224,15 @@ class SoundEditor:
             MaskError: the mask is empty or of another size.
             ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
         """
-        models = self.pack.folder or self.pack.name
-        settings = _settings(models, None, recipe, seed=seed, heard_as=heard_as)
+        models = self._pack.models
+        settings = _settings(models, None, recipe, seed=seed, heard_as=heard_as, effect=effect)
         _check_frames(frames)
-        heard = _as_sound(sound, sample_rate).within(*settings.sound.part)
-        config = placed(
-            settings.sound,
-            lambda moment: float(moment / frame_rate if isinstance(moment, int) else moment),
-            lambda: full_level(heard).loudest,
-        )
-        along = PlacedSound(heard, config)
+        heard = None if sound is None else _as_sound(sound, sample_rate)
+        placed = _placed(heard, settings, frame_rate)
+        pack = self.pack if self.terms or is_sampled(settings, models) else self._pack
         times = [i / frame_rate for i in range(len(frames) + 1)]
-        if paints(self.pack) and mask is None and region is None:
-            glimpses = frames[:GLIMPSED_FRAMES:GLIMPSE_STEP]
-            region = suited_region(self.pack, settings, along, times[-1], glimpses)
+        if mask is None and region is None:
+            region = suited_region(pack, settings, placed, (0, times[-1]), iter(frames)) or None
         if region is not None:
             if mask is not None:
                 raise MaskError("give either a mask or a region, not both")
@@ -228,30 +245,16 @@ class SoundEditor:
         camera = CameraPath()
         for frame in frames:
             camera.add(frame)
-        timeline = Timeline(times, along, camera=camera)
-        track, motion = timeline.align(self.pack, settings)
-        chosen = METHODS[settings.method].settings(settings)
-        windows = plan_windows(
-            list(map(bounds, masks)),
-            frames.shape[1:3],
-            chosen.region,
-            chosen.window,
-            stride_of(self.pack),
-            camera.cuts if is_painted(self.pack, settings) else None,
-        )
-        edit = Edit(
-            pack=self.pack,
-            recipe=settings,
-            frames=range(len(frames)),
-            masks=masks,
-            track=track,
-            motion=motion,
-            windows=windows,
-            terms=self.terms,
-            times=times,
-            cuts=camera.cuts,
-        )
-        yield from edit.run(frames)
+        footage = Footage(range(len(frames)), times, camera)
+        place = Region(masks, list(map(bounds, masks)), (frames.shape[1], frames.shape[2]))
+        planned = plan_pass(pack, settings, footage, place, placed, terms=self.terms)
+        warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
+        for event in run_passes([planned], frames):
+            if warp_error is not None and isinstance(event, FrameDone):
+                warp_error.add(frames[event.index], event.rgb, masks[event.index])
+            elif warp_error is not None and isinstance(event, EditDone):
+                event = replace(event, temporal=warp_error)
+            yield event
 
     def hear(
         self,
@@ -277,11 +280,29 @@ class SoundEditor:
             MediaError: the sound is silent.
         """
         heard = _as_sound(sound, sample_rate)
-        models = self.pack.folder or self.pack.name
-        settings = _settings(models, None, recipe).sound
+        settings = _settings(self._pack.models, None, recipe).sound
         middles = (np.arange(max(1, round(heard.duration * frame_rate))) + 0.5) / frame_rate
-        _, strength = align_strength(heard, middles.tolist(), heard.duration, settings)
-        return dict(hear(heard, self.pack.joint, settings, heard.duration).mean), strength
+        aligned = PlacedSound.alone(heard, settings).along(middles, (0, heard.duration))
+        track = hear(heard, self._pack.listener, settings)
+        return track.mean_heard, aligned.strength()[1]
+
+
+def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
+    with needing_torch():
+        from soundini.compute import pick_device, pick_dtype
+        from soundini.packs.loading import load_pack
+
+        chosen = pick_device(device)
+        arithmetic = pick_dtype(dtype, chosen)
+        return load_pack(name, device=chosen, dtype=arithmetic, flow=flow, sound_encoder=encoder)
+
+
+def _placed(sound: Sound | None, recipe: Recipe, frame_rate: float) -> PlacedSound:
+    config = recipe.sound
+    used = sound and sound.within(*config.part)
+    loudest = full_level(used).loudest if used and config.loudest_at else 0.0
+    start = sound_start(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
+    return PlacedSound(used, config, start)
 
 
 def _check_frames(frames: np.ndarray) -> None:
@@ -370,7 +391,7 @@ def _checked(function: Callable[P, R]) -> Callable[P, R]:
 @_checked
 def edit_file(
     video: str | Path,
-    sound: str | Path,
+    sound: str | Path = NO_SOUND,
     output: str | Path | None = None,
     *,
     layer: str | Path | None = None,
@@ -388,6 +409,7 @@ def edit_file(
     amount: float | None = None,
     strength: float | None = None,
     heard_as: str | None = None,
+    effect: str | None = None,
     driven_by: str | Path | None = None,
     models: str | Path = "embedded",
     paths: Sequence[str | Path] = (),
@@ -420,11 +442,12 @@ def edit_file(
         amount: how much of the effect there is: 0.5 is half the flames; overrides ``effect.amount``.
         strength: overrides ``guidance.strength``, by which the sound steers the diffusion model.
         heard_as: what the sound is (``"rain"``), overrides ``sound.heard_as``.
+        effect: name of the effect to draw, whatever the sound is; ``soundini effects`` lists them. Then ``sound`` is optional.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
         models: ``"embedded"``, ``"debug"`` or a pack's folder.
         paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
-            this order. Each takes its own ``driven_by``, ``amount``, ``heard_as`` and one way to say where.
+            this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect`` and one way to say where.
 
     Returns:
         The path of the recipe, which is written next to the output.
@@ -439,13 +462,13 @@ def edit_file(
         ... ).name
         'burning.recipe.json'
     """
-    if any("sound" not in more for more in also):
+    if any("sound" not in more and "effect" not in more for more in also):
         raise ConfigError("edit_file: each of also names a sound of its own")
     written = output if output is not None else layer
     if written is None:
         raise ConfigError("edit_file: name an output, a layer, or both")
     settings = _settings(
-        models, preset, recipe, seed=seed, amount=amount, strength=strength, heard_as=heard_as
+        models, preset, recipe, seed=seed, amount=amount, strength=strength, heard_as=heard_as, effect=effect
     )
     first = _effect(
         settings,
@@ -483,6 +506,7 @@ def _settings(
     amount: float | None = None,
     strength: float | None = None,
     heard_as: str | None = None,
+    effect: str | None = None,
 ) -> Recipe:
     if preset is not None and recipe is not None:
         raise ConfigError("give either a preset or a recipe, not both")
@@ -492,6 +516,7 @@ def _settings(
         "seed": seed,
         "effect__amount": amount,
         "guidance__strength": strength,
+        "effect__name": effect,
         "sound__heard_as": heard_as,
     }
     return settings.replace(**{name: v for name, v in given.items() if v is not None})
@@ -500,7 +525,8 @@ def _settings(
 def _effect(
     recipe: Recipe,
     *,
-    sound: str | Path,
+    sound: str | Path = NO_SOUND,
+    effect: str | None = None,
     driven_by: str | Path | None = None,
     amount: float | None = None,
     strength: float | None = None,
@@ -518,7 +544,7 @@ def _effect(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
         mask=settings_from({"paths": tuple(map(str, paths)), **place}, MaskRequest),
-        recipe=_settings("", None, recipe, amount=amount, strength=strength, heard_as=heard_as),
+        recipe=_settings("", None, recipe, amount=amount, strength=strength, heard_as=heard_as, effect=effect),
     )
 
 

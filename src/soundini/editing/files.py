@@ -4,17 +4,15 @@ import time
 from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, closing
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import numpy as np
 
-from soundini.compute import check_sampling, pick_device, pick_dtype
-from soundini.config.recipe import ComputeConfig, JointConfig
 from soundini.editing.cost import fit_to_memory
-from soundini.editing.edit import FileEdit, reading_edit
-from soundini.editing.methods import METHODS, weight_hashes
-from soundini.editing.windows import WindowStore
+from soundini.editing.edit import FileEdit
+from soundini.editing.inputs import Reading, reading_edit
+from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.files import PartialFile, check_output, check_target, file_hash
 from soundini.generators import finish
@@ -22,14 +20,14 @@ from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter, mixed
-from soundini.packs.loading import load_encoders, load_pack
-from soundini.packs.pack import Encoders, ModelPack
+from soundini.packs.files import Pack
 from soundini.request.edit import SELF, EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs, versions
+from soundini.sampling.store import WindowStore
 
 
-def prepare_edit(request: EditRequest, pack: Encoders | None = None) -> FileEdit:
+def prepare_edit(request: EditRequest, pack: Pack | None = None) -> FileEdit:
     """Check every input and plan the edit, before anything is computed or written.
 
     Args:
@@ -42,7 +40,11 @@ def prepare_edit(request: EditRequest, pack: Encoders | None = None) -> FileEdit
 
 
 def preparing_edit(
-    request: EditRequest, pack: Encoders | None = None, *, new_folder: bool = False
+    request: EditRequest,
+    pack: Pack | None = None,
+    *,
+    new_folder: bool = False,
+    reading: Reading | None = None,
 ) -> Generator[MaskMade, None, FileEdit]:
     """Prepare an edit and yield the progress. Stop iterating to cancel.
 
@@ -53,19 +55,17 @@ def preparing_edit(
         check_new_folder(request.output)
     else:
         check_outputs(request)
-    edit = yield from reading_edit(request, lambda: pack or load_models(request))
+
+    def load() -> Pack:
+        return pack if pack is not None and suffices(pack, request) else load_models(request)
+
+    edit = yield from reading_edit(request, load, reading)
     try:
-        first, *others = map(_planned, edit.each)
-        return first.followed_by(others)
+        passes = tuple(map(fit_to_memory, edit.passes))
     except BaseException:
         edit.close()
         raise
-
-
-def _planned(edit: FileEdit) -> FileEdit:
-    """Plan the windows of an edit so that they fit into the available memory."""
-    edit = edit.planned(edit.recipe)
-    return fit_to_memory(edit) if isinstance(edit.pack, ModelPack) else edit
+    return replace(edit, passes=passes, request=request.with_recipes([p.recipe for p in passes]))
 
 
 def check_outputs(request: EditRequest) -> None:
@@ -84,29 +84,6 @@ def check_new_folder(output: Path) -> None:
         pass
 
 
-def load_models(request: EditRequest) -> Encoders:
-    """Load the models of an edit, without the diffusion model if nothing is sampled."""
-    compute = request.recipe.compute
-    device = pick_device(compute.device)
-    encoder = request.recipe.joint.sound_encoder
-    if not _samples(request):
-        return load_encoders(
-            request.models, device=device, flow=compute.flow, sound_encoder=encoder
-        )
-    check_sampling(device)
-    dtype = pick_dtype(compute.dtype, device)
-    pack = load_pack(
-        request.models, device=device, dtype=dtype, flow=compute.flow, sound_encoder=encoder
-    )
-    if request.recipe.guidance.gradient == "secondary":
-        _ = pack.secondary  # raises now if it is missing
-    return pack
-
-
-def _samples(request: EditRequest) -> bool:
-    return any(METHODS[recipe.method].samples for recipe in request.recipes)
-
-
 def run_edit(
     edit: FileEdit, store: WindowStore | None = None, token: str = ""
 ) -> Generator[EditEvent, None, None]:
@@ -119,7 +96,7 @@ def run_edit(
         token: names the unfinished output; a resumed edit replaces the one that a killed process left.
 
     Yields:
-        The events of :meth:`soundini.editing.windows.Edit.run`, then :class:`soundini.events.FileDone`.
+        The events of :func:`soundini.editing.edit.run_passes`, then :class:`soundini.events.FileDone`.
     """
     request = edit.request
     began = time.perf_counter()
@@ -128,7 +105,7 @@ def run_edit(
     """Frames that are not written yet; unchanged pixels are copied from their own planes."""
     with ExitStack() as stack:
         stack.callback(edit.close)
-        pixels = kept_format(edit.info, edit.recipe.output.pixel_format)
+        pixels = kept_format(edit.info, request.recipe.output.pixel_format)
         sources = stack.enter_context(closing(edit.sources(pixels)))
         writer = write_layer = None
         if request.has_film:
@@ -168,15 +145,19 @@ def run_edit(
 
 def _writer(edit: FileEdit, pixel_format: str | None, token: str) -> VideoWriter:
     request = edit.request
-    recipe = edit.recipe
+    recipe = request.recipe
+    sounds = [one.track.sound for one in edit.passes if one.track.sound is not None]
+    audio = recipe.output.audio
+    if not sounds and audio in ("guide", "mix"):
+        audio = "source" if edit.info.has_audio else "none"
     return VideoWriter(
         request.output,
         edit.info,
         pixel_format=pixel_format,
         crf=recipe.output.crf,
         preset=recipe.output.x264_preset,
-        audio=recipe.output.audio,
-        sound=mixed([each.track.sound for each in edit.each]),
+        audio=audio,
+        sound=mixed(sounds) if sounds else None,
         audio_source=request.video,
         track=recipe.sound.track if request.sound == SELF else 0,
         start=edit.began,
@@ -196,11 +177,12 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
         versions=versions(),
         inputs=hash_inputs(request),
         models={"name": edit.pack.name, **encoder, "sha256": hashes},
+        plugins=edit.plugins,
         output={"sha256": file_hash(request.output), "frames": end.frames},
         seconds={"total": round(seconds, 2), "sampling": round(end.seconds, 2)},
         sound={
-            "heard": {name: round(share, 4) for name, share in edit.heard.items()},
-            "heard_as": edit.recipe.sound.heard_as or None,
+            "heard": {name: round(share, 4) for name, share in edit.track.mean_heard.items()},
+            "heard_as": request.recipe.sound.heard_as or None,
         },
         losses=dict(end.losses),
         temporal=None
@@ -212,27 +194,3 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
         },
         seams=None if end.seams is None else {**asdict(end.seams), "ratio": end.seams.ratio},
     )
-
-
-class ModelCache:
-    """Caches model packs, each on its device and in its dtype.
-
-    Args:
-        only_last: cache only the last pack, to save memory.
-    """
-
-    def __init__(self, *, only_last: bool = False) -> None:
-        self._only_last = only_last
-        self._packs: dict[tuple[str, ComputeConfig, JointConfig], Encoders] = {}
-
-    def open(self, request: EditRequest) -> Encoders:
-        """Return the models of an edit, and load them if needed."""
-        # neither the memory bound nor the chunk changes what is loaded
-        compute = request.recipe.compute.model_copy(update={"memory": "", "chunk": 0})
-        key = request.models, compute, request.recipe.joint
-        pack = self._packs.get(key)
-        if pack is None or (_samples(request) and not isinstance(pack, ModelPack)):
-            if self._only_last:
-                self._packs.clear()
-            self._packs[key] = load_models(request)
-        return self._packs[key]

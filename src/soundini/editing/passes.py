@@ -1,63 +1,276 @@
-"""Run several edits on one stream of frames."""
+"""The pass of one sound over the frames: its cue sheet, what it draws, and what it samples."""
 
-import math
-from collections.abc import Generator, Iterable, Iterator, Sequence
-from dataclasses import replace
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import count
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from soundini.editing.plan import Window
-from soundini.editing.windows import Edit, WindowStore
-from soundini.events import EditDone, EditEvent, MasksReady, StepDone
+from soundini.boxes import Box
+from soundini.config.recipe import Recipe
+from soundini.config.section import Section
+from soundini.cues.sheet import Cues, Footage, Indexed, Picked, write_cues
+from soundini.drawing.draw import Drawing, region_size
+from soundini.drawing.settings import effect_settings
+from soundini.drawing.stream import Frame, Stream
+from soundini.effects.registry import all_effects, find_effect
+from soundini.errors import ConfigError, Message, Option
+from soundini.events import EditEvent
+from soundini.packs.files import Pack
+from soundini.request.edit import is_sampled
+from soundini.sampling.store import Progress
+from soundini.soundtrack.align import AlignedSound, PlacedSound
+from soundini.soundtrack.hearing import Classes, SoundTrack, listen, sound_warning
+from soundini.soundtrack.names import described_kind
+
+if TYPE_CHECKING:
+    from soundini.sampling.sampler import Sampler
+    from soundini.sampling.window import OwnTerm
+
+SHORTER_BY = 0.5
+"""Seconds by which a sound must be too short for a warning."""
+DRAWN_WINDOW = 8
+"""Frames of a pass without sampling that count as one window. The windows of stored jobs are numbered so."""
 
 
-def run_in_turn(
-    edits: Sequence[Edit],
-    frames: Iterable[np.ndarray | EditEvent],
-    store: WindowStore | None = None,
-) -> Generator[EditEvent, None, None]:
-    """Run several edits on a stream of frames, each on the result of the one before.
+@dataclass(frozen=True, eq=False)
+class Region:
+    """Where a sound acts.
 
-    In the store and in the events, their windows and steps are numbered as those of one edit. The figures at the end are the
-    first edit's.
+    Args:
+        masks: feathered, one for each frame, ``float32 [H, W]`` in [0, 1].
+        bounds: what each covers, None where it is empty.
+        frame_size: their height and width.
+        chosen: the parts of the scene that were chosen for the sound, if the user named no region.
     """
-    runs: list[Generator[EditEvent, None, None]] = []
-    numbered: list[Edit] = []
-    count = 0
-    for edit in edits:
-        windows = [replace(w, index=count + w.index) for w in edit.windows]
-        count += len(windows)
-        numbered.append(replace(edit, windows=windows))
-        runs.append(numbered[-1].run(runs[-1] if runs else frames, store))
-    steps_before: dict[int, tuple[int, int]] = {}
-    total = 0
-    for edit, window in _in_order(numbered, len(edits) - 1, [0] * len(edits)):
-        steps_before[window.index] = total, edit.window_steps
-        total += edit.window_steps * edit.is_sampled(window)
-    started = False
-    for event in runs[-1]:
-        if isinstance(event, StepDone):
-            before, steps = steps_before[event.window]
-            event = replace(event, step=before + (event.step - 1) % steps + 1, total=total)
-        elif isinstance(event, MasksReady):
-            if started:
-                continue
-            started = True
-            event = replace(event, windows=count, steps=total)
-        elif isinstance(event, EditDone):
-            ends = [end for run in runs[:-1] for end in run if isinstance(end, EditDone)]
-            event = replace(ends[0], seconds=sum(end.seconds for end in (*ends, event)))
-        yield event
+
+    masks: Indexed[np.ndarray]
+    bounds: Sequence[Box | None]
+    frame_size: tuple[int, int]
+    chosen: str = ""
 
 
-def _in_order(
-    edits: Sequence[Edit], last: int, begun: list[int], stop: float = math.inf
-) -> Iterator[tuple[Edit, Window]]:
-    """Yield the windows up to frame ``stop`` in the order in which the edits run them."""
-    windows = edits[last].windows
-    while begun[last] < len(windows) and windows[begun[last]].start < stop:
-        window = windows[begun[last]]
-        if last:
-            yield from _in_order(edits, last - 1, begun, window.stop)
-        yield edits[last], window
-        begun[last] += 1
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Pass:
+    """Everything that one sound does to the frames. It draws, samples, or does both in this order.
+
+    Args:
+        is_driven: whether another sound sets its strength.
+    """
+
+    recipe: Recipe
+    track: SoundTrack
+    cues: Cues
+    region: Region
+    drawing: Drawing | None
+    sampler: Sampler | None
+    is_driven: bool = False
+
+    @property
+    def steps(self) -> int:
+        """Network evaluations, each over the frames of a window."""
+        return 0 if self.sampler is None else self.sampler.steps
+
+    @property
+    def windows(self) -> int:
+        return len(self.sampler.windows) if self.sampler else -(-len(self.cues) // DRAWN_WINDOW)
+
+    @property
+    def edited_frames(self) -> int:
+        """Frames with a mask and an audible sound."""
+        masked = [box is not None for box in self.region.bounds]
+        return int(np.count_nonzero(self.cues.strength[masked]))
+
+    @property
+    def heard_until(self) -> float | None:
+        """The second after which the part is silent; None if the sound lasts or repeats."""
+        sound = self.track.sound
+        if sound is None or self.recipe.sound.loop:
+            return None
+        until = sound.audible_until
+        return until if sound.duration - until >= SHORTER_BY else None
+
+    @property
+    def doubts(self) -> Iterator[Message]:
+        """Why the pass may show something other than the sound."""
+        track = self.track
+        meant = track.mean_meant
+        if (doubt := sound_warning(meant, said=track.is_said)) is not None:
+            yield doubt
+        if self.recipe.guidance.words and meant and not track.is_said:
+            yield Message(
+                "the text describes no effect that can be drawn, so the sound chooses the effect; "
+                "choose it yourself with {option}",
+                {"option": Option("sound.heard_as", next(iter(meant)))},
+            )
+        drawn = self.drawing.settings.values() if self.drawing else ()
+        for name in self.recipe.effect.settings:
+            if not any(name in type(settings).model_fields for settings in drawn):
+                yield Message(
+                    "{setting} changes nothing: no effect that is drawn has this setting",
+                    {"setting": f"effect.settings.{name}"},
+                )
+
+    @property
+    def silences(self) -> Iterator[Message]:
+        """When the sound ends early, or why no frame is edited."""
+        frames = self.cues.frames
+        covered = frames[[box is not None for box in self.region.bounds]].tolist()
+        audible = frames[np.flatnonzero(self.cues.strength)].tolist()
+        if not audible:
+            yield Message(
+                "no frame is edited: the sound is too quiet along the part; "
+                "raise sound.gain or sound.envelope_range, or use sound.envelope=off"
+            )
+        elif covered and not self.edited_frames:
+            yield Message(
+                "no frame is edited: the mask covers frames {first} to {last}, "
+                "and the sound is heard in frames {begin} to {end}; "
+                "move the mask, or see sound.offset and sound.loop",
+                {"first": covered[0], "last": covered[-1], "begin": audible[0], "end": audible[-1]},
+            )
+        elif not self.is_driven and (until := self.heard_until) is not None:
+            yield Message(
+                "nothing is heard after {until:.1f} s of {total:.1f} s, and the rest is unchanged; "
+                "sound.loop=true repeats a short sound",
+                {"until": until, "total": float(self.cues.durations.sum())},
+            )
+
+    def run(self, stream: Iterator[np.ndarray | Frame | EditEvent], progress: Progress, first_window: int) -> Stream:
+        """Edit source frames, or the results of the pass before."""
+        frames = _with_masks(stream, self.region.masks)
+        if self.drawing is not None:
+            frames = self.drawing.run(frames, self.cues, progress.spend)
+        if self.sampler is not None:
+            frames = self.sampler.run(frames, progress, first_window)
+        return frames
+
+    def cued(self, cues: Cues) -> Pass:
+        """Return the same pass by another cue sheet of its frames."""
+        drawing = self.drawing and replace(self.drawing, settings=_settings(cues, self.recipe))
+        sampler = self.sampler and replace(self.sampler, cues=cues)
+        return replace(self, cues=cues, drawing=drawing, sampler=sampler)
+
+    def planned(self, recipe: Recipe) -> Pass:
+        """Return the same pass with its windows planned by other settings."""
+        sampler = self.sampler and self.sampler.planned(recipe, self.region.bounds)
+        return replace(self, recipe=recipe, sampler=sampler)
+
+    def picked(self, frames: list[int], *, neighbours: bool = True) -> Pass:
+        """Return the pass over some of the frames, with the same sound and effect at each.
+
+        Args:
+            frames: counted from the first, rising.
+            neighbours: whether they follow each other and share windows. Otherwise each is sampled by itself.
+        """
+        cues = self.cues[frames]
+        span = np.array([cues.times[0], cues.times[-1] + cues.durations[-1]]) - self.cues.times[0]
+        bounds = [self.region.bounds[i] for i in frames]
+        sampler = self.sampler.picked(frames) if self.sampler and any(bounds) else None
+        few = replace(
+            self,
+            track=self.track.picked(frames, tuple(span.tolist())),
+            cues=cues,
+            region=replace(self.region, masks=Picked(self.region.masks, frames), bounds=bounds),
+            sampler=sampler,
+        )
+        return few.planned(self.recipe) if neighbours else few
+
+
+def plan_pass(
+    pack: Pack,
+    recipe: Recipe,
+    footage: Footage,
+    region: Region,
+    sound: PlacedSound,
+    driver: PlacedSound | None = None,
+    terms: tuple[OwnTerm, ...] = (),
+) -> Pass:
+    """Listen to a sound, write its cue sheet, and plan what is drawn and sampled.
+
+    Args:
+        pack: without its prior, nothing is sampled.
+        driver: a sound that says when the effect is strong and strikes, in place of ``sound``.
+        terms: guidance terms in addition to the recipe's.
+
+    Raises:
+        SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
+    """
+    track = track_of(pack, recipe, _along(sound, footage))
+    driving, strength = (track.sound, track.strength) if driver is None else _along(driver, footage).strength()
+    cues = write_cues(footage, track.meant, strength, driving, recipe)
+    sampler = None
+    if _is_sampled(pack, recipe, cues, has_terms=bool(terms)):
+        from soundini.sampling.choice import plan_sampling
+
+        sampler = plan_sampling(
+            pack.with_prior(),
+            recipe,
+            track,
+            cues,
+            region.bounds,
+            region.frame_size,
+            terms=terms,
+            spills=bool(region.chosen),
+        )
+    elif not is_sampled(recipe, pack.models) and all_effects().keys().isdisjoint(track.meant.names):
+        raise ConfigError(
+            "these models know no effect that can be drawn; use {option}, or another method",
+            option=Option("models", "embedded"),
+        )
+    drawing = None
+    if sampler is None or sampler.starts_at_drawing:
+        size = region_size(region.bounds, region.frame_size, recipe.region)
+        drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size)
+    track = replace(track, strength=cues.strength)
+    return Pass(recipe=recipe, track=track, cues=cues, region=region, drawing=drawing, sampler=sampler, is_driven=driver is not None)
+
+
+def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
+    """Say what a sound is: the effect that the recipe names, what it says the sound is, what its text describes, or what is heard."""
+    if recipe.effect.name:
+        name = find_effect(recipe.effect.name).name
+        track = listen(sound, None)
+        return replace(track, meant=Classes((name,), np.ones((len(sound.times), 1), np.float32)))
+    if sound.sound is None:
+        raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
+    listener = pack.listener
+    known = all_effects().keys() & (listener.classes if listener else ())
+    said = recipe.sound.heard_as
+    described = ""
+    if recipe.guidance.words and known and not said:
+        described = described_kind(recipe.guidance.words, pack.text_space)
+    return replace(listen(sound, listener, said or described), described=described)
+
+
+def _is_sampled(pack: Pack, recipe: Recipe, cues: Cues, *, has_terms: bool) -> bool:
+    """Return whether a pass samples. Effects that the models do not know are only drawn."""
+    is_asked = is_sampled(recipe, pack.models) or (has_terms and recipe.method == "auto")
+    if not (is_asked and pack.has_prior):
+        return False
+    known = pack.listener.classes if pack.listener else ()
+    return not cues.names or any(name in known for name in cues.names)
+
+
+def _along(sound: PlacedSound, footage: Footage) -> AlignedSound:
+    edges = np.array(footage.times, float)
+    return sound.along((edges[:-1] + edges[1:]) / 2, (float(edges[0]), float(edges[-1])))
+
+
+def _settings(cues: Cues, recipe: Recipe) -> dict[str, Section]:
+    return effect_settings(cues.effects.values(), recipe.effect.settings)
+
+
+def _with_masks(
+    stream: Iterator[np.ndarray | Frame | EditEvent], masks: Indexed[np.ndarray]
+) -> Stream:
+    numbers = count()
+    for item in stream:
+        picture = item.edited if isinstance(item, Frame) else item
+        if isinstance(picture, np.ndarray):
+            yield Frame(picture, masks[next(numbers)], picture)
+        else:
+            yield picture

@@ -20,17 +20,18 @@ from soundini.config.presets import differing, load_preset, preset_names, settin
 from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
-from soundini.editing.methods import weight_hashes
+from soundini.editing.models import weight_hashes
+from soundini.request.plugins import require_plugins
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.files import files_in, home_folder, take_lock, write_durably, write_error
 from soundini.jobs.moved import Moves
-from soundini.jobs.places import with_stored_places
+from soundini.jobs.cues import stored_cues
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
-from soundini.packs.pack import Encoders
+from soundini.packs.files import Pack
 from soundini.request.edit import EditRequest
-from soundini.request.record import hash_inputs, versions
+from soundini.request.record import Plugin, hash_inputs, versions
 from soundini.settings_files import read_json
 
 RECORD = "job.json"
@@ -51,6 +52,7 @@ class JobRecord(BaseModel):
         inputs: SHA-256 of every input file.
         weights: SHA-256 of every weight file.
         versions: versions of all packages that influence the output.
+        plugins: the effects from other packages, by their names.
         steps: total number of network evaluations.
         state: ``open``, ``failed`` if the last attempt ended with an error, or ``done``.
         ended: UTC time of the end or the failure, ISO 8601.
@@ -65,6 +67,7 @@ class JobRecord(BaseModel):
     inputs: dict[str, str]
     weights: dict[str, str]
     versions: dict[str, str]
+    plugins: dict[str, Plugin] = {}
     frames: int = Field(ge=0, lt=2**53)
     windows: int = Field(ge=0, lt=2**53)
     steps: int = Field(ge=0, lt=2**53)
@@ -91,7 +94,7 @@ class JobRecord(BaseModel):
         """Write the record to a job's folder."""
         write_durably(folder / RECORD, (self.model_dump_json(indent=1) + "\n").encode())
 
-    def is_of(self, request: EditRequest, pack: Encoders) -> bool:
+    def is_of(self, request: EditRequest, pack: Pack) -> bool:
         """Return whether this job can be resumed for a request, also after an update of soundini."""
         old = self.state != "done" and self.versions.get("soundini") != __version__
         changed = differences(self.weights, weight_hashes(pack, *request.recipes))
@@ -192,8 +195,9 @@ class Job:
                 inputs=hash_inputs(edit.request),
                 weights=weight_hashes(edit.pack, *edit.request.recipes),
                 versions=versions(),
+                plugins=edit.plugins,
                 frames=len(edit.frames),
-                windows=sum(len(single.windows) for single in edit.each),
+                windows=sum(one.windows for one in edit.passes),
                 steps=edit.steps,
             )
             record.write(folder)
@@ -228,7 +232,7 @@ class Job:
 
     @classmethod
     def beginning(
-        cls, request: EditRequest, folder: Path, pack: Encoders, patience: float = JOB_PATIENCE
+        cls, request: EditRequest, folder: Path, pack: Pack, patience: float = JOB_PATIENCE
     ) -> Generator[MaskMade, None, tuple[Job, FileEdit]]:
         """Open the job of an edit in a folder, or create it.
 
@@ -291,7 +295,7 @@ class Job:
         _drop_partials(self.folder)
 
     def preparing(
-        self, output: Path | None = None, pack: Encoders | None = None, moved_to: Path | None = None
+        self, output: Path | None = None, pack: Pack | None = None, moved_to: Path | None = None
     ) -> Generator[MaskMade, None, FileEdit]:
         """Prepare the rest of the edit. Stop iterating to cancel.
 
@@ -304,6 +308,7 @@ class Job:
             moved_to: the folder to which inputs were moved, or None to search for them.
         """
         record = self.record
+        require_plugins(record.plugins)
         moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
         request = moves.of_request(record.request)
         inputs = moves.of_hashes(record.inputs)
@@ -386,7 +391,7 @@ class Job:
                     seconds_between_states,
                     lambda sentence: log.report("damaged", what=sentence),
                 )
-                edit = self._with_places(edit)
+                edit = self._with_stored_cues(edit)
                 with closing(run_edit(edit, files, self.record.token)) as events:
                     for event in events:
                         if isinstance(event, StepDone):
@@ -402,13 +407,12 @@ class Job:
                     self._note_end(log, None if stopped else error)
                 raise
 
-    def _with_places(self, edit: FileEdit) -> FileEdit:
-        """Return the edit with the places of effects that the job's first run chose."""
-        first, *others = (
-            with_stored_places(alone, self.folder / WINDOWS / f"places-{number}.safetensors")
-            for number, alone in enumerate(edit.each)
+    def _with_stored_cues(self, edit: FileEdit) -> FileEdit:
+        passes = (
+            one.cued(stored_cues(one.cues, self.folder / WINDOWS, number))
+            for number, one in enumerate(edit.passes)
         )
-        return replace(first, also=tuple(others))
+        return replace(edit, passes=tuple(passes))
 
     def _note_end(self, log: JobLog, error: BaseException | None) -> None:
         """Record how an attempt ended, if possible."""

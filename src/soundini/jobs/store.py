@@ -17,14 +17,9 @@ from typing import Any, TextIO
 
 import cv2
 import numpy as np
-import torch
-from safetensors import SafetensorError, safe_open
-from safetensors.torch import save
-from torch import Tensor
 
-from soundini.diffusion.sampling import SamplingState
-from soundini.editing.figures import WarpSums
-from soundini.editing.windows import FinishedWindow, Patch, RunningWindow
+from soundini.jobs.sealed import read_sealed, write_sealed
+from soundini.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
 from soundini.errors import ConfigError
 from soundini.events import StepDone
 from soundini.files import open_to_append, write_durably, write_error
@@ -38,7 +33,7 @@ _COLUMNS = ["step", "window", "term", "value"]
 
 
 class WindowFiles:
-    """A :class:`soundini.editing.windows.WindowStore` in a folder.
+    """A :class:`soundini.sampling.store.WindowStore` in a folder.
 
     A finished window is one file with the change that sampling made to its frames, at the model's resolution. Earlier releases
     stored the edited part of each frame at full size as PNG, and such files are still read. The state of the running window is
@@ -70,21 +65,21 @@ class WindowFiles:
     def load(self, number: int) -> FinishedWindow | RunningWindow | None:
         """Return a finished window, the state of a running one, or None."""
         if (stored := self._read(self._path(number), number)) is not None:
-            tensors, facts = stored
+            arrays, facts = stored
             return FinishedWindow(
-                change=tensors.get("change", torch.empty(0)),
+                result=arrays.get("change", np.empty(0, np.float32)),
                 losses=facts["losses"],
                 warp=WarpSums(**facts["warp"]),
                 seconds=facts["seconds"],
                 patches=[
-                    Patch(x, y, _decoded(tensors[f"frame{i:04d}"]))
+                    Patch(x, y, _decoded(arrays[f"frame{i:04d}"]))
                     for i, (x, y) in enumerate(facts.get("corners", ()))
                 ],
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
-            tensors, facts = stored
-            sampling = SamplingState(facts["index"], tensors["x"], tensors.get("history"))
-            return RunningWindow(sampling, facts["losses"], facts["seconds"])
+            arrays, facts = stored
+            state = facts["index"], arrays["x"], arrays.get("history")
+            return RunningWindow(*state, facts["losses"], facts["seconds"])
         return None
 
     def save(self, number: int, window: FinishedWindow | RunningWindow) -> None:
@@ -96,22 +91,21 @@ class WindowFiles:
         facts["seconds"] = window.seconds
         if isinstance(window, FinishedWindow):
             facts["warp"] = asdict(window.warp)
-            write_sealed(self._path(number), {"change": window.change}, facts)
+            write_sealed(self._path(number), {"change": window.result}, facts)
             (self._folder / STATE).unlink(missing_ok=True)
         elif time.monotonic() - self._last_save < self._seconds_between_states:
             return
         else:
-            state = window.sampling
-            tensors = {"x": state.x}
-            if state.history is not None:
-                tensors["history"] = state.history
-            write_sealed(self._folder / STATE, tensors, {**facts, "index": state.index})
+            arrays = {"x": window.x}
+            if window.history is not None:
+                arrays["history"] = window.history
+            write_sealed(self._folder / STATE, arrays, {**facts, "index": window.index})
         self._last_save = time.monotonic()
 
     def _path(self, number: int) -> Path:
         return self._folder / WINDOWS / f"{number:05d}.safetensors"
 
-    def _read(self, path: Path, number: int) -> tuple[dict[str, Tensor], dict[str, Any]] | None:
+    def _read(self, path: Path, number: int) -> tuple[dict[str, np.ndarray], dict[str, Any]] | None:
         try:
             stored = read_sealed(path)
         except FileNotFoundError:
@@ -122,57 +116,12 @@ class WindowFiles:
         return stored if stored[1].get("window") == number else None
 
 
-def _decoded(data: Tensor) -> np.ndarray:
+def _decoded(data: np.ndarray) -> np.ndarray:
     if len(data) == 0:
         return np.zeros((0, 0, 3), np.uint8)
-    bgr = cv2.imdecode(data.numpy(), cv2.IMREAD_COLOR)
+    bgr = cv2.imdecode(data, cv2.IMREAD_COLOR)
     assert bgr is not None  # the hash was checked
     return cv2.cvtColor(bgr, cv2.COLOR_BGR2RGB)
-
-
-def write_sealed(path: Path, tensors: Mapping[str, Tensor], facts: Mapping[str, Any]) -> None:
-    """Write tensors and JSON values to a file, with their hash."""
-    stored = {name: tensor.detach().cpu().contiguous() for name, tensor in tensors.items()}
-    text = json.dumps(facts)
-    seal = {"facts": text, "sha256": _digest(stored, text)}
-    write_durably(path, save(stored, metadata=seal))
-
-
-def read_sealed(path: Path) -> tuple[dict[str, Tensor], dict[str, Any]] | None:
-    """Read the tensors and JSON values from :func:`write_sealed`.
-
-    Return None if it is damaged or was written by another function.
-
-    Raises:
-        FileNotFoundError: the file does not exist.
-    """
-    if not stat.S_ISREG(path.lstat().st_mode):
-        return None
-    try:
-        with safe_open(path, "pt") as file:
-            seal = file.metadata() or {}
-            tensors = {name: file.get_tensor(name).clone() for name in file.keys()}  # noqa: SIM118 -- no mapping
-    except FileNotFoundError:
-        raise
-    except (SafetensorError, OSError, ValueError):
-        return None
-    text = seal.get("facts", "")
-    try:
-        if seal.get("sha256") != _digest(tensors, text):
-            return None
-        facts = json.loads(text)
-    except (TypeError, ValueError, RecursionError):  # written by another program
-        return None
-    return (tensors, facts) if isinstance(facts, dict) else None
-
-
-def _digest(tensors: Mapping[str, Tensor], text: str) -> str:
-    digest = hashlib.sha256(text.encode())
-    for name in sorted(tensors):
-        tensor = tensors[name]
-        digest.update(f"\n{name} {tensor.dtype} {list(tensor.shape)}\n".encode())
-        digest.update(tensor.numpy().tobytes())
-    return digest.hexdigest()
 
 
 class JobLog:

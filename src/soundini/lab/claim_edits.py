@@ -19,8 +19,7 @@ from soundini.config.recipe import Recipe
 from soundini.demo import FILE, demo_clip
 from soundini.demo.sounds import bubbles, crackle, surf
 from soundini.editing.editor import SoundEditor
-from soundini.editing.figures import rank_correlation
-from soundini.editing.window import text_space
+from soundini.editing.metrics import rank_correlation
 from soundini.files import write_whole
 from soundini.flow.pairs import estimate_pairs, warp_error
 from soundini.lab.features import region_crops
@@ -165,7 +164,7 @@ class Examiner:
         (heard,), (then,) = class_columns(case.sound), class_columns(case.then)
         probabilities = self.judge.probabilities(likeness)
         lead = probabilities[:, then] - probabilities[:, heard]
-        clip = text_space(self.editor.pack)
+        clip = self.editor.pack.text_space
         device = next(self.editor.pack.denoiser.parameters()).device
         embeds = clip.embed_images(region_crops(edited, masks, clip.image_size).to(device))
         sentence = clip.embed_text(SENTENCES[case.sound][:1])[0]

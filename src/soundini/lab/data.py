@@ -13,11 +13,10 @@ from PIL import Image
 
 from soundini.errors import MediaError, SoundiniError
 from soundini.files import is_of_system, write_whole
-from soundini.kinds import KINDS as SOUND_KINDS
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
 from soundini.media.sound import load_sound
 
-CLASSES = (*SOUND_KINDS, NO_EFFECT)
+CLASSES = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "snow_wind", "underwater", NO_EFFECT)
 """Classes of the models. The last one has no effect, such as landscapes and people, or speech, music and silence."""
 
 _PICTURES = {

@@ -39,7 +39,9 @@ from soundini.lab.suite import EvaluationClip, check_shown, read_clip, short_has
 from soundini.media.loudness import HOP, MOMENT, HopStatistics
 from soundini.media.sound import Sound, fit_sound, load_sound
 from soundini.packs.pack import ModelPack
-from soundini.soundtrack.align import align_sound, align_strength
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import listen
+from soundini.joint.listener import JointListener
 
 Part = Literal["judge", "spaces", "edits", "loudness", "coherence", "prior"]
 Item = tuple[dict[str, Any], Callable[[], dict[str, Any]]]
@@ -97,7 +99,7 @@ class EvaluationSettings(Section):
 
     def recipe(self, *more: str) -> Recipe:
         """Return the settings of an edit."""
-        return override(load_preset(self.preset), [*self.edit, f"seed={self.seed}", *more])
+        return override(load_preset(self.preset), ["method=soundini", *self.edit, f"seed={self.seed}", *more])
 
 
 class Results:
@@ -333,12 +335,13 @@ def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dic
         gain = (new - old).mean(0)[: CLASSES.index(NO_EFFECT)]
         taken_for = CLASSES[int(gain.argmax())]
     times = [number / rate for number in range(len(frames))]
-    track = align_sound(recording, times, len(frames) / rate, subject.joint, recipe.sound)
+    aligned = PlacedSound.alone(recording, recipe.sound).along(times, (0, len(frames) / rate))
+    track = listen(aligned, JointListener(subject.joint))
     return {
         "clip": clip.name,
         "sound": sound,
         "recording": inputs["recording"],
-        "heard_as": next(iter(mean_names(subject.joint, track.heard))),
+        "heard_as": next(iter(track.heard.mean)),
         "before": before,
         "after": after,
         "taken_for": taken_for,
@@ -372,7 +375,7 @@ def _ramp(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dic
     edited = subject.editor(frames, swelling, mask=masks, frame_rate=rate, recipe=recipe).frames
     difference = np.abs(edited.astype(np.float32) - frames).mean(-1) / 255
     times = (np.arange(count) + 0.5) / rate
-    _, strength = align_strength(swelling, times.tolist(), RAMP_SECONDS, recipe.sound)
+    _, strength = PlacedSound.alone(swelling, recipe.sound).along(times, (0, RAMP_SECONDS)).strength()
     judge = subject.judge
     probabilities = judge.probabilities(judge.region(edited, masks)) if judge else None
     return {

@@ -6,6 +6,7 @@ import math
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import asdict, dataclass, field
+from functools import cache
 from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any, cast
@@ -17,9 +18,12 @@ from pydantic import TypeAdapter
 from torch import Tensor
 
 from soundini.compute import pick_device
-from soundini.editing.edit import FileEdit, reading_edit
-from soundini.editing.figures import WarpSums, rank_correlation, warp_sums
-from soundini.editing.window import text_space
+from soundini.editing.edit import FileEdit
+from soundini.editing.inputs import reading_edit
+from soundini.editing.metrics import rank_correlation
+from soundini.sampling.coherence import warp_sums
+from soundini.sampling.store import WarpSums
+from soundini.sampling.targets import embed_track
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.flow.pairs import estimate_pairs
@@ -170,20 +174,20 @@ def measure_edit(
         class_columns(sound)  # raises an error if a class is unknown
     compute = request.recipe.compute
 
-    def load() -> ModelPack:
+    @cache
+    def load() -> Encoders:
         """Load the models except for their prior."""
-        loaded = encoders or load_encoders(
+        return encoders or load_encoders(
             request.models,
             device=pick_device(compute.device),
             flow=compute.flow,
             sound_encoder=request.recipe.joint.sound_encoder,
         )
-        return cast("ModelPack", loaded)
 
     with closing(finish(reading_edit(request, load))) as edit:
-        track = edit.each[number].track
+        track = edit.passes[number].track
         if sound is None:
-            names = mean_names(edit.pack.joint, track.meant[track.strength > 0])
+            names = track.mean_meant
             if not names and number == 0:
                 raise ConfigError(
                     "the models {name} cannot name sounds; set the class with {option}",
@@ -195,7 +199,7 @@ def measure_edit(
                 class_columns(sound)  # raises an error if a class is unknown
             elif sound not in CLASSES:
                 sound = ""
-        meter = _Meter(edit.pack, track.meant, judge if sound else None, sound)
+        meter = _Meter(load(), embed_track(track, load().joint), judge if sound else None, sound)
         yield from _compare(edit, number, edited, meter)
         yield meter.figures(track.strength)
 
@@ -215,7 +219,7 @@ def _compare(
             )
         edited_frames = (f.rgb for f in after.frames())
         source_frames = (f.rgb for f in before.frames(edit.frames[0], edit.frames[-1] + 1))
-        masks = zip(*(single.masks for single in edit.each), strict=True)
+        masks = zip(*(iter(spool) for spool in edit.spools), strict=True)
         frames = zip(source_frames, edited_frames, masks, strict=False)
         previous: list[tuple[np.ndarray, np.ndarray, tuple[np.ndarray, ...]]] = []
         done = 0
@@ -342,7 +346,7 @@ class _Meter:
             visible = pairs.visible_fwd[one] * region[one]
             self._motion.add(pairs.flow_fwd[one] / side, flow(before, after) / side, visible)
 
-    def figures(self, strength: Tensor) -> EditMeasures:
+    def figures(self, strength: np.ndarray) -> EditMeasures:
         """Summarise the figures.
 
         Args:
@@ -386,7 +390,7 @@ class _Meter:
 def find_clip(encoders: Encoders) -> EmbedsText | None:
     """Return the CLIP of the models, or the installed one, or None."""
     try:
-        return text_space(encoders)
+        return encoders.text_space
     except SoundiniError:
         return None
 

@@ -25,9 +25,10 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.demo.sounds import write_wav
-from soundini.editing.files import ModelCache, prepare_edit, run_edit
-from soundini.editing.methods import METHODS, evaluations, weight_hashes
-from soundini.editing.plan import place_keyframes
+from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.models import ModelCache, weight_hashes
+from soundini.sampling.methods import METHODS
+from soundini.sampling.plan import place_keyframes
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import EditDone, SeamFigures
 from soundini.files import is_of_system, write_whole
@@ -39,7 +40,9 @@ from soundini.masks.requested import make_masks
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.video import Video
 from soundini.memory import return_memory
-from soundini.packs.pack import Encoders, file_hash
+from soundini.files import file_hash
+from soundini.packs.files import Pack
+from soundini.packs.pack import Encoders
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.paths import sidecar_path
 from soundini.settings_files import read_json
@@ -214,7 +217,7 @@ class Suite(Section):
 
     def _recipe(self, variant: str, settings: list[str]) -> Recipe:
         try:
-            return override(load_preset(self.preset), [f"seed={self.seed}", *settings])
+            return override(load_preset(self.preset), ["method=soundini", f"seed={self.seed}", *settings])
         except ConfigError as error:
             raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
 
@@ -481,7 +484,7 @@ def _finished_before(job: BenchmarkJob, path: Path, maker: object) -> BenchmarkJ
         return None
 
 
-def _edit(job: BenchmarkJob, pack: Encoders) -> dict[str, Any]:
+def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:
     """Make the edit, and return its time, memory and seams."""
     request = job.request
     request.output.parent.mkdir(parents=True, exist_ok=True)
@@ -498,21 +501,25 @@ def _edit(job: BenchmarkJob, pack: Encoders) -> dict[str, Any]:
     }
 
 
-def _measure(job: BenchmarkJob, pack: Encoders, judge: Judge | None) -> EditMeasures:
-    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, pack)
+def _measure(job: BenchmarkJob, pack: Pack, judge: Judge | None) -> EditMeasures:
+    encoders = pack if isinstance(pack, Encoders) else None
+    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, encoders)
     assert isinstance(measures, EditMeasures)
     return measures
 
 
-def evaluations_a_frame(recipe: Recipe, pack: Encoders, frames: int) -> float:
+def evaluations_a_frame(recipe: Recipe, pack: Pack, frames: int) -> float:
     """Compute the network evaluations per frame.
 
     Frames between keyframes have none.
     """
+    if recipe.method not in METHODS:
+        return 0.0
+    method = METHODS[recipe.method]
     window = recipe.window
     frames = min(frames, max(window.stride, (window.frames - 1) * window.stride + 1))
     sampled = min(window.frames, len(place_keyframes(frames, window.stride)))
-    return evaluations(recipe, pack) * METHODS[recipe.method].pictures(sampled) / frames
+    return method.evaluations(recipe, pack.with_prior()) * method.pictures(sampled) / frames
 
 
 def watch_memory(device: torch.device) -> Callable[[], dict[str, int | None]]:

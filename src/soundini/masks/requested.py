@@ -2,7 +2,7 @@
 
 import tempfile
 import zlib
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import get_args
 
 import numpy as np
@@ -15,6 +15,7 @@ from soundini.masks.parts import masks_of_parts
 from soundini.masks.shapes import ShapeKind, bounds, dilate, feather, shape_mask
 from soundini.masks.tracking import track_masks
 from soundini.media.video import Video
+from soundini.parsing.resize import shrink
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
 
@@ -32,6 +33,7 @@ def make_masks(
     first: int = 0,
     stop: int | None = None,
     notes: list[Message] | None = None,
+    size: tuple[int, int] | None = None,
 ) -> Iterator[np.ndarray]:
     """Read or draw the masks, track, invert, dilate and feather them.
 
@@ -39,6 +41,7 @@ def make_masks(
         frames: the frames of the part, from number ``first`` on.
         stop: one past the last frame, or None for the end of the video.
         notes: a list to which assumptions about the mask are added, one line each.
+        size: height and width of the masks, if they are smaller than the video.
 
     Yields:
         float32 ``[H, W]`` in [0, 1], one for each frame.
@@ -52,11 +55,16 @@ def make_masks(
     notes = [] if notes is None else notes
     before: np.ndarray | None = None
     finished: np.ndarray | None = None
-    for mask in _unrefined(request, region, video, frames, first, stop, notes):
+    scale = 1.0 if size is None else size[0] / video.info.height
+
+    def fit(mask: np.ndarray) -> np.ndarray:
+        return mask if size is None else shrink(mask, (size[1], size[0]))
+
+    for mask in _unrefined(request, region, video, frames, first, stop, notes, fit):
         if mask is not before or finished is None:  # one mask often serves many frames
             before = mask
             highest = max(highest, float(mask.max()))
-            refined = dilate(1 - mask if region.invert else mask, region.dilate)
+            refined = dilate(fit(1 - mask if region.invert else mask), scale * region.dilate)
             covered = bounds(refined)
             empty = empty and covered is None
             if radius is None and covered is not None:
@@ -86,8 +94,9 @@ def _unrefined(
     first: int,
     stop: int | None,
     notes: list[Message],
+    fit: Callable[[np.ndarray], np.ndarray],
 ) -> Iterator[np.ndarray]:
-    """Read or track the masks."""
+    """Read or track the masks. ``fit`` brings one to the size at which it is tracked."""
 
     def report_drift(frame: int) -> None:
         notes.append(
@@ -125,7 +134,7 @@ def _unrefined(
                 # Frames come first: when they end, no mask is asked for.
                 return (mask for _, mask in zip(frames, masks.frames(first), strict=False))
             known = _carried(masks, part, region.track, notes)
-            return track_masks(known, masks.at, frames, first, strayed=report_drift)
+            return track_masks(known, lambda n: fit(masks.at(n)), frames, first, strayed=report_drift)
         else:
             raise MaskError(
                 "{file}: with several masks, each is a still image at a frame, such as {option}",
@@ -139,7 +148,7 @@ def _unrefined(
     ):  # the whole frame, also if nothing is named: effects find their places by themselves
         stills[first] = np.ones(size, np.float32)
     if region.track:
-        return track_masks(stills, stills.__getitem__, frames, first, strayed=report_drift)
+        return track_masks(stills, lambda n: fit(stills[n]), frames, first, strayed=report_drift)
     return _held(stills, frames, first)
 
 
@@ -202,6 +211,7 @@ class MaskSpool:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
         self._places: list[tuple[int, int]] = []
         self._last: np.ndarray | None = None
+        self._read = (-1, 0), np.empty(0)
         self.bounds: list[Box | None] = []
         try:
             for mask in masks:
@@ -218,6 +228,7 @@ class MaskSpool:
             return
         data = zlib.compress(np.rint(mask * 255).astype(np.uint8).tobytes(), 1)
         start = sum(self._places[-1]) if self._places else 0
+        self._file.seek(start)
         self._file.write(data)
         self._places.append((start, len(data)))
         self.bounds.append(bounds(mask))
@@ -226,17 +237,14 @@ class MaskSpool:
     def __len__(self) -> int:
         return len(self._places)
 
-    def __iter__(self) -> Iterator[np.ndarray]:
-        before = None
-        mask = np.empty(0)
-        for start, size in self._places:
-            if (start, size) != before:
-                assert self._last is not None
-                self._file.seek(start)
-                levels = np.frombuffer(zlib.decompress(self._file.read(size)), np.uint8)
-                mask = levels.reshape(self._last.shape).astype(np.float32) / 255
-                before = (start, size)
-            yield mask
+    def __getitem__(self, frame: int) -> np.ndarray:
+        place = self._places[frame]
+        if place != self._read[0]:
+            assert self._last is not None
+            self._file.seek(place[0])
+            levels = np.frombuffer(zlib.decompress(self._file.read(place[1])), np.uint8)
+            self._read = place, levels.reshape(self._last.shape).astype(np.float32) / 255
+        return self._read[1]
 
     def close(self) -> None:
         """Free the disk space."""

@@ -9,6 +9,8 @@ from soundini.errors import ModelError
 from soundini.settings_files import read_json
 
 PACK_FILE = "pack.json"
+EMBEDDED = "embedded"
+"""Name of the pack inside the package."""
 
 _WITHOUT_SOURCE = {
     "fast": {
@@ -37,6 +39,10 @@ _WITHOUT_SOURCE = {
 """Changes to presets for priors that do not see the source. The presets are made for the embedded prior, which does."""
 
 
+def embedded_folder() -> Path:
+    return Path(str(resources.files("soundini.packs") / EMBEDDED))
+
+
 def read_config(folder: Path) -> dict[str, Any]:
     """Read ``pack.json``. Without it, a pack is named like its folder."""
     path = folder / PACK_FILE
@@ -58,8 +64,7 @@ def read_config(folder: Path) -> dict[str, Any]:
 
 def preset_changes(models: str | Path, preset: str) -> Mapping[str, Any]:
     """Return a pack's changes to a preset, by dotted name."""
-    embedded = Path(str(resources.files("soundini.packs") / "embedded"))
-    folder = embedded if str(models) == "embedded" else Path(models)
+    folder = embedded_folder() if str(models) == EMBEDDED else Path(models)
     if not folder.is_dir():
         return {}
     config = read_config(folder)

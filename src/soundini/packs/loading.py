@@ -19,16 +19,10 @@ from soundini.flow.protocol import FlowEstimator
 from soundini.flow.raft import RAFTFlow
 from soundini.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.joint.paper import PaperJointSpace
-from soundini.packs.config import read_config
+from soundini.packs.config import embedded_folder, read_config
 from soundini.packs.debug import DEBUG_CLASSES, debug_pack
-from soundini.packs.pack import (
-    VQGAN_FOLDER,
-    Encoders,
-    ModelPack,
-    check_sound_encoder,
-    embedded_folder,
-    joint_folder,
-)
+from soundini.packs.files import VQGAN_FOLDER, find_pack, joint_folder
+from soundini.packs.pack import Encoders, ModelPack, check_sound_encoder
 from soundini.settings_files import read_json
 from soundini.state_files import loading
 from soundini.surfaces.prior import MaterialDecoder, light_denoiser
@@ -131,8 +125,6 @@ def _copied(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
     return unet
 
 
-PAPER_PACKS = PACKS
-
 _RAFT_ITERATIONS = 20
 
 
@@ -147,7 +139,7 @@ def vqgan_folder(pack: ModelPack, weights: str = "auto") -> Path:
         return ready_weights(weights).parent
     if weights == "auto":
         candidates = [] if pack.folder is None else [pack.folder / VQGAN_FOLDER]
-        if pack.name in PAPER_PACKS:
+        if pack.name in PACKS:
             candidates += [models_folder() / name for name in reversed(OFFICIAL)]
         for folder in candidates:
             if (folder / WEIGHTS_FILE).is_file():
@@ -159,18 +151,6 @@ def vqgan_weights(pack: ModelPack, weights: str = "auto") -> dict[str, Path]:
     """Return the VQGAN's weight file by its folder's name, see :func:`vqgan_folder`."""
     folder = vqgan_folder(pack, weights)
     return {folder.name: folder / WEIGHTS_FILE}
-
-
-def find_pack(name: str | Path) -> Path:
-    """Return the folder of a pack, given ``embedded`` or a path."""
-    folder = embedded_folder() if str(name) == "embedded" else Path(name)
-    if not folder.is_dir():
-        raise ModelError(
-            "there is no model pack {name!r}; use embedded, debug, paper-cpu, paper-256, paper-512, "
-            "paper-512-uncond, or the path of a pack's folder",
-            name=str(name),
-        )
-    return folder
 
 
 def load_pack(
@@ -234,7 +214,7 @@ def load_encoders(
     sound_encoder: str = "auto",
 ) -> Encoders:
     """Load a pack without its prior, which has most of the weights. See :func:`load_pack`."""
-    if str(name) in PAPER_PACKS:
+    if str(name) in PACKS:
         return _paper_encoders(str(name), device, flow, sound_encoder)
     check_sound_encoder(name, sound_encoder)
     if str(name) == "debug":
@@ -282,19 +262,3 @@ def load_flow(name: str, folder: Path, device: torch.device | str) -> FlowEstima
             file=folder / "flow" / "raft_large.safetensors",
         )
     return DISFlow()
-
-
-def sound_classes(name: str | Path) -> tuple[str, ...]:
-    """List the kinds of sound for ``sound.heard_as``. Packs with a text tower have none."""
-    if str(name) == "debug":
-        return DEBUG_CLASSES
-    if str(name) in PAPER_PACKS:
-        return ()
-    path = joint_folder(find_pack(name)) / PROTOTYPES_FILE
-    try:
-        with safe_open(path, "np") as file:
-            return tuple(sorted(file.keys()))
-    except (OSError, SafetensorError) as error:
-        raise ModelError(
-            "cannot read {file}: {why}; fix it or reinstall the pack", file=path, why=error
-        ) from None

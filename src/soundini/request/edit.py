@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
@@ -13,10 +13,10 @@ from pydantic import (
     model_validator,
 )
 
-from soundini.config.presets import load_preset
-from soundini.config.recipe import Recipe, RegionConfig, SoundConfig
+from soundini.config.presets import differing, load_preset
+from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
-from soundini.packs.config import preset_changes
+from soundini.packs.config import EMBEDDED, preset_changes
 from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
 from soundini.weights.store import LIGHT_PACK
 
@@ -32,6 +32,8 @@ _LIGHT_PRESETS = {
 
 SELF = "self"
 """Names the audio track of the edited video as the sound."""
+NO_SOUND = ""
+"""Stands for the sound of an edit that names its effect and has none."""
 
 
 class MaskRequest(Section):
@@ -75,7 +77,7 @@ class MaskRequest(Section):
 class Effect(Section):
     """One more sound of an edit, and its place. :class:`EditRequest` describes the fields."""
 
-    sound: str
+    sound: str = NO_SOUND
     driven_by: str | None = None
     mask: MaskRequest = MaskRequest()
     recipe: Recipe = Recipe()
@@ -86,7 +88,8 @@ class EditRequest(Section):
 
     Args:
         video: the video.
-        sound: an audio file, any video with an audio track, or ``self`` for the video's own sound.
+        sound: an audio file, any video with an audio track, or ``self`` for the video's own sound. It may be empty if the
+            recipe names an effect.
         driven_by: another sound that says how strong the effect is, or None for ``sound``.
         output: the MP4 to write; the same as ``layer`` if only the layer is written.
         layer: file or folder for the transparent effect; see :func:`soundini.media.layer.check_layer`.
@@ -99,7 +102,7 @@ class EditRequest(Section):
     """
 
     video: Path
-    sound: str
+    sound: str = NO_SOUND
     output: Path
     layer: Path | None = None
     driven_by: str | None = None
@@ -118,8 +121,8 @@ class EditRequest(Section):
     @field_validator("sound", "driven_by")
     @classmethod
     def _names_own_sound(cls, sound: str | None, info: ValidationInfo) -> str | None:
-        if sound is None:
-            return None
+        if not sound:
+            return sound
         path = spelled_on_disk(Path(sound))
         video = info.data.get("video")
         with suppress(OSError, ValueError):
@@ -135,8 +138,8 @@ class EditRequest(Section):
 
     @property
     def sound_path(self) -> Path:
-        """The file the sound is read from."""
-        return self.video if self.sound == SELF else Path(self.sound)
+        """The file the sound is read from, or the video if there is none."""
+        return self.video if self.sound in (SELF, NO_SOUND) else Path(self.sound)
 
     @property
     def each(self) -> tuple[EditRequest, ...]:
@@ -166,9 +169,16 @@ class EditRequest(Section):
         paths = [self.video]
         for effect in (self, *self.also):
             sounds = (effect.sound, effect.driven_by)
-            paths += [Path(name) for name in sounds if name is not None and name != SELF]
+            paths += [Path(name) for name in sounds if name and name != SELF]
             paths += [keyed_path(text)[1] for text in effect.mask.paths]
         return paths
+
+    def with_recipes(self, recipes: Sequence[Recipe]) -> EditRequest:
+        """Return the same request with other settings for each sound."""
+        first, *others = recipes
+        pairs = zip(self.also, others, strict=True)
+        also = tuple(more.model_copy(update={"recipe": recipe}) for more, recipe in pairs)
+        return self.model_copy(update={"recipe": first, "also": also})
 
     def with_paths(self, change: Callable[[str], str]) -> EditRequest:
         """Return the same request with every path changed."""
@@ -207,14 +217,25 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
 
 
 def recipe_of_next_sound(recipe: Recipe) -> Recipe:
-    """Return the settings of the first sound, without its text and those of its sound and mask."""
+    """Return the settings of the first sound, without its effect, its text and those of its sound and mask."""
     plain = RegionConfig()
     own = {name: getattr(plain, name) for name in OF_MASKS}
     region = recipe.region.model_copy(update=own)
     guidance = recipe.guidance.model_copy(update={"text": ""})
+    effect = recipe.effect.model_copy(update={"name": "", "settings": {}})
     return recipe.model_copy(
-        update={"sound": SoundConfig(), "region": region, "guidance": guidance}
+        update={"effect": effect, "sound": SoundConfig(), "region": region, "guidance": guidance}
     )
+
+
+def is_sampled(recipe: Recipe, models: str) -> bool:
+    """Return whether a recipe asks these models for sampling, and not for drawing alone."""
+    if recipe.method != "auto":
+        return recipe.method != "drawn"
+    presets = (load_preset("fast"), preset_for(EMBEDDED, "fast"))
+    # A copy by pydantic's own methods does not turn sampling on, so the values are compared too.
+    changed = all(any(map(is_of_sampling, differing(recipe, preset))) for preset in presets)
+    return models != EMBEDDED or changed
 
 
 def preset_for(models: str | Path, name: str) -> Recipe:
@@ -224,14 +245,16 @@ def preset_for(models: str | Path, name: str) -> Recipe:
     """
     if str(models) == LIGHT_PACK and name in _LIGHT_PRESETS:
         return with_values(load_preset(LIGHT_PACK), _LIGHT_PRESETS[name])
-    return with_values(load_preset(name), preset_changes(models, name))
+    preset = load_preset(name)
+    method = "soundini" if preset.method == "auto" and str(models) != EMBEDDED else preset.method
+    return with_values(preset, {"method": method, **preset_changes(models, name)})
 
 
 def change_paths(settings: dict[str, Any], change: Callable[[str], str]) -> dict[str, Any]:
     """Change every path in the settings of a request, or of one of its effects."""
     paths = ("video", "output", "layer", "sound", "driven_by")
     changed: dict[str, Any] = {
-        name: change(settings[name]) for name in paths if settings.get(name) not in (None, SELF)
+        name: change(settings[name]) for name in paths if settings.get(name) not in (None, SELF, NO_SOUND)
     }
     models = settings.get("models", "embedded")
     if "/" in models or "\\" in models:

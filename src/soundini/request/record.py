@@ -7,7 +7,7 @@ import hashlib
 import json
 import platform
 from contextlib import suppress
-from importlib.metadata import version
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
@@ -48,12 +48,22 @@ def versions() -> dict[str, str]:
         "opencv-python-headless",
         "soxr",
     )
-    return {
+    found = {
         "soundini": __version__,
         "python": platform.python_version(),
         "machine": f"{platform.system()} {platform.machine()}",
-        **{name: version(name) for name in packages},
     }
+    for name in packages:
+        with suppress(PackageNotFoundError):  # the light installation has no torch
+            found[name] = version(name)
+    return found
+
+
+class Plugin(BaseModel):
+    """The package that an effect comes from."""
+
+    package: str
+    version: str
 
 
 class Record(BaseModel):
@@ -68,6 +78,8 @@ class Record(BaseModel):
     inputs: dict[str, str] = {}
     """sha256 of every input file, by its path."""
     models: dict[str, Any] = {}
+    plugins: dict[str, Plugin] = {}
+    """The effects from other packages, by their names."""
     output: dict[str, Any] = {}
     seconds: dict[str, float] = {}
     sound: dict[str, Any] = {}

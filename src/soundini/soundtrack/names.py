@@ -7,15 +7,12 @@ import re
 from collections.abc import Iterable, Sequence
 
 import numpy as np
-import torch.nn.functional as F
 
-from soundini.config.written import (
-    SaidSound,
-    parse_heard_as,
-)
+from soundini.config.written import SaidSound, parse_heard_as
 from soundini.errors import ConfigError
 from soundini.joint.protocol import EmbedsText
-from soundini.kinds import KINDS, NO_EFFECT
+from soundini.effects.registry import all_effects, broken_effects, find_effect
+from soundini.hearing.listener import NO_EFFECT
 
 NEUTRAL_WORDS = """
 a an and as at before behind below between by during from in inside into near of off on onto or outside over
@@ -54,17 +51,25 @@ CROSS_FADE = 0.5
 """Seconds in which one part of a timeline fades into the next; less if a part is shorter."""
 
 
-SYNONYMS = {name: kind.words for name, kind in KINDS.items()} | {
-    NO_EFFECT: ("nothing", "other", "silence")
-}
-"""Common words for the classes of the embedded models."""
+def synonyms(name: str) -> tuple[str, ...]:
+    if name == NO_EFFECT:
+        return ("nothing", "other", "silence")
+    return all_effects()[name].words if name in all_effects() else ()
+
+
+def sayable(classes: Sequence[str]) -> tuple[str, ...]:
+    """Add the other effects to the classes of a pack that knows any effect. Users may say that a sound is one of these."""
+    effects = all_effects()
+    return tuple(classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects)))
 
 
 def class_of(word: str, classes: Iterable[str]) -> str:
     """Return the class that a word means, by its name or a common word for it."""
     known = {_plain(name): name for name in classes}
-    words = {other: name for name in known.values() for other in SYNONYMS.get(name, ())} | known
+    words = {_plain(other): name for name in known.values() for other in synonyms(name)} | known
     found = words.get(_plain(word))
+    if found is None and word in broken_effects():
+        find_effect(word)  # raises an error that says why
     if found is None:
         near = difflib.get_close_matches(_plain(word), words, 1, 0.0)[0]
         raise ConfigError(
@@ -92,7 +97,7 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
 
 def _named_in(words: list[str]) -> set[str]:
     """Return the kinds that a phrase names. It is read from its end."""
-    known = [(name, _plain(word).split()) for name in KINDS for word in (name, *SYNONYMS[name])]
+    known = [(name, _plain(word).split()) for name in all_effects() for word in (name, *synonyms(name))]
     named: set[str] = set()
     neutral = set(NEUTRAL_WORDS.split())
     counts = {
@@ -118,15 +123,19 @@ def labelled_shares(text: str, moments: Sequence[float], classes: Sequence[str])
         returns ``[len(moments), len(classes)]``; rows add up to 1.
     """
     if not classes:
-        raise ConfigError(
-            "these models have no list of sounds, so sound.heard_as cannot be used; say in words what to show: guidance.text"
-        )
+        raise no_classes()
     parts = parse_heard_as(text)
     shares = np.zeros((len(parts), len(classes)), np.float32)
     for row, part in zip(shares, parts, strict=True):
         for word, share in part.shares.items():
             row[list(classes).index(class_of(word, classes))] += share
     return _faded(parts, shares, moments)
+
+
+def no_classes() -> ConfigError:
+    return ConfigError(
+        "these models have no list of sounds, so sound.heard_as cannot be used; say in words what to show: guidance.text"
+    )
 
 
 def _faded(parts: Sequence[SaidSound], shares: np.ndarray, moments: Sequence[float]) -> np.ndarray:
@@ -155,11 +164,12 @@ def described_kind(text: str, space: EmbedsText) -> str:
 
     It is empty if the text describes something else.
     """
-    words = [(name.replace("_", " and "), *kind.words) for name, kind in KINDS.items()]
-    sentences = [f"a photo of {' or '.join(synonyms)}" for synonyms in words]
-    common = space.embed_text(_SCENE).mean(0)
-    described, *kinds = F.normalize(space.embed_text([text, *sentences]) - common, dim=-1)
-    likeness = {name: float(described @ kind) for name, kind in zip(KINDS, kinds, strict=True)}
+    effects = all_effects()
+    words = [(name.replace("_", " and "), *effect.words) for name, effect in effects.items()]
+    sentences = [f"a photo of {' or '.join(of_effect)}" for of_effect in words]
+    embeds = space.embed_text([text, *sentences]) - space.embed_text(_SCENE).mean(0)
+    described, *kinds = embeds / embeds.norm(dim=-1, keepdim=True).clamp_min(1e-12)
+    likeness = {name: float(described @ kind) for name, kind in zip(effects, kinds, strict=True)}
     best = max(likeness, key=likeness.__getitem__)
     return best if likeness[best] >= _LEAST_LIKENESS else ""
 

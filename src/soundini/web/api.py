@@ -14,6 +14,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect
 
 from soundini.config.presets import preset_names
+from soundini.drawing.catalog import EffectEntry
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
@@ -88,6 +89,11 @@ def make_router(service: EditService) -> APIRouter:
         classes = service.sound_classes
         service.warm()  # the page asks for this after its first paint, so loading the models does not delay it
         return classes
+
+    @router.get("/effects", tags=["settings"])
+    def effects() -> list[EffectEntry]:
+        """List the effects that can be drawn, with those of other packages."""
+        return service.effects
 
     @router.get("/limits", tags=["settings"])
     def limits() -> Limits:

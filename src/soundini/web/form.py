@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from pydantic import Field, model_validator
 
 from soundini.config.presets import override
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 Place = Annotated[float, Field(ge=-1, le=1)]
-Method = Literal["soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 Scope = Literal["frame", "eight", "all"]
 FIELD_SETTINGS = {
     "seed": "seed",
@@ -30,8 +29,9 @@ FIELD_SETTINGS = {
     "feather": "region.feather",
     "track": "region.track",
     "heard_as": "sound.heard_as",
+    "effect": "effect.name",
 }
-"""Fields of a form that are settings of a recipe; one that is None or empty leaves the preset's value."""
+"""Fields of a form that are settings of a recipe; one that is None, empty or ``auto`` leaves the preset's value."""
 Bound = Annotated[str, Field(pattern=r"^[0-9]{1,9}(\.[0-9]{1,9}s|s)?$")]
 
 
@@ -53,6 +53,7 @@ class FurtherSound(Section):
     track: bool | None = None
     strength: float = Field(default=1.0, ge=0, le=4)
     heard_as: str = Field(default="", max_length=2000)
+    effect: str = Field(default="", max_length=100)
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
     """Settings of the section ``sound``."""
 
@@ -67,7 +68,7 @@ class EditForm(Section):
     video: FileId | Literal[""] = ""
     """The uploaded video; required when the edit is submitted."""
     sound: FileId | Literal["self", ""] = ""
-    """The uploaded sound (or video with sound), or ``self`` for the video's own; required too."""
+    """The uploaded sound (or video with sound), or ``self`` for the video's own; required too, unless there is an ``effect``."""
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     """Painted keyframes; no two of one frame."""
     box: tuple[Place, Place, Place, Place] | None = None
@@ -91,6 +92,8 @@ class EditForm(Section):
     heard_as: str = Field(default="", max_length=2000)
     """Name of the sound, if the models recognise it wrongly: ``rain``, ``rain=0.7,wind=0.3``, or by its own seconds
     ``0s:fire,4.2s:rain``. ``GET /api/v1/sound-classes`` lists the words."""
+    effect: str = Field(default="", max_length=100)
+    """Effect to draw, whatever the sound is. ``GET /api/v1/effects`` lists them, with their settings."""
     strength: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect, as ``effect.amount``: 0.5 gives half the flames."""
     start: Bound | None = None
@@ -103,8 +106,8 @@ class EditForm(Section):
     """Number in the video of the frame that the scopes ``frame`` and ``eight`` show."""
     seed: int = Field(default=0, ge=0, lt=2**53)
     """Seed of the noise: another seed gives another picture."""
-    method: Method = "soundini"
-    """``soundini``, ``drawn`` for effects without sampling, or a baseline."""
+    method: Method = "auto"
+    """``auto`` for the preset's, ``soundini`` to sample, ``drawn`` for effects without sampling, or a baseline."""
     layer: Literal["mov", "webm"] | None = None
     """Write the effect of the whole part by itself too, transparent: ProRes 4444, or VP9."""
     also: tuple[FurtherSound, ...] = Field(default=(), max_length=3)
@@ -152,7 +155,7 @@ class EditForm(Section):
     def each(self) -> tuple[EditForm, ...]:
         """The forms of edits by each sound alone, in their order."""
         first = self.model_copy(update={"also": ()})
-        shared = tuple(line for line in self.settings if not line.lstrip().startswith("sound."))
+        shared = tuple(line for line in self.settings if not line.lstrip().startswith(("sound.", "effect.settings")))
         nowhere = {"box": None, "ellipse": None, "whole_frame": False}
         others = (
             first.model_copy(
@@ -169,7 +172,7 @@ def refuse_gaps(form: EditForm) -> None:
         if not form.video:
             raise ConfigError("choose a video first")
     with about("sound"):
-        if not form.sound:
+        if not (form.sound or form.effect):
             raise ConfigError("choose a sound first, or the video's own")
 
 
@@ -183,7 +186,7 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
     recipe = override(preset_for(models, form.preset), form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
-    recipe = with_values(recipe, {name: v for name, v in values.items() if v not in (None, "")})
+    recipe = with_values(recipe, {name: v for name, v in values.items() if v not in (None, "", "auto")})
     _refuse_excess(recipe, limits)
     return recipe
 

@@ -1,6 +1,6 @@
 """Run a job of the server: the edit, and the source clip to compare it with."""
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -8,9 +8,15 @@ from pathlib import Path
 import numpy as np
 
 from soundini.editing.edit import FileEdit
-from soundini.editing.files import ModelCache, preparing_edit, run_edit
+from soundini.editing.files import preparing_edit, run_edit
+from soundini.editing.inputs import Reading
+from soundini.editing.models import ModelCache
+from soundini.editing.preview import Overview
+from soundini.parsing.resize import fit_within
+from soundini.web.edit_requests import preview_frames
+from soundini.web.form import EditForm
 from soundini.errors import ConfigError, MaskError, UnheardError
-from soundini.events import FileDone, StepDone
+from soundini.events import FileDone, FrameDone, MaskMade, StepDone
 from soundini.jobs.job import Job, read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
@@ -20,9 +26,13 @@ from soundini.request.edit import SELF, EditRequest
 from soundini.soundtrack.align import UNSEEN
 from soundini.web.jobs import SOURCE, WORK, JobStep, WindowShown
 
+_PREVIEW_SIDE = 480
+_PREVIEW_STEP = 6
+"""A job that only draws shows every so many frames, with a longer side of so many pixels."""
+
 
 def run_job(
-    request: EditRequest, shown: tuple[int, int] | None, folder: Path, models: ModelCache
+    request: EditRequest, form: EditForm, folder: Path, models: ModelCache
 ) -> Generator[JobStep, None, None]:
     """Run or resume an edit. Stop iterating to stop it.
 
@@ -30,64 +40,88 @@ def run_job(
     the same bytes.
 
     Args:
-        request: from :func:`soundini.web.edit_requests.edit_request`, like ``shown``.
         folder: the job's folder.
 
     Yields:
         The events of :func:`soundini.editing.files.run_edit`, and the position of each window before its events. Before the
         last event, the source clip is written, and copies that browsers can play, see :func:`write_view`.
     """
-    pack = models.open(request)
-    if shown is not None:
-        try:
-            edit = cut_edit((yield from preparing_edit(request, pack)), *shown)
-        except UnheardError:
-            raise unheard() from None
-        yield from _with_source(edit, run_edit(edit), folder)
-        return
-    if not isinstance(pack, ModelPack):  # it only draws, which is quick
-        edit = yield from preparing_edit(request, pack)
+    if form.scope != "all":
+        edit = yield from preparing_preview(request, form, models)
         yield from _with_source(edit, run_edit(edit), folder)
         return
     with suppress(ConfigError):  # a new edit has no record yet
         started = read_record(folder / WORK).request
-        request = request.model_copy(update={"recipe": started.recipe})
-    job, edit = yield from Job.beginning(request, folder / WORK, pack)
+        request = request.with_recipes(started.recipes)
+    job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
         yield from _with_source(edit, job.run(edit), folder)
+
+
+def preparing_preview(
+    request: EditRequest, form: EditForm, models: ModelCache, side: int | None = None
+) -> Generator[MaskMade, None, FileEdit]:
+    """Prepare the edit of the frames that the form of a preview shows."""
+    overview = Overview.of(request)
+    shown = preview_frames(form, overview.frames)
+    reading = Reading(overview.around(shown), side)
+    try:
+        edit = yield from preparing_edit(request, models.open(request), reading=reading)
+    except UnheardError:
+        raise _unheard() from None
+    first = edit.frames[0]
+    few = edit.cut(range(shown.start - first, shown.stop - first))
+    if any(one.edited_frames for one in few.passes):
+        return few
+    few.close()
+    if not any(one.cues.strength.any() for one in few.passes):
+        raise _unheard()
+    raise MaskError("the mask covers nothing here; look at another frame, or move the mask")
 
 
 def _with_source(
     edit: FileEdit, work: Generator[JobStep, None, None], folder: Path
 ) -> Generator[JobStep, None, None]:
     window = None
+    frames = edit.frames
     with closing(work) as events:
         for event in events:
             if isinstance(event, StepDone) and event.window != window:
                 window = event.window
                 yield _position_of(edit, window)
-            if isinstance(event, FileDone):
+            elif isinstance(event, FrameDone) and not edit.steps:
+                yield from _as_step(event, frames)
+            elif isinstance(event, FileDone):
                 write_source(edit, folder / SOURCE)
                 for film in (edit.request.output, folder / SOURCE):
                     write_view(film)
             yield event
 
 
+def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
+    """Report the frames of an edit that only draws as its steps."""
+    done = event.index + 1
+    if event.index % _PREVIEW_STEP == 0 or done == len(frames):
+        yield WindowShown(frames[event.index], (0.0, 0.0, 1.0, 1.0))
+        yield StepDone(0, done, len(frames), {}, fit_within(event.rgb, _PREVIEW_SIDE))
+
+
 def _position_of(edit: FileEdit, number: int) -> WindowShown:
     """Return which frame a window's previews show, and their position in it."""
-    windows = [window for alone in edit.each for window in alone.windows]
+    windows = [w for p in edit.passes for w in (p.sampler.windows if p.sampler else [None] * p.windows)]
     window = windows[number]
+    assert window is not None
+    assert window.box is not None
     info = edit.info
     box = window.box
-    sampled = window.sampled
-    assert box is not None
-    shares = (
+    place = (
         box.x / info.width,
         box.y / info.height,
         box.width / info.width,
         box.height / info.height,
     )
-    return WindowShown(edit.frames[window.start + sampled[len(sampled) // 2]], shares)
+    middle = window.sampled[len(window.sampled) // 2]
+    return WindowShown(edit.frames[window.start + middle], place)
 
 
 def write_source(edit: FileEdit, path: Path) -> None:
@@ -107,24 +141,7 @@ def write_source(edit: FileEdit, path: Path) -> None:
             writer.write(frame.rgb, time, next_time - time)
 
 
-def cut_edit(edit: FileEdit, start: int, stop: int) -> FileEdit:
-    """Cut frames out of an edit that has not started, and close the whole edit.
-
-    Args:
-        start: first frame, counted from the first of the part.
-        stop: one past the last.
-    """
-    try:
-        if max(alone.track.strength[start:stop].max() for alone in edit.each) < UNSEEN:
-            raise unheard()
-        if not any(any(alone.masks.bounds[start:stop]) for alone in edit.each):
-            raise MaskError("the mask covers nothing here; look at another frame, or move the mask")
-        return edit.cut(range(start, stop))
-    finally:
-        edit.close()
-
-
-def unheard() -> UnheardError:
+def _unheard() -> UnheardError:
     """Return the error for a preview of a moment at which the sound is silent."""
     return UnheardError(
         "nothing is heard at this moment, so nothing changes here; look at another frame, or let a "

@@ -35,7 +35,7 @@ from soundini.web.uploads import ID, clean_label, last_used, owner_folder
 from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
 if TYPE_CHECKING:
-    from soundini.editing.files import ModelCache
+    from soundini.editing.models import ModelCache
 
 _LOG = logging.getLogger("soundini.web")
 TICKET = "ticket.json"
@@ -411,7 +411,7 @@ class JobQueue:
             for frames in self.folder.glob("owners/*/plays/*"):
                 if last_used(frames) < before:
                     shutil.rmtree(frames, ignore_errors=True)
-            for kind in ("overlays", "small"):
+            for kind in ("overlays", "small"):  # releases up to 0.4.0 kept small copies of videos
                 for film in self.folder.glob(f"owners/*/{kind}/*.mp4"):
                     if last_used(film) < before:
                         film.unlink(missing_ok=True)

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from soundini.config.recipe import Recipe
+from soundini.request.edit import is_sampled
 from soundini.web.form import steps_of
 
 if TYPE_CHECKING:
-    from soundini.packs.pack import ModelPack
+    from soundini.packs.files import Pack
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
@@ -19,20 +20,22 @@ MIN_FRAMES = 5
 class Pace:
     """Estimates how long edits take on this machine. Each finished edit corrects the next estimate."""
 
-    def __init__(self) -> None:
-        self._pixel_seconds: float | None = None
-        self._threads = 1
+    def __init__(self, models: str) -> None:
+        self._models = models
+        self._pixel_seconds = 0.0
+        self._threads = 0
         self._correction = 1.0
 
-    def calibrate(self, pack: ModelPack) -> None:
-        """Time the diffusion network on small squares."""
-        import torch
+    def calibrate(self, pack: Pack) -> None:
+        """Count the threads, and time the diffusion network on small squares if it is loaded."""
+        from soundini.threads import thread_count
 
-        from soundini.diffusion.timing import time_network
+        if pack.has_prior and not self._pixel_seconds:
+            from soundini.diffusion.timing import time_network
 
-        self._threads = torch.get_num_threads()
-        seconds, side = time_network(pack.denoiser)
-        self._pixel_seconds = seconds / side**2
+            seconds, side = time_network(pack.with_prior().denoiser)
+            self._pixel_seconds = seconds / side**2
+        self._threads = thread_count()
 
     def learn(self, recipe: Recipe, frames: int, pixels: int, seconds: float) -> None:
         """Correct the estimate by an uninterrupted edit."""
@@ -47,12 +50,10 @@ class Pace:
             frames: number of frames.
             pixels: of each frame.
         """
-        if self._pixel_seconds is None:
+        if not self._threads:
             return None
         drawing = DRAWING_SECONDS * pixels / 1e6 / self._threads
-        sampling = (
-            0.0 if recipe.method == "drawn" else self._pixel_seconds * _sampled_pixels(recipe)
-        )
+        sampling = self._pixel_seconds * _sampled_pixels(recipe) * is_sampled(recipe, self._models)
         return self._correction * frames * (drawing + sampling)
 
 

@@ -31,7 +31,7 @@ _MAX_DILATION = 512.0
 """Pixels that a form can hold."""
 _SHAPES: tuple[ShapeKind, ...] = ("box", "ellipse", "polygon")
 _SHAPE_LABEL = "shape.png"
-_OF_FURTHER = {name: FIELD_SETTINGS[name] for name in ("strength", "track", "heard_as")}
+_OF_FURTHER = {name: FIELD_SETTINGS[name] for name in ("strength", "track", "heard_as", "effect")}
 """Fields of a further sound that are settings of its recipe."""
 _EVERYWHERE = 0.5
 """A mask above this everywhere becomes "the whole frame" in the form, because masks that are all white are refused."""
@@ -92,6 +92,8 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     sound = sound if sound == SELF else find("sound", sound)
     mask, mask_complete = _mask_fields(settings, find, uploads, owner, video)
     values = {field: attrgetter(setting)(recipe) for field, setting in FIELD_SETTINGS.items()}
+    if "method" not in others:
+        values["method"] = "auto"
     values["dilate"] = max(-_MAX_DILATION, min(_MAX_DILATION, recipe.region.dilate))
     if values["dilate"] != recipe.region.dilate:
         left_out.append("region.dilate")
@@ -104,7 +106,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     if not all(also):
         left_out.append("also")
     found = {"video": video, "sound": sound, "mask": mask_complete}
-    missing = [name for name, file in found.items() if name in settings and not file]
+    missing = [name for name, file in found.items() if settings.get(name) and not file]
     layer = PurePath(str(settings.get("layer"))).suffix[1:]
     fields: dict[str, Any] = {
         "video": video,

@@ -23,7 +23,7 @@ from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, MaskError, Message, SoundiniError, UnheardError
 from soundini.events import EditDone, FileDone
 from soundini.files import home_folder, take_lock, write_error, write_whole
-from soundini.request.edit import SELF, EditRequest
+from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
 from soundini.web.examples import bring_example
@@ -43,8 +43,9 @@ from soundini.web.uploads import ID, Uploads, owner_folder
 from soundini.web.views import Heard, Price, Restored, Result, VideoFacts
 
 if TYPE_CHECKING:
-    from soundini.editing.files import ModelCache
-    from soundini.joint.protocol import JointSpace
+    from soundini.editing.models import ModelCache
+    from soundini.hearing.listener import Listener
+    from soundini.drawing.catalog import EffectEntry
     from soundini.web.overlays import Drawing
     from soundini.web.playing import FramePlayer
     from soundini.web.things import Things
@@ -85,7 +86,7 @@ class EditService(JobQueue):
             self._loading = threading.Lock()
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
-            self._pace = Pace()
+            self._pace = Pace(models)
             self._drawn: dict[str, Drawing] = {}
             self._things: dict[tuple[str, int], Things] = {}
             super().__init__(folder, limits, keep)
@@ -115,10 +116,9 @@ class EditService(JobQueue):
 
     def small_frame(self, owner: str, file_id: str, index: int, side: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``, made smaller if a side has more than ``side`` pixels."""
-        picture = self.frame(owner, file_id, index)
-        scale = min(1.0, side / max(picture.shape[:2]))
-        height, width = (max(1, round(scale * length)) for length in picture.shape[:2])
-        return _shrunk(picture, height, width)
+        from soundini.parsing.resize import fit_within
+
+        return fit_within(self.frame(owner, file_id, index), side)
 
     def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
@@ -180,7 +180,7 @@ class EditService(JobQueue):
 
     def edit_request(
         self, owner: str, form: EditForm, folder: Path
-    ) -> tuple[EditRequest, tuple[int, int] | None]:
+    ) -> EditRequest:
         """Return the request of a form's edit, see :func:`soundini.web.edit_requests.edit_request`."""
         from soundini.web.edit_requests import edit_request
 
@@ -199,31 +199,39 @@ class EditService(JobQueue):
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
         """The classes of sounds that the models know. Models that understand texts have none."""
-        from soundini.packs.loading import sound_classes
+        from soundini.packs.files import sound_classes
+        from soundini.soundtrack.names import sayable
 
         with self._loading:
-            return sound_classes(self.models)
+            return sayable(sound_classes(self.models))
 
     @cached_property
-    def _joint(self) -> JointSpace:
-        """A separate joint space, so that analysing a sound does not wait for a running edit."""
-        from soundini.packs.loading import load_encoders
+    def effects(self) -> list[EffectEntry]:
+        from soundini.drawing.catalog import catalog
 
         with self._loading:
-            return load_encoders(self.models).joint
+            return catalog()
+
+    @cached_property
+    def _listener(self) -> Listener | None:
+        """A separate listener, so that analysing a sound does not wait for a running edit."""
+        from soundini.editing.models import load_listener
+
+        with self._loading:
+            return load_listener(self.models)
 
     def hear(self, owner: str, form: EditForm) -> Heard:
         """Analyse the sound along the part of the video. The form needs no mask."""
         from soundini.web.sound_analysis import analyse_sound
 
-        refuse_gaps(form)
+        refuse_gaps(form.model_copy(update={"effect": ""}))
         facts, part, recipe = self._read(owner, form)
         own = form.sound == SELF
         with about("sound"):
             sound = self.uploads.find(owner, form.video if own else form.sound)
             with self._listening, in_labels({sound.path: sound.label}):
                 return analyse_sound(
-                    self._joint, sound.path, part, recipe.sound, facts.frame_rate, own=own
+                    self._listener, sound.path, part, recipe.sound, facts.frame_rate, own=own
                 )
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
@@ -244,7 +252,7 @@ class EditService(JobQueue):
             try:
                 with self._drawing, in_labels(self._labels(owner, form)):
                     if not path.exists():
-                        request, _ = self.edit_request(owner, form, Path(place))
+                        request = self.edit_request(owner, form, Path(place))
                         write_overlay(request, path, drawing)
                     path.touch()
                     drop_old(folder)
@@ -272,9 +280,9 @@ class EditService(JobQueue):
         Frames that were drawn before are not drawn again. The first is frame ``form.at``. A part in which the sound is silent has
         no frames.
         """
-        from soundini.web.playing import drop_old, play_name, play_request
+        from soundini.web.playing import drop_old, play_name
 
-        form = form.model_copy(update={"scope": "all", "layer": None, "method": "soundini"})
+        form = form.model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
         with about("masks"):
             self._check_masks(owner, form)
@@ -285,20 +293,9 @@ class EditService(JobQueue):
         os.utime(folder)
         drop_old(folder.parent)
 
-        def make_request() -> EditRequest:
-            return play_request(self.edit_request(owner, form, folder)[0])
-
-        def make_still() -> tuple[EditRequest, tuple[int, int]]:
-            one = form.model_copy(update={"scope": "frame"})
-            request, shown = self.edit_request(owner, one, folder)
-            assert shown is not None
-            return play_request(request), shown
-
-        followed = [mask.frame for alone in form.each if alone.tracks for mask in alone.masks]
-        still = make_still if form.at in followed else None
         labels = {**self._labels(owner, form), folder: ""}
         with suppress(UnheardError), in_labels(labels):
-            yield from self._player.play(folder, make_request, form.at, still)
+            yield from self._player.play(folder, form, lambda: self.edit_request(owner, form, folder))
 
     @cached_property
     def _player(self) -> FramePlayer:
@@ -378,6 +375,7 @@ class EditService(JobQueue):
 
     def submit(self, owner: str, form: EditForm) -> str:
         """Queue an edit and return the job's id."""
+        from soundini.effects.registry import find_effect
         from soundini.soundtrack.names import labelled_shares
 
         refuse_gaps(form)
@@ -386,8 +384,11 @@ class EditService(JobQueue):
         for alone in form.each:
             _, _, recipe = self._read(owner, alone)
             with about("sound"):
-                if alone.sound != SELF:
+                if alone.sound not in (SELF, NO_SOUND):
                     label += f" + {self.uploads.find(owner, alone.sound).label}"
+            if name := recipe.effect.name:
+                with about("effect"):
+                    find_effect(name)
             if said := recipe.sound.heard_as:
                 with about("heard_as"):  # refuses what the models do not know
                     labelled_shares(said, (0.0,), self.sound_classes)
@@ -460,10 +461,11 @@ class EditService(JobQueue):
         form = job.shown.form
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}
         with in_labels(labels):
-            request, shown = self.edit_request(job.owner, form, job.folder)
+            request = self.edit_request(job.owner, form, job.folder)
+            self._pace.calibrate(models.open(request))
             began = time.monotonic()
             resumed = job.shown.step > 0
-            with closing(run_job(request, shown, job.folder, models)) as events:
+            with closing(run_job(request, form, job.folder, models)) as events:
                 for event in events:
                     # previews take most of their time to read the whole part
                     if isinstance(event, EditDone) and form.scope == "all" and not resumed:
@@ -479,16 +481,15 @@ class EditService(JobQueue):
 
     def _load(self) -> ModelCache:
         """Load the models in the queue's thread."""
-        from soundini.editing.files import ModelCache
-        from soundini.packs.pack import ModelPack
+        from soundini.editing.models import ModelCache
 
         models = ModelCache()
-        nothing = EditRequest(video=Path(), sound=SELF, output=Path(), models=self.models)
         with suppress(SoundiniError):  # the first job will report it
+            recipe = preset_for(self.models, "fast")
+            nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
             with self._loading:
                 pack = models.open(nothing)
-            if isinstance(pack, ModelPack):
-                self._pace.calibrate(pack)
+            self._pace.calibrate(pack)
         return models
 
 

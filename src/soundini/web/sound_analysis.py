@@ -8,12 +8,11 @@ import numpy as np
 
 from soundini.config.recipe import SoundConfig
 from soundini.errors import UnheardError
-from soundini.joint.listening import mean_names
-from soundini.joint.protocol import JointSpace, NamesSounds
+from soundini.hearing.listener import Listener
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
-from soundini.soundtrack.align import align_sound, align_strength, placed
-from soundini.soundtrack.hearing import sound_warning
+from soundini.soundtrack.align import PlacedSound, sound_start
+from soundini.soundtrack.hearing import listen, sound_warning
 from soundini.web.views import Heard
 
 _PEAKS = 600
@@ -27,7 +26,7 @@ _MIN_NAMED_DISTANCE = 0.25
 
 
 def analyse_sound(
-    joint: JointSpace,
+    listener: Listener | None,
     sound_file: Path,
     part: tuple[float, float],
     config: SoundConfig,
@@ -45,17 +44,12 @@ def analyse_sound(
     """
     sound = load_sound(sound_file, track=config.track, part=config.part)
     seconds = part[1] - part[0]
-    began = part[0] if own else 0.0
-    shift = 0.0 if own else part[0]
-
-    def offset_of(moment: Fraction | int) -> float:
-        return float(moment / frame_rate if isinstance(moment, int) else moment) - shift
-
     loudest = full_level(sound).loudest
-    config = placed(config, offset_of, lambda: loudest, own=own)
-    times = [(i + 0.5) * seconds / _TIMES for i in range(_TIMES)]
+    start = sound_start(config, part[0], lambda n: n / frame_rate, lambda: loudest, own=own)
+    placed = PlacedSound(sound, config, start)
+    times = (np.arange(_TIMES) + 0.5) * seconds / _TIMES
     try:
-        aligned, strength = align_strength(sound, times, seconds, config, began)
+        aligned, strength = placed.along(part[0] + times, part).strength()
     except UnheardError:  # the page then offers the loudest moment
         aligned = None
         strength = np.zeros(_TIMES)
@@ -63,26 +57,23 @@ def analyse_sound(
     moments = times[every // 2 :: every]
     classes: list[dict[str, float]] = []
     mean: Mapping[str, float] = {}
-    if aligned is not None and isinstance(joint, NamesSounds):
-        track = align_sound(sound, moments, seconds, joint, config, began)
-        classes = [_likeliest_first(shares) for shares in joint.name_sounds(track.heard)]
-        mean = mean_names(joint, track.heard[track.strength > 0])
+    if aligned is not None and listener is not None:
+        track = listen(placed.along(part[0] + moments, part), listener)
+        rows = (track.heard[[i]].mean for i in range(len(moments)))
+        classes = [{name: round(share, 4) for name, share in row.items()} for row in rows]
+        mean = track.mean_heard
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),
-        times=tuple(times),
+        times=tuple(times.tolist()),
         envelope=tuple(strength.tolist()),
-        classes=tuple(zip(moments, classes, strict=False)),
+        classes=tuple(zip(moments.tolist(), classes, strict=False)),
         mean=mean,
         sure=not mean or sound_warning(mean) is None,
         recording=_waveform(sound),
         recording_seconds=sound.duration,
         loudest=loudest,
     )
-
-
-def _likeliest_first(shares: Mapping[str, float]) -> dict[str, float]:
-    return {name: round(shares[name], 4) for name in sorted(shares, key=lambda n: -shares[n])}
 
 
 def _waveform(sound: Sound) -> tuple[float, ...]:

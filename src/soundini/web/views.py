@@ -172,9 +172,9 @@ class Summary(View, Generic[Words]):
     frames: int
     """Frames of the video."""
     seconds: float
-    """Wall time of the sampling, over all attempts."""
+    """Wall time of drawing and sampling, over all attempts."""
     temporal: float | None
-    """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None for one frame."""
+    """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None without sampling."""
     flicker: float | None = None
     """Change from frame to frame along the motion, minus that of the source, in levels of 255; may be negative."""
     follows: float | None = None
@@ -201,7 +201,7 @@ class JobView(View, Generic[Words]):
     state: JobState
     """``interrupted``, ``cancelled`` and ``failed`` jobs can be resumed."""
     step: int
-    """Steps done."""
+    """Steps done; frames, if the edit only draws."""
     steps: int
     """Steps in all; 0 until they are known."""
     losses: Mapping[str, float]

@@ -1,11 +1,14 @@
 """Plan which frames are sampled together, and in which box of the frame."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
 from soundini.boxes import Box, edit_size, roi_box
 from soundini.config.recipe import RegionConfig, WindowConfig
+
+Span = tuple[int, int, list[int]]
+"""The start, the stop and the keyframes of a window."""
 
 
 @dataclass(frozen=True)
@@ -50,31 +53,25 @@ def split_frames(count: int, config: WindowConfig) -> list[tuple[int, int]]:
 
 
 def plan_windows(
+    spans: Iterable[Span],
     bounds: Sequence[Box | None],
     frame_size: tuple[int, int],
     region: RegionConfig,
-    window: WindowConfig,
     stride: int,
-    cuts: Sequence[int] | None = None,
 ) -> list[Window]:
-    """Plan all windows of an edit.
+    """Give each span of frames its box.
 
     Every window's box follows its own masks but has the size that the largest one needs, so that the effect keeps its scale.
-    Windows start and end on keyframes. Without an overlap, a window also has the frames up to the next one's first keyframe.
 
     Args:
         bounds: of the mask in each frame, in native pixels; None if it is empty.
         frame_size: height and width of the frame.
         region: padding and model size; if effects may spread, every box is the whole frame.
         stride: the model's stride.
-        cuts: for a prior that paints, the frames at which another shot begins; its boxes are the whole frame too.
     """
-    if region.spread or cuts is not None:
+    if region.spread:
         bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
-    count = len(bounds)
-    layout = list(
-        _by_stride(count, window) if cuts is None else _within_shots([0, *cuts, count], window)
-    )
+    layout = list(spans)
     unions = [_union(bounds[a:b]) for a, b, _ in layout]
     present = [u for u in unions if u is not None]
     if not present:
@@ -95,17 +92,18 @@ def plan_windows(
     return [replace(w, size=size) for w in windows]
 
 
-def _by_stride(count: int, config: WindowConfig) -> Iterator[tuple[int, int, list[int]]]:
-    """Yield the start, the stop and the keyframes of windows in which every ``stride``-th frame is one."""
+def by_stride(count: int, config: WindowConfig) -> Iterator[Span]:
+    """Yield windows in which every ``stride``-th frame is a keyframe.
+
+    They start and end on keyframes. Without an overlap, a window also has the frames up to the next one's first keyframe.
+    """
     keyframes = place_keyframes(count, config.stride)
     for first, stop in split_frames(len(keyframes), config):
         yield *_span(keyframes, first, stop, config.overlap), keyframes[first:stop]
 
 
-def _within_shots(
-    borders: Sequence[int], config: WindowConfig
-) -> Iterator[tuple[int, int, list[int]]]:
-    """Yield the start, the stop and the keyframes of windows that cross no cut.
+def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]:
+    """Yield windows that cross no cut, given the first frame of each shot and the number of frames.
 
     The keyframes of a shot are spread evenly, at most ``stride`` frames apart. Two of its windows share one.
     """

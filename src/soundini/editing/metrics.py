@@ -1,64 +1,19 @@
-"""Measure an edit while it runs: its warp error and the source's, and how visible its window borders are."""
+"""Measure an edit while it runs: how it follows the sound, and how visible its window borders are."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
+from typing import Any
 
 import cv2
 import numpy as np
-import torch
-from torch import Tensor
 
-from soundini.editing.plan import Window
+from soundini.sampling.plan import Window
+from soundini.errors import needing_torch
+from soundini.parsing.resize import fit_within
 from soundini.events import SeamFigures, TemporalFigures
-from soundini.flow.pairs import FlowPairs, visible_share, warp_error
-
-
-@dataclass(frozen=True)
-class WarpSums:
-    """Sums of the warp errors of neighbouring frames, which can be added for several windows."""
-
-    source: float = 0.0
-    edited: float = 0.0
-    pairs: int = 0
-
-    def __add__(self, more: WarpSums) -> WarpSums:
-        return WarpSums(
-            self.source + more.source, self.edited + more.edited, self.pairs + more.pairs
-        )
-
-    def figures(self) -> TemporalFigures | None:
-        """Return the means, or None if no pair could be measured."""
-        if self.pairs == 0:
-            return None
-        return TemporalFigures(self.source / self.pairs, self.edited / self.pairs, self.pairs)
-
-
-def warp_sums(
-    source: Tensor,
-    edited: Tensor,
-    pairs: FlowPairs,
-    mask: Tensor,
-    effect: FlowPairs | None = None,
-) -> WarpSums:
-    """Measure neighbouring frames.
-
-    Both videos are measured by the same flow, the source's, at the model's resolution, inside the mask and where
-    nothing is occluded. Where the effect moves by itself, a pixel of the edit counts by the motion that it fits better.
-
-    Shape:
-        ``source``, ``edited``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``pairs``: of ``T - 1`` pairs.
-    """
-    if len(source) < 2:
-        return WarpSums()
-    seen = visible_share(pairs, mask) > 0
-    return WarpSums(
-        float(warp_error(source, pairs, mask)[seen].sum()),
-        float(warp_error(edited, pairs, mask, effect)[seen].sum()),
-        int(torch.count_nonzero(seen)),
-    )
 
 
 def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
@@ -73,6 +28,8 @@ def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
 
 PIXEL_STEP = 4
 """Every fourth row and column is measured."""
+WARP_SIDE = 128
+"""Longer side in pixels at which the warp error of a drawn edit is measured."""
 MIN_FRAMES = 12
 """Frames that a correlation needs."""
 MIN_RANGE = 0.15
@@ -122,6 +79,26 @@ class SeamMeter:
         )
 
 
+class LazyWarpError(TemporalFigures):
+    """The warp error of a drawn edit. It is measured on small copies of the frames, when it is first read."""
+
+    def __init__(self) -> None:
+        vars(self)["_copies"] = []
+
+    def add(self, source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> None:
+        self._copies.append([fit_within(p, WARP_SIDE).copy() for p in (source, edited, mask)])
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in ("source", "edited", "pairs"):
+            raise AttributeError(name)
+        with needing_torch():
+            from soundini.sampling.coherence import measure_frames
+
+        figures = measure_frames(*zip(*self._copies, strict=True)) or TemporalFigures(0.0, 0.0, 0)
+        vars(self).update(vars(figures), _copies=[])
+        return vars(self)[name]
+
+
 def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
     """Return the mean absolute change of a frame inside a mask, in grey levels."""
     return _weighted_mean(_change(source, edited), _measured(mask))
@@ -145,7 +122,7 @@ def _weighted_mean(change: np.ndarray, weight: np.ndarray) -> float:
     return float((size * weight).sum()) / (3 * total)
 
 
-def followed(strength: np.ndarray, changes: Sequence[float]) -> float | None:
+def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
     """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
     if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_RANGE:
         return None

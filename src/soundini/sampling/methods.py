@@ -1,4 +1,4 @@
-"""The table of methods: drawing alone, the paper's method, and baselines on the same models."""
+"""The table of methods: the paper's, and baselines on the same models."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -23,8 +23,8 @@ from soundini.compute import pick_dtype
 from soundini.config.recipe import Recipe
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.sampling import SamplingState, SamplingStep
-from soundini.editing.latent import sample_frames
-from soundini.editing.window import (
+from soundini.sampling.latent import sample_frames
+from soundini.sampling.window import (
     WindowInputs,
     guidance_terms,
     sample_window,
@@ -35,8 +35,8 @@ from soundini.guidance.compose import WeightedTerm
 from soundini.guidance.terms import region_similarity
 from soundini.joint.protocol import EmbedsText
 from soundini.packs.config import read_config
-from soundini.packs.loading import PAPER_PACKS, find_pack, vqgan_folder, vqgan_weights
-from soundini.packs.pack import CLIP, Encoders, ModelPack, clip_file, paints
+from soundini.packs.loading import vqgan_folder, vqgan_weights
+from soundini.packs.pack import ModelPack, paints
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Method:
         settings: changes a recipe to suit the method.
         evaluations: returns the network evaluations of a window, each over all the pictures that are sampled for it.
         edit: edits a window, given the models, the window and the recipe, and the state where it resumes; the last step's
-            ``x`` holds the edited frames. None for a method that only draws effects, without a diffusion model.
+            ``x`` holds the edited frames.
         pictures: returns the number of pictures that are sampled for a window, from its audible frames.
         fit_steps: the setting with the number of steps of a fit before sampling; empty without a fit.
         weights: returns weight files in addition to the pack's, by name.
@@ -56,55 +56,19 @@ class Method:
 
     settings: Callable[[Recipe], Recipe]
     evaluations: Callable[[Recipe, ModelPack], int]
-    edit: Callable[..., Iterator[SamplingStep | FitStep]] | None
+    edit: Callable[..., Iterator[SamplingStep | FitStep]]
     pictures: Callable[[int], int] = lambda frames: frames
     fit_steps: str = ""
     weights: Callable[[ModelPack, Recipe], dict[str, Path]] = lambda pack, recipe: {}
     resumes: bool = False
 
-    @property
-    def samples(self) -> bool:
-        """Whether the method needs a diffusion model."""
-        return self.edit is not None
 
-
-def draws_effects(pack: Encoders, recipe: Recipe) -> bool:
-    """Return whether effects are drawn into the frames, with or without sampling after it."""
-    return not METHODS[recipe.method].samples or starts_at_drawing(pack, recipe)
-
-
-def preview_recipe(models: str, recipe: Recipe) -> Recipe:
-    """Return the settings of a quick preview, which only draws if it can."""
-    if recipe.method != "soundini" or models in ("debug", *PAPER_PACKS):
-        return recipe
-    sampling = recipe.sampling
-    draws = sampling.draft > 0 and sampling.see and sampling.condition > 0
-    if draws and read_config(find_pack(models)).get("sees_source"):
-        return recipe.replace(method="drawn")
-    return recipe
-
-
-def evaluations(recipe: Recipe, pack: Encoders) -> int:
-    """Return the network evaluations of a window, each over all its sampled pictures."""
-    method = METHODS[recipe.method]
-    if not method.samples:
-        return 0
-    assert isinstance(pack, ModelPack)
-    return method.evaluations(recipe, pack)
-
-
-def weight_hashes(pack: Encoders, *recipes: Recipe) -> dict[str, str]:
-    """Return the sha256 of every weight file that the recipes use."""
-    others: dict[str, Path] = {}
-    for recipe in recipes:
-        if recipe.guidance.words and not isinstance(pack.joint, EmbedsText):
-            others[CLIP] = clip_file()
-        if not isinstance(pack, ModelPack):
-            continue
-        others |= METHODS[recipe.method].weights(pack, recipe)
-        if recipe.guidance.gradient == "secondary" and pack.secondary_file is not None:
-            others["secondary"] = pack.secondary_file
-    return pack.weight_hashes() | {name: pack.hash_of(path) for name, path in others.items()}
+def extra_weights(pack: ModelPack, recipe: Recipe) -> dict[str, Path]:
+    """Return the weight files that sampling reads in addition to the pack's, by name."""
+    files = METHODS[recipe.method].weights(pack, recipe) if recipe.method in METHODS else {}
+    if recipe.guidance.gradient == "secondary" and pack.secondary_file is not None:
+        files["secondary"] = pack.secondary_file
+    return files
 
 
 def edit_window(
@@ -112,13 +76,7 @@ def edit_window(
 ) -> Iterator[SamplingStep | FitStep]:
     """Edit one window by the recipe's method. The last step's ``x`` holds the edited frames."""
     method = METHODS[recipe.method]
-    assert method.edit is not None
     return method.edit(pack, inputs, recipe, *([state] if method.resumes else []))
-
-
-def is_painted(pack: Encoders, recipe: Recipe) -> bool:
-    """Return whether an edit samples a material, and paints the frames with it in their full size."""
-    return recipe.method == "soundini" and paints(pack)
 
 
 def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:
@@ -230,12 +188,6 @@ def optimise_window(
     )
 
 
-def _in_short_windows(recipe: Recipe) -> Recipe:
-    """Let frames be finished soon: nothing couples the frames of a window."""
-    window = recipe.window.model_copy(update={"frames": 8, "overlap": 0, "stride": 1})
-    return recipe.model_copy(update={"window": window})
-
-
 def _through_one_picture(recipe: Recipe) -> Recipe:
     """Sample one frame at a time, with the same noise in every window. A picture serves at least two keyframes."""
     recipe = uncoupled(recipe, "shared")
@@ -243,7 +195,6 @@ def _through_one_picture(recipe: Recipe) -> Recipe:
 
 
 METHODS = {
-    "drawn": Method(_in_short_windows, lambda recipe, pack: 0, None, pictures=lambda _: 0),
     "soundini": Method(lambda recipe: recipe, _sampled, sample_window, resumes=True),
     "blended-diffusion": Method(
         uncoupled,
@@ -264,4 +215,4 @@ METHODS = {
         weights=lambda pack, recipe: vqgan_weights(pack, recipe.vqgan.weights),
     ),
 }
-"""By the names that ``Recipe.method`` takes."""
+"""By the names that ``Recipe.method`` takes for sampling."""

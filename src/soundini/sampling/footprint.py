@@ -11,7 +11,7 @@ from torch import Tensor, nn
 
 from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.diffusion.denoiser import UNetDenoiser
-from soundini.editing.window import WindowInputs, guidance_terms, text_space
+from soundini.sampling.window import WindowInputs, guidance_terms
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.guidance.terms import GuidanceContext
@@ -74,7 +74,7 @@ def footprint(pack: ModelPack, recipe: Recipe, size: tuple[int, int]) -> Footpri
         once = again = 0
         largest = _LATENTS * 3 * 4 * math.prod(pack.decoder.size)
     joint = pack.joint
-    device = next(pack.denoiser.parameters()).device
+    device = pack.device
     towers = []
     if isinstance(joint, ParksTowers) and device.type != "cpu":
         towers = joint.parkable()
@@ -127,7 +127,7 @@ def network_bytes(
 
 def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: int) -> int:
     """Return the bytes that the losses keep for a window of ``count`` frames."""
-    device = next(pack.denoiser.parameters()).device
+    device = pack.device
     grey = torch.zeros(count, 3, *size, device=device)
     embeds = torch.eye(count, pack.joint.dim, device=device)
     strength = torch.ones(count, device=device)
@@ -145,7 +145,7 @@ def _loss_bytes(pack: ModelPack, recipe: Recipe, size: tuple[int, int], count: i
         generator=torch.Generator().manual_seed(0),
     )
     terms = guidance_terms(pack, inputs, recipe)
-    reader = text_space(pack) if recipe.guidance.words else None
+    reader = pack.text_space if recipe.guidance.words else None
     networks = (pack.joint, reader, getattr(pack.flow, "network", None))
     weights = [p for each in networks if isinstance(each, nn.Module) for p in each.parameters()]
     with torch.enable_grad(), _Kept(weights) as kept:

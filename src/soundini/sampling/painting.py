@@ -2,57 +2,120 @@
 
 from __future__ import annotations
 
+import time
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from typing import Self
 
 import cv2
 import numpy as np
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.editing.latent import SAME_TARGET, LatentWindow
-from soundini.editing.plan import Window
-from soundini.editing.window import OwnTerm, WindowInputs
+from soundini.drawing.stream import Frame
+from soundini.events import EditEvent
 from soundini.flow.pairs import FlowPairs
 from soundini.geometry import mask_to_model, to_model
-from soundini.masks.parts import without_people
+from soundini.masks.parts import first_seen, without_people
 from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
-from soundini.soundtrack.align import SoundTrack
+from soundini.sampling.latent import SAME_TARGET, LatentWindow
+from soundini.sampling.plan import Window, plan_windows, within_shots
+from soundini.sampling.sampler import Batch, Sampler, Steps, WindowEditor
+from soundini.sampling.store import FinishedWindow, WarpSums
+from soundini.sampling.targets import embed_track
+from soundini.sampling.window import WindowInputs
+from soundini.soundtrack.hearing import SoundTrack
 from soundini.surfaces.canvas import Canvas
 from soundini.surfaces.looks import LOOKS, SKY
 from soundini.surfaces.plane import FLOOR, VEIL, Plane, region_size, survey
+from soundini.weights.store import OWN_SOUND_ENCODER
 
 TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
 MAX_VIEWS = 64
 """Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a material."""
 
 
-def look_of(pack: ModelPack, track: SoundTrack) -> str:
-    """Name the kind of material that an edit mostly shows."""
-    return pack.looks.nearest(track.meant, track.strength + 1e-6)
+def embed_materials(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
+    """Embed the material of each frame, ``[T, D]``. Words take the place of the sound.
+
+    The sound is averaged over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound.
+    """
+    count = len(track.strength)
+    if words:
+        return pack.looks.embed_words(words).expand(count, -1)
+    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    weights = torch.from_numpy(track.strength)[:, None] ** 2 + 1e-3
+    weighted = (embed_track(track, pack.joint, inside=True) * weights).T
+    embeds = F.normalize(F.avg_pool1d(weighted, 2 * reach + 1, 1, reach).T, dim=-1)
+    return pack.looks.of_scenes(embeds) if pack.sound_encoder == OWN_SOUND_ENCODER else embeds
 
 
-def sampled_windows(
-    pack: ModelPack, windows: Sequence[Window], targets: Tensor, shots: Sequence[int]
-) -> list[Window]:
-    """Return the windows that need a new material: those that begin a shot, and those in which the target changes.
+def suited_region(
+    track: SoundTrack, pack: ModelPack, words: str, frames: Iterable[np.ndarray]
+) -> str:
+    """Name the parts of the scene in a few frames that suit an edit's text, or else its sound."""
+    look = _look_of(pack, embed_materials(track, pack, words), track.strength)
+    return first_seen(LOOKS[look].regions, frames)
+
+
+def _look_of(pack: ModelPack, materials: Tensor, strength: np.ndarray) -> str:
+    return pack.looks.nearest(materials, torch.from_numpy(strength) + 1e-6)
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class MaterialSampler(Sampler):
+    """Samples a material for each shot, and paints the frames with it in their full size.
+
+    A window's result is the latents of its keyframes, or empty if it goes on with those of an earlier one.
 
     Args:
-        targets: of each frame, ``[T, D]``.
-        shots: the number of each frame's shot.
+        materials: see :func:`embed_materials`.
+        spills: whether the material rises above its region and lights what is around it.
     """
-    sampled: list[Window] = []
-    for window in windows:
-        if sampled and shots[sampled[-1].start] == shots[window.start]:
-            keyframes = [w.start + i for w in (sampled[-1], window) for i in w.sampled]
-            if pack.looks.least_likeness(targets[keyframes]) >= SAME_TARGET:
-                continue
-        sampled.append(window)
-    return sampled
+
+    materials: Tensor
+    spills: bool
+
+    @property
+    def look(self) -> str:
+        return _look_of(self.pack, self.materials, self.cues.strength)
+
+    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+        cuts = (np.flatnonzero(np.diff(self.cues.shots)) + 1).tolist()
+        spans = within_shots([0, *cuts, len(bounds)], self.recipe.window)
+        whole_frame = self.recipe.region.replace(spread=True)
+        return plan_windows(spans, bounds, self.frame_size, whole_frame, self.pack.denoiser.stride)
+
+    def picked(self, frames: list[int]) -> Self:
+        return replace(super().picked(frames), materials=self.materials[frames])
+
+    @cached_property
+    def sampled_windows(self) -> Sequence[Window]:
+        """The windows that need a new material: those that begin a shot, and those in which the target changes."""
+        shots = self.cues.shots
+        sampled: list[Window] = []
+        for window in filter(self.is_edited, self.windows):
+            if sampled and shots[sampled[-1].start] == shots[window.start]:
+                keyframes = [w.start + i for w in (sampled[-1], window) for i in w.sampled]
+                if self.pack.looks.least_likeness(self.embeds[keyframes]) >= SAME_TARGET:
+                    continue
+            sampled.append(window)
+        return sampled
+
+    def sampled_frames(self, window: Window) -> int:
+        return len(window.sampled)
+
+    def editor(self, steps: Steps) -> WindowEditor:
+        return Painter(self, steps).edit
 
 
 @dataclass(frozen=True)
@@ -74,34 +137,45 @@ class Surface:
 
 
 class Painter:
-    """Paints the windows of an edit in their order, and remembers the plane and the material that the last one ended with.
+    """Paints the windows of an edit in their order, and remembers the plane and the material that the last one ended with."""
 
-    Args:
-        indices: the number of each frame in the video.
-        times: of each frame, seconds.
-    """
-
-    def __init__(
-        self,
-        pack: ModelPack,
-        recipe: Recipe,
-        track: SoundTrack,
-        indices: Sequence[int],
-        times: Sequence[float],
-        terms: tuple[OwnTerm, ...],
-    ) -> None:
-        self._pack = pack
-        self._recipe = recipe
-        self._track = track
-        self._indices = indices
-        self._terms = terms
-        self._device = next(pack.denoiser.parameters()).device
-        self._flowing = pack.looks.flowing(track.meant, times, recipe.sampling.drift.speed)
-        self._look = LOOKS[look_of(pack, track)]
-        self._rises = self._look.rises if recipe.region.spread else 0.0
+    def __init__(self, sampler: MaterialSampler, steps: Steps) -> None:
+        self._sampler = sampler
+        self._steps = steps
+        self._pack = sampler.pack
+        self._recipe = sampler.recipe.replace(region__spread=sampler.spills)
+        self._device = sampler.pack.device
+        times = (sampler.cues.times - sampler.cues.times[0]).tolist()
+        speed = self._recipe.sampling.drift.speed
+        self._flowing = self._pack.looks.flowing(sampler.materials, times, speed)
+        self._look = LOOKS[sampler.look]
+        self._rises = self._look.rises if sampler.spills else 0.0
         self._plane: Plane | None = None
         self._spares_people = False
         self._latents = torch.empty(0)
+
+    def edit(self, batch: Batch) -> Generator[EditEvent, None, list[Frame]]:
+        """Paint a window with a material that is sampled now, or was for an earlier one."""
+        window = batch.window
+        steps = self._steps
+        is_sampled = window in self._sampler.sampled_windows
+        known = steps.stored(window)
+        sources = [frame.source for frame in batch.frames]
+        surface = self.surface(window, sources, [f.mask for f in batch.frames], batch.shared > 0)
+        if isinstance(known, FinishedWindow):
+            finished = known
+        elif not is_sampled:
+            finished = FinishedWindow(np.empty(0, np.float32), steps.losses, WarpSums(), 0.0)
+        else:
+            began = time.perf_counter() - (known.seconds if known is not None else 0.0)
+            latent, recipe = self.latent(surface)
+            x, losses = yield from steps.take(window, partial(latent.sample, recipe), known, began)
+            latents = latent.of_keyframes(x).cpu().numpy()
+            finished = FinishedWindow(latents, losses, WarpSums(), time.perf_counter() - began)
+        count = self._sampler.window_steps * is_sampled
+        steps.finish(window, finished, is_new=finished is not known, steps=count)
+        painted = self.paint(surface, torch.from_numpy(finished.result) if is_sampled else None)
+        return [replace(f, edited=rgb) for f, rgb in zip(batch.frames, painted, strict=True)]
 
     def surface(
         self,
@@ -155,13 +229,13 @@ class Painter:
         mask = mask_to_model([surface.masks[i] for i in shown], box, size, device=self._device)
         picked = [window.start + i for i in keyframes]
         inputs = WindowInputs(
-            indices=tuple(self._indices[i] for i in picked),
+            indices=tuple(self._sampler.cues.frames[picked].tolist()),
             source=to_model([surface.frames[i] for i in shown], box, size, device=self._device),
             mask=mask,
-            sound_embeds=self._track.embeds[picked].to(self._device),
+            sound_embeds=self._sampler.embeds[picked].to(self._device),
             strength=mask.new_ones(len(picked)),
             pairs=FlowPairs.still(mask[1:]),
-            own_terms=self._terms,
+            own_terms=self._sampler.terms,
         )
         recipe = self._recipe
         views = recipe.guidance.augment.views * max(1, recipe.window.frames // len(picked))
@@ -186,7 +260,7 @@ class Painter:
         self._latents = latents.to(self._device)
         material = self._pack.decoder(self._latents, surface.planes[0].orientation.grain)
         for i, (frame, mask) in enumerate(zip(surface.frames, surface.masks, strict=True)):
-            strength = float(self._track.strength[window.start + i])
+            strength = float(self._sampler.cues.strength[window.start + i])
             if strength == 0 or not mask.any():
                 yield frame
                 continue

@@ -125,19 +125,6 @@ def _check_finite(values: np.ndarray) -> None:
         )
 
 
-def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Cross-fade from a frame to its edit: ``source + weight * (edited - source)``.
-
-    Where the weight is 0, the bytes are the source's.
-
-    Shape:
-        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``weight``: ``float32 [H, W]`` in [0, 1].
-    """
-    if weight.min() >= 1:
-        return edited
-    return cv2.blendLinear(edited, source, weight, 1 - weight)
-
-
 def add_smooth_change(
     frame: np.ndarray, change: torch.Tensor, weight: np.ndarray, box: Box
 ) -> None:

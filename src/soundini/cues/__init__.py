@@ -1,0 +1,1 @@
+"""What happens at each frame of an edit, worked out before anything is drawn or sampled."""

@@ -1,0 +1,228 @@
+"""The cue sheet: what happens at each frame, in plain arrays.
+
+Nothing in it is accumulated while frames are edited, so a frame is the same in every slice of the sheet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field, fields, replace
+from fractions import Fraction
+from typing import Generic, Protocol, TypeVar
+
+import numpy as np
+
+from soundini.config.recipe import DriftConfig, Recipe
+from soundini.cues.camera import CameraPath
+from soundini.cues.layouts import shot_layouts
+from soundini.effects.registry import all_effects
+from soundini.kit.effect import Effect
+from soundini.kit.layout import ShotLayout
+from soundini.media.loudness import onset_times
+from soundini.media.sound import Sound
+from soundini.soundtrack.align import UNSEEN
+from soundini.soundtrack.hearing import Classes
+
+SMALLEST_SHARE = 0.1
+"""Probability of a class below which it has no effect."""
+SHARPNESS = 10.0
+"""Log odds by which ``sound.typical=1`` favours a class that is certain."""
+TALL = 1.2
+"""Ratio of a region's height to its width above which its longer side is upright."""
+
+Item_co = TypeVar("Item_co", covariant=True)
+
+
+@dataclass(frozen=True, eq=False)
+class Footage:
+    """The frames of a part of a video, without their pixels.
+
+    Args:
+        frames: their numbers in the video.
+        times: second of the video at which each begins, and the end of the last.
+    """
+
+    frames: range
+    times: Sequence[Fraction | float]
+    camera: CameraPath
+    _layouts: dict[tuple[str, ...], Sequence[ShotLayout]] = field(default_factory=dict, repr=False)
+
+    def layouts(self, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
+        """Return the layout of each frame, or none if no effect needs it. A shot is looked at once, when it is needed."""
+        placed = [effect for effect in effects if "layout" in effect.needs]
+        names = tuple(effect.name for effect in placed)
+        if placed and names not in self._layouts:
+            self._layouts[names] = shot_layouts(self.camera, placed)
+        return self._layouts.get(names, ())
+
+
+@dataclass(frozen=True, eq=False)
+class Cues:
+    """What happens at each of ``T`` frames. Index it by a slice or a list to get the cues of fewer.
+
+    Args:
+        names: the ``C`` effects, and classes of sound without one.
+        velocities: of each effect (right, down), in region heights a second, ``[C, 2]``.
+        frames: number of each frame in the video.
+        times: second of the video at which it begins.
+        durations: seconds that it lasts.
+        shots: number of its shot.
+        strength: of all effects together, in [0, 1].
+        shares: of each effect in that, ``[T, C]``; rows sum to 1.
+        positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
+        onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
+        ages: seconds since that frame.
+        decay: strength as a fraction of the highest since that frame.
+        camera: shift of the scene since the first frame of its shot (right, down), in frame heights, ``[T, 2]``.
+        camera_since_onset: the same since the last onset.
+        layouts: where things are in each frame; empty if no effect needs that.
+    """
+
+    names: tuple[str, ...]
+    velocities: np.ndarray
+    frames: np.ndarray
+    times: np.ndarray
+    durations: np.ndarray
+    shots: np.ndarray
+    strength: np.ndarray
+    shares: np.ndarray
+    positions: np.ndarray
+    onsets: np.ndarray
+    ages: np.ndarray
+    decay: np.ndarray
+    camera: np.ndarray
+    camera_since_onset: np.ndarray
+    layouts: Indexed[ShotLayout] = ()
+
+    def __len__(self) -> int:
+        return len(self.frames)
+
+    def __getitem__(self, rows: slice | list[int]) -> Cues:
+        picked = list(range(len(self))[rows]) if isinstance(rows, slice) else rows
+        arrays = {name: getattr(self, name)[picked] for name in BY_FRAME}
+        return replace(self, layouts=self.layouts and Picked(self.layouts, picked), **arrays)
+
+    @property
+    def effects(self) -> dict[int, Effect]:
+        """The effects that can be drawn, by their column."""
+        known = all_effects()
+        return {column: known[name] for column, name in enumerate(self.names) if name in known}
+
+    def turned(self, size: tuple[int, int]) -> Cues:
+        """Turn the effects that flow along the longer side of their region, for a region of some height and width."""
+        columns = [column for column, effect in self.effects.items() if effect.flows_along]
+        if size[0] <= TALL * size[1] or not columns:
+            return self
+        velocities = self.velocities.copy()
+        positions = self.positions.copy()
+        velocities[columns] = velocities[columns, ::-1]
+        positions[:, columns] = positions[:, columns, ::-1]
+        return replace(self, velocities=velocities, positions=positions)
+
+
+BY_FRAME = tuple(f.name for f in fields(Cues) if f.name not in ("names", "velocities", "layouts"))
+"""Arrays of :class:`Cues` with a row for each frame."""
+
+
+class Indexed(Protocol[Item_co]):
+    """Something for each frame, which may be computed or read only when it is asked for."""
+
+    def __len__(self) -> int: ...
+
+    def __getitem__(self, row: int, /) -> Item_co: ...
+
+
+@dataclass(frozen=True)
+class Picked(Generic[Item_co]):
+    """Some rows of an :class:`Indexed`."""
+
+    whole: Indexed[Item_co]
+    rows: list[int]
+
+    def __len__(self) -> int:
+        return len(self.rows)
+
+    def __getitem__(self, row: int, /) -> Item_co:
+        return self.whole[self.rows[row]]
+
+
+def write_cues(
+    footage: Footage, classes: Classes, strength: np.ndarray, sound: Sound | None, recipe: Recipe
+) -> Cues:
+    """Write the cue sheet of one sound.
+
+    Args:
+        classes: what the sound is at each frame.
+        strength: its envelope, before ``effect.amount``.
+        sound: the sound along the frames whose onsets make effects strike.
+    """
+    names, shares = _shown(classes, recipe.sound.typical)
+    effects = [all_effects()[name] for name in names if name in all_effects()]
+    edges = np.array(footage.times, float)
+    times = edges[:-1]
+    strength = scaled_strength(strength, recipe)
+    strikes = sound is not None and any(effect.strikes for effect in effects)
+    onsets = _last_onsets(times - times[0], onset_times(sound) if sound and strikes else [])
+    runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
+    highest = np.maximum(np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets])
+    velocities, positions = _motion(names, times, recipe.sampling.drift)
+    frames = np.array(footage.frames)
+    camera = footage.camera
+    return Cues(
+        names=names,
+        velocities=velocities,
+        frames=frames,
+        times=times,
+        durations=np.diff(edges),
+        shots=np.searchsorted(camera.cuts, np.arange(len(frames)), "right"),
+        strength=strength,
+        shares=shares,
+        positions=positions,
+        onsets=frames[onsets],
+        ages=times - times[onsets],
+        decay=strength / np.maximum(highest, 1e-3),
+        camera=np.array(camera.moved),
+        camera_since_onset=camera.moved_since(onsets.tolist()),
+        layouts=footage.layouts(effects),
+    )
+
+
+def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
+    """Apply ``effect.amount``, and cut off the release, which never quite ends."""
+    strength = np.clip(np.float32(recipe.effect.amount) * envelope, 0, 1)
+    return strength * (strength >= UNSEEN)
+
+
+def _shown(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
+    """Return the classes that show in any frame, and their shares. The likeliest is favoured, so that doubt draws no mixture."""
+    shares = classes.shares
+    if not classes.names:
+        return (), shares
+    certainty = shares / np.linalg.norm(shares, axis=1, keepdims=True)
+    shares = (shares > 0) * shares ** (1 - typical) * np.exp(SHARPNESS * typical * certainty)
+    shares /= shares.sum(1, keepdims=True)
+    shares *= shares >= np.minimum(SMALLEST_SHARE, shares.max(1, keepdims=True))
+    columns = np.flatnonzero(shares.any(0))
+    names = tuple(classes.names[column] for column in columns)
+    return names, shares[:, columns] / shares.sum(1, keepdims=True)
+
+
+def _last_onsets(times: np.ndarray, onsets: Sequence[float]) -> np.ndarray:
+    """Return for each frame the one that holds the last onset before it, or 0."""
+    holding = np.searchsorted(times, onsets, "right") - 1
+    return np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
+
+
+def _motion(names: Sequence[str], times: np.ndarray, drift: DriftConfig) -> tuple[np.ndarray, np.ndarray]:
+    """Return the velocities of effects, and their positions at some times."""
+    velocities = np.zeros((len(names), 2))
+    positions = np.zeros((len(times), len(names), 2))
+    for column, name in enumerate(names):
+        if (effect := all_effects().get(name)) is None:
+            continue
+        velocities[column] = drift.velocity(name, effect.velocity)
+        positions[:, column] = times[:, None] * velocities[column]
+        if effect.sway is not None and velocities[column].any():
+            distance, seconds = effect.sway
+            positions[:, column, 0] += distance * np.sin(2 * np.pi * times / seconds)
+    return velocities, positions

@@ -1,0 +1,1 @@
+"""Draw effects into frames, by a cue sheet. This needs no torch."""

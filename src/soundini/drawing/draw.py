@@ -1,0 +1,232 @@
+"""Draw the effects of a cue sheet into a stream of frames."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from itertools import islice
+
+import cv2
+import numpy as np
+
+from soundini.boxes import Box, roi_box
+from soundini.config.recipe import Recipe, RegionConfig
+from soundini.config.section import Section
+from soundini.cues.sheet import Cues
+from soundini.drawing.stream import Frame, Stream, take
+from soundini.kit.compose import Take, draw_effects
+from soundini.kit.layout import ShotLayout
+from soundini.kit.scene import Moment
+from soundini.parsing.parser import KEYFRAME_STEP, parse_along
+from soundini.parsing.resize import shrink
+from soundini.threads import one_thread, thread_count
+
+SMALLEST_AMOUNT = 0.02
+"""Amount of an effect below which nothing of it is visible."""
+FADE_IN = 0.1
+"""Strength of the sound up to which an effect fades in. Otherwise it would jump after silence."""
+LONGEST_SIDE = 1920
+SHORTEST_SIDE = 16
+LARGEST_ASPECT = 16
+"""Limits of the picture that effects are drawn into. A thinner frame is stretched for drawing."""
+SHUTTER = 0.5
+"""Fraction of a frame's time for which the shutter is open, if several exposures are averaged."""
+PIXELS_AT_ONCE = 8_000_000
+"""Largest number of pixels in all frames that are drawn at the same time."""
+PIXEL_BYTES = 150
+"""Bytes that a pixel takes while it is drawn."""
+
+
+@dataclass(frozen=True, eq=False)
+class Drawing:
+    """How the effects of one sound are drawn.
+
+    They are drawn at a size at which the region has ``region.detail`` pixels, and only the change is enlarged: the frame keeps
+    its own detail.
+
+    Args:
+        settings: of each effect, by its name.
+        frame_size: height and width of the frames.
+        region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
+    """
+
+    recipe: Recipe
+    settings: Mapping[str, Section]
+    frame_size: tuple[int, int]
+    region_size: tuple[int, int]
+
+    @property
+    def scale(self) -> float:
+        detail = self.recipe.region.detail / max(self.region_size)
+        return min(1.0, detail, LONGEST_SIDE / max(self.frame_size))
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Height and width of the picture that effects are drawn into."""
+        height, width = (round(self.scale * side) for side in self.frame_size)
+        shortest = max(SHORTEST_SIDE, round(self.scale * max(self.frame_size) / LARGEST_ASPECT))
+        return max(shortest, height), max(shortest, width)
+
+    @property
+    def threads(self) -> int:
+        """Frames that are drawn in parallel."""
+        height, width = self.size
+        return min(thread_count(), KEYFRAME_STEP, max(1, PIXELS_AT_ONCE // (height * width)))
+
+    @property
+    def bytes(self) -> int:
+        """Memory that drawing takes, beyond the frames."""
+        height, width = self.size
+        return PIXEL_BYTES * height * width * self.threads
+
+    def run(self, stream: Stream, cues: Cues, spent: Callable[[float], None]) -> Stream:
+        """Draw into the frames, in groups that end where the scene is parsed.
+
+        Args:
+            spent: called with the seconds that each group takes.
+        """
+        before = None
+        start = 0
+        while start < len(cues):
+            stop = _end_of_group(cues, start)
+            frames = yield from take(stream, stop - start)
+            began = time.perf_counter()
+            follows = start > 0 and cues.frames[start] == cues.frames[start - 1] + 1
+            drawn = self._draw(frames, cues[start:stop], before if follows else None, start)
+            spent(time.perf_counter() - began)
+            before = frames[-1].source
+            del frames  # so that each is freed when the next stage is done with it
+            while drawn:
+                yield drawn.pop(0)
+            start = stop
+        yield from stream
+
+    def _draw(
+        self, frames: Sequence[Frame], cues: Cues, before: np.ndarray | None, first: int
+    ) -> list[Frame]:
+        """Draw into neighbouring frames.
+
+        Args:
+            before: the frame before the first. The parts of the scene continue from it without a jump.
+            first: number of the first frame in the stream.
+        """
+        visible = [i for i, frame in enumerate(frames) if cues.strength[i] and frame.mask.any()]
+        if not visible:
+            return list(frames)
+        numbers = range(visible[0], visible[-1] + 1)
+        pictures = [self._resized(frames[i].source) for i in numbers]
+        lead = [] if before is None or numbers.start else [self._resized(before)]
+        parsed = parse_along([*lead, *pictures], first + numbers.start - len(lead))
+        cues = cues.turned(self.region_size)
+        layouts = [cues.layouts[i] if cues.layouts else None for i in range(len(frames))]
+        with one_thread(), ThreadPoolExecutor(self.threads) as pool:
+            scenes = zip(numbers, pictures, islice(parsed, len(lead), None), strict=True)
+            drawings = {
+                i: pool.submit(self._draw_frame, frames[i], picture, parts, cues[[i]], layouts[i])
+                for i, picture, parts in scenes
+                if i in visible
+            }
+        return [drawings[i].result() if i in drawings else frame for i, frame in enumerate(frames)]
+
+    def _draw_frame(
+        self,
+        frame: Frame,
+        picture: np.ndarray,
+        parts: np.ndarray,
+        cue: Cues,
+        layout: ShotLayout | None,
+    ) -> Frame:
+        recipe = self.recipe
+        strength = float(cue.strength[0])
+        takes = [
+            Take(effect, self.settings[effect.name], amount, self._moments(cue, column, effect.strikes))
+            for column, effect in cue.effects.items()
+            if (amount := strength * float(cue.shares[0, column])) >= SMALLEST_AMOUNT
+        ]
+        if not takes:
+            return frame
+        mask = self._resized(frame.mask)
+        drawn = draw_effects(
+            picture, parts, mask, takes, seed=recipe.seed, spread=recipe.region.spread, layout=layout
+        )
+        if drawn.shape != frame.source.shape:
+            drawn = _add_enlarged_change(frame.source, picture, drawn)
+        return replace(frame, edited=blend(frame.source, drawn, opacity(strength, frame.mask, recipe)))
+
+    def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
+        """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
+        count = self.recipe.effect.exposures
+        delays = SHUTTER * float(cue.durations[0]) * (np.arange(count) - (count - 1) / 2) / count
+        region_height = round(self.scale * self.region_size[0])
+        velocity = cue.velocities[column]
+        return [
+            Moment(
+                time=float(cue.times[0]) + delay,
+                moved=_pair(region_height * (cue.positions[0, column] + delay * velocity)),
+                heading=_pair(velocity),
+                strike=int(cue.onsets[0]) if strikes else 0,
+                age=float(cue.ages[0]) + delay,
+                camera=_pair(self.size[0] * cue.camera[0]),
+                camera_since_onset=_pair(self.size[0] * cue.camera_since_onset[0]),
+                decay=float(cue.decay[0]),
+            )
+            for delay in delays.tolist()
+        ]
+
+    def _resized(self, picture: np.ndarray) -> np.ndarray:
+        height, width = self.size
+        return shrink(picture, (width, height))
+
+
+def region_size(
+    bounds: Sequence[Box | None], frame_size: tuple[int, int], config: RegionConfig
+) -> tuple[int, int]:
+    """Return the height and width of a padded box that holds the mask of any one frame."""
+    boxes = [box for box in bounds if box is not None]
+    if config.spread or not boxes:
+        return frame_size
+    largest = Box(0, 0, max(box.width for box in boxes), max(box.height for box in boxes))
+    padded = roi_box(largest, frame_size, pad=config.pad, min_size=SHORTEST_SIDE)
+    return padded.height, padded.width
+
+
+def opacity(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
+    """Return how much of a drawn frame to show at each pixel, ``float32 [H, W]``.
+
+    The mask makes the soft edge, unless effects may spread. An effect fades in from silence.
+    """
+    faded = np.float32(min(1.0, strength / FADE_IN))
+    if recipe.region.spread and mask.any():
+        return np.broadcast_to(faded, mask.shape)
+    return mask if faded == 1 else faded * mask
+
+
+def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:
+    """Cross-fade from a frame to its edit. Where the weight is 0, the bytes are the source's.
+
+    Shape:
+        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``weight``: ``float32 [H, W]`` in [0, 1].
+    """
+    if weight.min() >= 1:
+        return edited
+    return cv2.blendLinear(edited, source, weight, 1 - weight)
+
+
+def _end_of_group(cues: Cues, start: int) -> int:
+    """Return one past the next frame that the parser looks at, or that the following one is no neighbour of."""
+    stop = min(len(cues), start + KEYFRAME_STEP - start % KEYFRAME_STEP)
+    gaps = np.flatnonzero(np.diff(cues.frames[start:stop]) != 1)
+    return start + 1 + int(gaps[0]) if len(gaps) else stop
+
+
+def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
+    change = cv2.subtract(after, before, dtype=cv2.CV_16S)
+    change = cv2.resize(change, frame.shape[1::-1], interpolation=cv2.INTER_CUBIC)
+    return cv2.add(frame, change, dtype=cv2.CV_8U)
+
+
+def _pair(values: np.ndarray) -> tuple[float, float]:
+    right, down = values.tolist()
+    return right, down

@@ -1,0 +1,29 @@
+"""Give each effect those of the user's settings that it declares."""
+
+from collections.abc import Iterable, Mapping
+
+from soundini.config.section import Section, settings_from, suggest
+from soundini.effects.registry import all_effects
+from soundini.errors import ConfigError
+from soundini.kit.effect import Effect
+
+
+def effect_settings(effects: Iterable[Effect], given: Mapping[str, object]) -> dict[str, Section]:
+    """Return the settings of effects by their names.
+
+    Raises:
+        ConfigError: no installed effect has one of the settings, or a value is wrong.
+    """
+    known = sorted({name for one in all_effects().values() for name in one.settings.model_fields})
+    for name in given.keys() - set(known):
+        raise ConfigError(
+            "no effect has a setting {name!r}; {suggest}", name=name, suggest=suggest(name, known)
+        )
+    chosen = {}
+    for effect in effects:
+        own = {name: given[name] for name in given.keys() & effect.settings.model_fields.keys()}
+        try:
+            chosen[effect.name] = settings_from(own, effect.settings)
+        except ConfigError as error:
+            raise ConfigError("effect.settings.{why}", why=error) from None
+    return chosen

@@ -1,0 +1,35 @@
+"""The stream of frames that passes through an edit, with the events of earlier stages between them."""
+
+from collections.abc import Generator, Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from soundini.events import EditEvent
+
+
+@dataclass(frozen=True, eq=False)
+class Frame:
+    """A frame on its way through the pass of one sound.
+
+    Shape:
+        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``: ``float32 [H, W]`` in [0, 1].
+    """
+
+    source: np.ndarray
+    mask: np.ndarray
+    edited: np.ndarray
+
+
+Stream = Iterator[Frame | EditEvent]
+
+
+def take(stream: Stream, count: int) -> Generator[EditEvent, None, list[Frame]]:
+    """Take the next frames, and pass on the events between them."""
+    frames: list[Frame] = []
+    while len(frames) < count and (item := next(stream, None)) is not None:
+        if isinstance(item, Frame):
+            frames.append(item)
+        else:
+            yield item
+    return frames

@@ -1,0 +1,91 @@
+"""Load no more of a model pack than an edit needs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
+from soundini.errors import needing_torch
+from soundini.hearing.listener import Listener
+from soundini.packs.config import EMBEDDED
+from soundini.packs.files import CLIP, Pack, clip_file, embedded_pack
+from soundini.request.edit import EditRequest, is_sampled
+
+
+def load_models(request: EditRequest) -> Pack:
+    """Load the models of an edit. Drawing with the embedded ones needs no torch."""
+    compute = request.recipe.compute
+    encoder = request.recipe.joint.sound_encoder
+    samples = _samples(request)
+    is_plain = compute.device in ("auto", "cpu") and encoder == "auto"
+    if request.models == EMBEDDED and not samples and is_plain:
+        return embedded_pack()
+    with needing_torch():
+        from soundini.compute import check_sampling, pick_device, pick_dtype
+        from soundini.packs.loading import load_encoders, load_pack
+
+        device = pick_device(compute.device)
+        chosen = {"device": device, "flow": compute.flow, "sound_encoder": encoder}
+        if not samples:
+            return load_encoders(request.models, **chosen)
+        check_sampling(device)
+        pack = load_pack(request.models, dtype=pick_dtype(compute.dtype, device), **chosen)
+    if request.recipe.guidance.gradient == "secondary":
+        _ = pack.secondary  # raises now if it is missing
+    return pack
+
+
+def load_listener(models: str) -> Listener | None:
+    """Load what a pack tells the kinds of sound apart with, if it has words for them."""
+    if models == EMBEDDED:
+        return embedded_pack().listener
+    with needing_torch():
+        from soundini.packs.loading import load_encoders
+
+        return load_encoders(models).listener
+
+
+def suffices(pack: Pack, request: EditRequest) -> bool:
+    """Return whether a pack that was loaded for the same models can do an edit."""
+    return pack.has_prior or not _samples(request)
+
+
+def _samples(request: EditRequest) -> bool:
+    return any(is_sampled(recipe, request.models) for recipe in request.recipes)
+
+
+def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
+    """Return the sha256 of every weight file that the recipes use."""
+    others: dict[str, Path] = {}
+    for recipe in recipes:
+        if recipe.guidance.words and not pack.reads_texts:
+            others[CLIP] = clip_file()
+        if pack.has_prior:
+            from soundini.sampling.methods import extra_weights
+
+            others |= extra_weights(pack.with_prior(), recipe)
+    return pack.weight_hashes() | {name: pack.hash_of(path) for name, path in others.items()}
+
+
+class ModelCache:
+    """Caches model packs, each on its device and in its dtype.
+
+    Args:
+        only_last: cache only the last pack, to save memory.
+    """
+
+    def __init__(self, *, only_last: bool = False) -> None:
+        self._only_last = only_last
+        self._packs: dict[tuple[str, ComputeConfig, JointConfig], Pack] = {}
+
+    def open(self, request: EditRequest) -> Pack:
+        """Return the models of an edit, and load them if needed."""
+        # neither the memory bound nor the chunk changes what is loaded
+        compute = request.recipe.compute.model_copy(update={"memory": "", "chunk": 0})
+        key = request.models, compute, request.recipe.joint
+        pack = self._packs.get(key)
+        if pack is None or not suffices(pack, request):
+            if self._only_last:
+                self._packs.clear()
+            self._packs[key] = load_models(request)
+        return self._packs[key]

@@ -1,0 +1,33 @@
+"""Store the cue sheets of a job, so that a resumed edit goes on as it began."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from soundini.cues.layouts import pack_layouts, unpack_layouts
+from soundini.cues.sheet import BY_FRAME, Cues
+from soundini.jobs.sealed import read_sealed, write_sealed
+
+_ARRAYS = ("velocities", *BY_FRAME)
+
+
+def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
+    """Return the cue sheet that a job holds for one of its passes. If it is missing or damaged, write this one first."""
+    path = folder / f"cues-{number}.safetensors"
+    with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
+        arrays, facts = read_sealed(path) or ({}, {})
+        fields = {name: arrays[name] for name in _ARRAYS}
+        layouts = unpack_layouts(arrays, facts) if facts["has_layouts"] else ()
+        if all(len(fields[name]) == len(cues) for name in BY_FRAME):
+            return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
+    with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
+        # Releases 0.3.2 to 0.4.0 stored only the layouts.
+        layouts = unpack_layouts(*(read_sealed(folder / f"places-{number}.safetensors") or ({}, {})))
+        if len(layouts) == len(cues):
+            cues = replace(cues, layouts=layouts)
+    arrays, facts = pack_layouts([cues.layouts[i] for i in range(len(cues.layouts))])
+    arrays |= {name: getattr(cues, name) for name in _ARRAYS}
+    write_sealed(path, arrays, {**facts, "names": cues.names, "has_layouts": bool(cues.layouts)})
+    return cues

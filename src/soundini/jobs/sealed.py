@@ -1,0 +1,51 @@
+"""Files of arrays and JSON values that carry their own hash."""
+
+import hashlib
+import json
+import stat
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from safetensors import SafetensorError, safe_open
+from safetensors.numpy import save
+
+from soundini.files import write_durably
+
+
+def write_sealed(path: Path, arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> None:
+    stored = {name: np.ascontiguousarray(array) for name, array in arrays.items()}
+    text = json.dumps(facts)
+    write_durably(path, save(stored, metadata={"facts": text, "sha256": _digest(stored, text)}))
+
+
+def read_sealed(path: Path) -> tuple[dict[str, np.ndarray], dict[str, Any]] | None:
+    """Read what :func:`write_sealed` wrote, or return None if the file is damaged or another program's.
+
+    Raises:
+        FileNotFoundError: the file does not exist.
+    """
+    if not stat.S_ISREG(path.lstat().st_mode):
+        return None
+    try:
+        with safe_open(path, "np") as file:
+            seal = file.metadata() or {}
+            arrays = {name: file.get_tensor(name).copy() for name in file.keys()}  # noqa: SIM118 -- no mapping
+        text = seal.get("facts", "")
+        facts = json.loads(text) if seal.get("sha256") == _digest(arrays, text) else None
+    except FileNotFoundError:
+        raise
+    except (SafetensorError, OSError, AttributeError, TypeError, ValueError, RecursionError):
+        return None
+    return (arrays, facts) if isinstance(facts, dict) else None
+
+
+def _digest(arrays: Mapping[str, np.ndarray], text: str) -> str:
+    digest = hashlib.sha256(text.encode())
+    for name in sorted(arrays):
+        array = arrays[name]
+        # Stored files name their types as torch does.
+        digest.update(f"\n{name} torch.{array.dtype} {list(array.shape)}\n".encode())
+        digest.update(array.tobytes())
+    return digest.hexdigest()

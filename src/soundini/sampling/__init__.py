@@ -1,0 +1,1 @@
+"""Sample frames by guided diffusion: the paper's method, and the baselines."""

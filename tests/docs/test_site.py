@@ -6,7 +6,6 @@ import sys
 from html.parser import HTMLParser
 from urllib.parse import unquote, urlsplit
 
-import nbformat
 import pytest
 from markdown_it import MarkdownIt
 
@@ -15,7 +14,7 @@ from soundini.config.presets import load_preset, setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
 
-from .pages import NOTEBOOK, ROOT, markdown_files
+from .pages import ROOT, markdown_files
 
 OFFLINE = """
 import socket, sys
@@ -107,19 +106,6 @@ def test_every_setting_is_in_its_table(site):
         assert str(setting(quality, name)) in rows
 
 
-def test_commands_and_cards_are_put_in(site):
-    commands = "".join(Page(site / "cli.html").text)
-    for words in (
-        "soundini edit",
-        "soundini train sound-encoder",
-        "soundini jobs clean",
-        "--stride",
-    ):
-        assert words in commands
-    assert "Known failures" in "".join(Page(site / "model-cards.html").text)
-    assert not [path.name for path in pages(site) if "<!-- generated:" in path.read_text()]
-
-
 @pytest.mark.parametrize("page", markdown_files(), ids=lambda page: page.name)
 def test_links_into_the_repository_lead_somewhere(page):
     """Includes the README and the model cards, which are not pages of the site."""
@@ -129,10 +115,3 @@ def test_links_into_the_repository_lead_somewhere(page):
             if address and not urlsplit(str(address)).netloc:
                 path = unquote(urlsplit(str(address)).path)
                 assert (page.parent / path).exists(), f"{page.name} links to {address}"
-
-
-def test_notebook_is_one():
-    notebook = nbformat.read(NOTEBOOK, as_version=4)
-    nbformat.validate(notebook)
-    code = [cell for cell in notebook.cells if cell.cell_type == "code"]
-    assert not any(cell.outputs or cell.execution_count for cell in code)

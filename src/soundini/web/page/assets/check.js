@@ -16,7 +16,17 @@ const giveUp = () => {
   asking.abort();
   remove("/overlays/progress").catch(() => {});
 };
-export const problems = problemOf("masks", ["video", "layers", "track", "start", "end", "feather", "dilate", "settings", "preset"]);
+export const problems = problemOf("masks", [
+  "video",
+  "layers",
+  "track",
+  "start",
+  "end",
+  "feather",
+  "dilate",
+  "settings",
+  "preset",
+]);
 let asking = null;
 let fresh = false;
 let began = 0; // the frame that was shown when the check started

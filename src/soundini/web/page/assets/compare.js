@@ -20,9 +20,15 @@ const inOrder = (one, other) => strengthOf(one) - strengthOf(other) || one.form.
 // Differences by which the pictures of a sheet may be labelled.
 const DIFFERENCES = {
   sound: (job) => job.label.split(" + ").at(-1),
-  heard_as: ({ form }) => soundsOf(form).map(({ heard_as: name }) => (name ? soundName(name) : text("heard.as_heard"))).join(", "),
+  heard_as: ({ form }) =>
+    soundsOf(form)
+      .map(({ heard_as: name }) => (name ? soundName(name) : text("heard.as_heard")))
+      .join(", "),
   preset: ({ form }) => textOr(`preset.${form.preset}`, form.preset),
-  strength: ({ form }) => soundsOf(form).map(({ strength }) => `× ${strength}`).join(", "),
+  strength: ({ form }) =>
+    soundsOf(form)
+      .map(({ strength }) => `× ${strength}`)
+      .join(", "),
   seed: ({ form }) => text("jobs.seed", { seed: form.seed }),
 };
 
@@ -30,11 +36,29 @@ const DIFFERENCES = {
 const compare = async (kind) => {
   const forms = [];
   for (const { seed = draft.seed, ...changes } of KINDS[kind](draft))
-    forms.push({ ...(await wholeForm("frame", changes)), seed, ...(draft.method === "soundini" ? { method: "drawn" } : {}) });
+    forms.push({
+      ...(await wholeForm("frame", changes)),
+      seed,
+      ...(draft.method === "soundini" ? { method: "drawn" } : {}),
+    });
   await submit(forms);
 };
-const option = (kind) => make("button", { type: "button", class: "small", onclick: () => compare(kind).catch((error) => complain(error.field || "settings", error.message)) }, text(`result.${kind}`));
-export const element = make("section", { class: "compare row", "aria-label": text("result.compare") }, make("span", { class: "hint" }, text("result.compare")), ...Object.keys(KINDS).map(option));
+const option = (kind) =>
+  make(
+    "button",
+    {
+      type: "button",
+      class: "small",
+      onclick: () => compare(kind).catch((error) => complain(error.field || "settings", error.message)),
+    },
+    text(`result.${kind}`),
+  );
+export const element = make(
+  "section",
+  { class: "compare row", "aria-label": text("result.compare") },
+  make("span", { class: "hint" }, text("result.compare")),
+  ...Object.keys(KINDS).map(option),
+);
 const appear = () => (element.hidden = !draft.video || !draft.sound);
 watch(["video", "sound"], appear);
 export const start = appear;
@@ -43,7 +67,9 @@ export const start = appear;
 const take = (job) => {
   const { form } = job;
   const sounds = soundsOf(form);
-  const isOther = draft.video?.id !== form.video || String(soundRows().map(({ sound }) => sound.id)) !== String(sounds.map(({ sound }) => sound));
+  const isOther =
+    draft.video?.id !== form.video ||
+    String(soundRows().map(({ sound }) => sound.id)) !== String(sounds.map(({ sound }) => sound));
   if (isOther) return restoreForm(form);
   const { heard_as: heardAs, strength } = sounds[draft.row];
   return change({ heardAs, strength, seed: form.seed });
@@ -52,19 +78,30 @@ const figure = (job) => {
   const picture = make("img", { alt: "" });
   const badge = make("span", { class: "badge" });
   const words = make("span", { class: "figure-words" });
-  return { element: make("button", { type: "button", class: "figure", onclick: () => take(job) }, picture, badge, words), picture, badge, words };
+  return {
+    element: make("button", { type: "button", class: "figure", onclick: () => take(job) }, picture, badge, words),
+    picture,
+    badge,
+    words,
+  };
 };
 const figures = new Map();
 const grid = make("div", { class: "sheet" });
 const hint = make("p", { class: "hint", role: "status" });
 let busy = [];
-const stop = make("button", { type: "button", onclick: () => cancel(...busy.map(({ id }) => id)) }, text("action.cancel"));
+const stop = make(
+  "button",
+  { type: "button", onclick: () => cancel(...busy.map(({ id }) => id)) },
+  text("action.cancel"),
+);
 const foot = make("div", { class: "working" }, hint, stop);
 
 export const showSheet = (root, sheet) => {
   if (grid.parentElement !== root) root.replaceChildren(grid, foot);
   const jobs = sheet.toReversed().sort(inOrder);
-  const apart = Object.keys(DIFFERENCES).filter((name) => new Set(jobs.map(({ form }) => String(soundsOf(form).map((one) => one[name])))).size > 1);
+  const apart = Object.keys(DIFFERENCES).filter(
+    (name) => new Set(jobs.map(({ form }) => String(soundsOf(form).map((one) => one[name])))).size > 1,
+  );
   for (const job of jobs) if (!figures.has(job.id)) figures.set(job.id, figure(job));
   const shown = jobs.map((job) => {
     const { element, picture, badge, words } = figures.get(job.id);
@@ -73,11 +110,15 @@ export const showSheet = (root, sheet) => {
     element.dataset.state = job.state;
     badge.hidden = job.state === "done";
     badge.className = `badge is-${job.state}`;
-    badge.textContent = job.state === "running" && job.step ? `${Math.floor((100 * job.step) / job.steps)} %` : text(`state.${job.state}`);
+    badge.textContent =
+      job.state === "running" && job.step
+        ? `${Math.floor((100 * job.step) / job.steps)} %`
+        : text(`state.${job.state}`);
     words.textContent = apart.map((name) => DIFFERENCES[name](job)).join(" · ") || job.label;
     return element;
   });
-  if (shown.some((element, place) => grid.children[place] !== element) || grid.children.length !== shown.length) grid.replaceChildren(...shown);
+  if (shown.some((element, place) => grid.children[place] !== element) || grid.children.length !== shown.length)
+    grid.replaceChildren(...shown);
   busy = jobs.filter((job) => BUSY.includes(job.state));
   hint.textContent = sentence(jobs.find(({ error }) => error)?.error ?? "") || text("result.pick");
   stop.hidden = !busy.length;

@@ -64,7 +64,8 @@ const SOUNDS = {
   sea: "M2 10c3 0 3-3 6-3s3 3 6 3 3-3 6-3h2M2 16c3 0 3-3 6-3s3 3 6 3 3-3 6-3h2",
   river: "M9 3c-4 4 4 6 0 10s1 6-1 8M15 3c-4 4 4 6 0 10s1 6-1 8",
   snow_wind: "M12 3v18M4 7.500l16 9M20 7.500l-16 9M9 4.500l3 2.500 3-2.500M9 19.500l3-2.500 3 2.500",
-  underwater: "M8 18a3 3 0 1 0 0-6 3 3 0 0 0 0 6zM16 11a2.500 2.500 0 1 0 0-5 2.500 2.500 0 0 0 0 5zM17 20a1.500 1.500 0 1 0 0-3 1.500 1.500 0 0 0 0 3z",
+  underwater:
+    "M8 18a3 3 0 1 0 0-6 3 3 0 0 0 0 6zM16 11a2.500 2.500 0 1 0 0-5 2.500 2.500 0 0 0 0 5zM17 20a1.500 1.500 0 1 0 0-3 1.500 1.500 0 0 0 0 3z",
 };
 export const soundIcon = (name) => icon(SOUNDS[name] ?? ICONS.sound);
 export const soundName = (name) => textOr(`class.${name}`, name);

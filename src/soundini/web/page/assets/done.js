@@ -12,11 +12,21 @@ let running = null;
 const can = () => "Notification" in window && isSecureContext && Notification.permission !== "denied";
 const wished = () => can() && Notification.permission === "granted" && localStorage.getItem(WISHED) === "yes";
 export const bell = () => {
-  const button = make("button", { type: "button", class: "tool", title: text("result.notify"), "aria-label": text("result.notify"), onclick: async () => {
-    const wants = !wished() && (await Notification.requestPermission()) === "granted";
-    localStorage.setItem(WISHED, wants ? "yes" : "no");
-    button.setAttribute("aria-pressed", String(wants));
-  } }, icon(ICONS.bell));
+  const button = make(
+    "button",
+    {
+      type: "button",
+      class: "tool",
+      title: text("result.notify"),
+      "aria-label": text("result.notify"),
+      onclick: async () => {
+        const wants = !wished() && (await Notification.requestPermission()) === "granted";
+        localStorage.setItem(WISHED, wants ? "yes" : "no");
+        button.setAttribute("aria-pressed", String(wants));
+      },
+    },
+    icon(ICONS.bell),
+  );
   button.setAttribute("aria-pressed", String(wished()));
   return can() ? button : make("span", { hidden: true });
 };
@@ -49,15 +59,26 @@ export const share = (job, one) => {
   const [type, name] = one ? ["image/png", `${fileNameOf(job)}.png`] : ["video/mp4", `${fileNameOf(job)}.mp4`];
   if (!touch.matches || !navigator.canShare?.({ files: [new File([""], name, { type })] })) return "";
   let file = null;
-  const button = make("button", { type: "button", class: "share", onclick: async () => {
-    button.disabled = true;
-    try {
-      file ??= new File([await (await fetch(one ? url.picture(job.id) : url.download(job.id))).blob()], name, { type });
-      await navigator.share({ files: [file] });
-    } catch {
-      // cancelled, or the download took so long that the browser needs another press
-    }
-    button.disabled = false;
-  } }, icon(ICONS.share), make("span", {}, text("result.share")));
+  const button = make(
+    "button",
+    {
+      type: "button",
+      class: "share",
+      onclick: async () => {
+        button.disabled = true;
+        try {
+          file ??= new File([await (await fetch(one ? url.picture(job.id) : url.download(job.id))).blob()], name, {
+            type,
+          });
+          await navigator.share({ files: [file] });
+        } catch {
+          // cancelled, or the download took so long that the browser needs another press
+        }
+        button.disabled = false;
+      },
+    },
+    icon(ICONS.share),
+    make("span", {}, text("result.share")),
+  );
   return button;
 };

@@ -3,7 +3,20 @@ import { post, Problem, url } from "./api.js";
 import { draft, facts, formOf, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
-import { away, BUSY, cancel, fileNameOf, find, jobs, phase, refresh, resume, stopping, submit, watchJobs } from "./jobs.js";
+import {
+  away,
+  BUSY,
+  cancel,
+  fileNameOf,
+  find,
+  jobs,
+  phase,
+  refresh,
+  resume,
+  stopping,
+  submit,
+  watchJobs,
+} from "./jobs.js";
 import { wholeForm } from "./layers.js";
 import { arrived } from "./media.js";
 import { complain } from "./problems.js";
@@ -23,9 +36,19 @@ let asked = null; // a kind that could not be requested, because the server did 
 const prices = {};
 const item = (kind) => {
   prices[kind] = make("span", { class: "price" });
-  return make("button", { type: "button", "data-kind": kind, onclick: () => take(kind) }, make("span", {}, text(`save.${kind}`)), prices[kind]);
+  return make(
+    "button",
+    { type: "button", "data-kind": kind, onclick: () => take(kind) },
+    make("span", {}, text(`save.${kind}`)),
+    prices[kind],
+  );
 };
-const menu = make("details", { class: "menu" }, make("summary", { class: "button strong" }, icon(ICONS.download), make("span", {}, text("result.download"))), make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)));
+const menu = make(
+  "details",
+  { class: "menu" },
+  make("summary", { class: "button strong" }, icon(ICONS.download), make("span", {}, text("result.download"))),
+  make("div", { class: "menu-items" }, ...Object.keys(KINDS).map(item)),
+);
 const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
 const words = make("span", { role: "status" });
 const stop = make("button", { type: "button", class: "small" });
@@ -45,7 +68,11 @@ menu.addEventListener("keydown", (event) => {
   menu.firstChild.focus();
 });
 
-const save = (job, kind) => make("a", { href: KINDS[kind].address(job.id), download: kind === "picture" ? `${fileNameOf(job)}.png` : "" }).click();
+const save = (job, kind) =>
+  make("a", {
+    href: KINDS[kind].address(job.id),
+    download: kind === "picture" ? `${fileNameOf(job)}.png` : "",
+  }).click();
 const missing = () => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
@@ -53,7 +80,8 @@ const missing = () => {
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
 };
 const plain = (value) => JSON.stringify(value === undefined || value?.length === 0 ? null : value);
-const isSame = (form, other) => Object.keys({ ...form, ...other }).every((name) => plain(form[name]) === plain(other[name]));
+const isSame = (form, other) =>
+  Object.keys({ ...form, ...other }).every((name) => plain(form[name]) === plain(other[name]));
 const take = async (kind) => {
   menu.open = false;
   refuse("");
@@ -63,7 +91,19 @@ const take = async (kind) => {
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
     const form = { ...(await wholeForm(scope)), layer };
-    const made = jobs.find((job) => job.state === "done" && isSame(job.form, { whole_frame: false, box: null, ellipse: null, region: null, track: null, masks: [], ...form }));
+    const made = jobs.find(
+      (job) =>
+        job.state === "done" &&
+        isSame(job.form, {
+          whole_frame: false,
+          box: null,
+          ellipse: null,
+          region: null,
+          track: null,
+          masks: [],
+          ...form,
+        }),
+    );
     if (made) return save(made, kind);
     const [id] = await submit([form]);
     awaited.set(id, kind);
@@ -88,7 +128,8 @@ const show = () => {
     if (job && BUSY.includes(job.state)) continue;
     awaited.delete(id);
     if (job?.state === "done") save(job, kind);
-    if (job?.state === "failed") complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
+    if (job?.state === "failed")
+      complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
   }
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
   const busy = made.find(({ state }) => state === "running") ?? made.find(({ state }) => state === "queued");

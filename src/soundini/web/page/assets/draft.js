@@ -70,9 +70,12 @@ export const put = (fields) => {
 };
 // Change fields with an entry in the history. `joined` adds them to the entry before.
 export const change = (fields, joined = false) => {
-  const differs = (name) => draft[name] !== fields[name] && JSON.stringify(draft[name]) !== JSON.stringify(fields[name]);
+  const differs = (name) =>
+    draft[name] !== fields[name] && JSON.stringify(draft[name]) !== JSON.stringify(fields[name]);
   const names = Object.keys(fields).filter((name) => differs(name) && name !== "frame" && name !== "waiting");
-  const before = Object.fromEntries([...names, ...(names.includes("video") ? ["frame"] : [])].map((name) => [name, draft[name]]));
+  const before = Object.fromEntries(
+    [...names, ...(names.includes("video") ? ["frame"] : [])].map((name) => [name, draft[name]]),
+  );
   const last = past.at(-1);
   const now = Date.now();
   const slides = last && last.names === names.join() && !names.includes("layers") && now - last.time < TOGETHER;
@@ -87,7 +90,11 @@ export const change = (fields, joined = false) => {
 const step = (from, to) => () => {
   const last = from.pop();
   if (!last) return;
-  to.push({ ...last, before: Object.fromEntries(Object.keys(last.before).map((name) => [name, draft[name]])), time: 0 });
+  to.push({
+    ...last,
+    before: Object.fromEntries(Object.keys(last.before).map((name) => [name, draft[name]])),
+    time: 0,
+  });
   put(last.before);
 };
 export const undo = step(past, undone);
@@ -107,7 +114,10 @@ export const openRow = (place) => {
 };
 export const dropRow = (place) => {
   const all = rows();
-  change({ others: all.filter((row, i) => i !== place && i !== draft.row), row: draft.row - (place < draft.row ? 1 : 0) });
+  change({
+    others: all.filter((row, i) => i !== place && i !== draft.row),
+    row: draft.row - (place < draft.row ? 1 : 0),
+  });
 };
 
 export const facts = () => draft.video?.facts ?? null;
@@ -119,10 +129,15 @@ export const frameAt = (time) => {
   const known = facts();
   return known ? Math.min(known.frames - 1, Math.max(0, Math.round(time * known.frame_rate))) : 0;
 };
-export const lastFrame = () => (facts() ? Math.max(frameAt(partStart()), Math.ceil(partEnd() * facts().frame_rate - 0.001) - 1) : 0);
+export const lastFrame = () =>
+  facts() ? Math.max(frameAt(partStart()), Math.ceil(partEnd() * facts().frame_rate - 0.001) - 1) : 0;
 
 export const POINTS = "sound.envelope_points";
-const lines = () => draft.settings.split("\n").map((line) => line.trim()).filter(Boolean);
+const lines = () =>
+  draft.settings
+    .split("\n")
+    .map((line) => line.trim())
+    .filter(Boolean);
 
 export const soundSettings = ({ loop, offset, points }) => [
   ...(loop ? ["sound.loop=true"] : []),
@@ -158,19 +173,39 @@ const bound = (moment, rate) => {
   return moment.endsWith("s") ? Number(moment.slice(0, -1)) : Number(moment) / rate;
 };
 
-const setIn = (settings, name) => settings.filter((line) => line.startsWith(`${name}=`)).at(-1)?.slice(name.length + 1).replaceAll('"', "");
+const setIn = (settings, name) =>
+  settings
+    .filter((line) => line.startsWith(`${name}=`))
+    .at(-1)
+    ?.slice(name.length + 1)
+    .replaceAll('"', "");
 // Convert a form, or one of its further sounds, to the fields of a row. Shapes become layers.
 const rowFields = (form, first, known) => {
   const shapes = [];
   if (known && form.box) {
     const [left, top, wide, high] = form.box;
-    shapes.push({ tool: "box", width: 0, points: [[left * known.width, top * known.height], [(left + wide) * known.width, (top + high) * known.height]] });
+    shapes.push({
+      tool: "box",
+      width: 0,
+      points: [
+        [left * known.width, top * known.height],
+        [(left + wide) * known.width, (top + high) * known.height],
+      ],
+    });
   }
   if (known && form.ellipse) {
     const [x, y, across, down] = form.ellipse;
-    shapes.push({ tool: "ellipse", width: 0, points: [[(x - across) * known.width, (y - down) * known.height], [(x + across) * known.width, (y + down) * known.height]] });
+    shapes.push({
+      tool: "ellipse",
+      width: 0,
+      points: [
+        [(x - across) * known.width, (y - down) * known.height],
+        [(x + across) * known.width, (y + down) * known.height],
+      ],
+    });
   }
-  for (const name of form.region?.split(",") ?? []) shapes.push({ tool: "part", name: name.trim().toLowerCase(), frame: first });
+  for (const name of form.region?.split(",") ?? [])
+    shapes.push({ tool: "part", name: name.trim().toLowerCase(), frame: first });
   const layers = form.masks.map(({ frame, file }) => ({ frame, base: file, items: shapes }));
   if (!layers.length && shapes.length) layers.push({ frame: first, base: null, items: shapes });
   return {
@@ -181,7 +216,10 @@ const rowFields = (form, first, known) => {
     heardAs: form.heard_as,
     loop: setIn(form.settings, "sound.loop") === "true",
     offset: Number(setIn(form.settings, "sound.offset") ?? 0),
-    points: (setIn(form.settings, POINTS) || "").split(",").filter(Boolean).map((point) => point.split("s:").map(Number)),
+    points: (setIn(form.settings, POINTS) || "")
+      .split(",")
+      .filter(Boolean)
+      .map((point) => point.split("s:").map(Number)),
   };
 };
 // Convert a form to the fields of a draft. Its sounds have no labels yet.
@@ -204,6 +242,8 @@ export const fieldsOf = (form, known) => {
     seed: form.seed,
     method: form.method,
     words: "",
-    settings: form.settings.filter((line) => !/^(output\.audio|sound\.(loop|offset|envelope_points))=/.test(line)).join("\n"),
+    settings: form.settings
+      .filter((line) => !/^(output\.audio|sound\.(loop|offset|envelope_points))=/.test(line))
+      .join("\n"),
   };
 };

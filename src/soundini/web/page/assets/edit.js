@@ -82,7 +82,9 @@ export const drawFrom = async (frame) => {
 const isEnough = (frame) => {
   const next = missingFrom(frame);
   if (next > lastFrame()) return true;
-  return Boolean(stream?.rate) && (lastFrame() + 1 - next) / stream.rate <= (lastFrame() + 1 - frame) / facts().frame_rate;
+  return (
+    Boolean(stream?.rate) && (lastFrame() + 1 - next) / stream.rate <= (lastFrame() + 1 - frame) / facts().frame_rate
+  );
 };
 // Wait until the edit can be played from a frame on.
 export const enough = (frame) =>

@@ -7,13 +7,26 @@ import { offer } from "./toast.js";
 
 const list = make("ul", { class: "jobs" });
 const none = make("p", { class: "hint" }, text("jobs.none"));
-export const element = make("section", { class: "panel gallery", "aria-label": text("step_jobs") }, make("h2", {}, text("step_jobs")), none, list);
+export const element = make(
+  "section",
+  { class: "panel gallery", "aria-label": text("step_jobs") },
+  make("h2", {}, text("step_jobs")),
+  none,
+  list,
+);
 const cards = new Map();
 const clock = new Intl.DateTimeFormat(language, { hour: "2-digit", minute: "2-digit", day: "numeric", month: "short" });
 
 const part = (job, facts) => {
   if (job.scope !== "all") return text(`scope.${job.scope}`);
-  const bound = (moment, other) => (moment === null ? other : moment.endsWith("s") ? Number(moment.slice(0, -1)) : facts ? Number(moment) / facts.frame_rate : 0);
+  const bound = (moment, other) =>
+    moment === null
+      ? other
+      : moment.endsWith("s")
+        ? Number(moment.slice(0, -1))
+        : facts
+          ? Number(moment) / facts.frame_rate
+          : 0;
   if (!facts) return "";
   const [start, end] = [bound(job.form.start, 0), bound(job.form.end, facts.seconds)];
   return text("scope.part", { from: brief(start), to: brief(end) });
@@ -30,8 +43,23 @@ const card = (key) => {
   const badge = make("span", { class: "badge" });
   const name = make("span", { class: "job-name" });
   const facts = make("span", { class: "job-facts" });
-  const open = make("button", { type: "button", class: "job-open", onclick: () => show((sheet().find(({ id }) => id === shown) ?? sheet()[0]).id, sheet().length > 1) }, make("span", { class: "thumb" }, picture, badge), make("span", { class: "job-words" }, name, facts));
-  const field = make("input", { type: "text", class: "job-field", maxlength: "120", hidden: true, "aria-label": text("jobs.name") });
+  const open = make(
+    "button",
+    {
+      type: "button",
+      class: "job-open",
+      onclick: () => show((sheet().find(({ id }) => id === shown) ?? sheet()[0]).id, sheet().length > 1),
+    },
+    make("span", { class: "thumb" }, picture, badge),
+    make("span", { class: "job-words" }, name, facts),
+  );
+  const field = make("input", {
+    type: "text",
+    class: "job-field",
+    maxlength: "120",
+    hidden: true,
+    "aria-label": text("jobs.name"),
+  });
   const close = (keep) => {
     if (field.hidden) return;
     field.hidden = true;
@@ -42,13 +70,24 @@ const card = (key) => {
     if (event.key === "Enter" || event.key === "Escape") close(event.key === "Enter");
   });
   field.addEventListener("blur", () => close(true));
-  const tool = (key, path, work) => make("button", { type: "button", class: "tool", title: text(key), "aria-label": text(key), onclick: work }, icon(path));
+  const tool = (key, path, work) =>
+    make(
+      "button",
+      { type: "button", class: "tool", title: text(key), "aria-label": text(key), onclick: work },
+      icon(path),
+    );
   const edit = tool("jobs.rename", ICONS.rename, () => {
     field.value = sheet()[0].label;
     field.hidden = false;
     field.select();
   });
-  const stop = tool("action.cancel", ICONS.close, () => cancel(...sheet().filter(({ state }) => BUSY.includes(state)).map(({ id }) => id)));
+  const stop = tool("action.cancel", ICONS.close, () =>
+    cancel(
+      ...sheet()
+        .filter(({ state }) => BUSY.includes(state))
+        .map(({ id }) => id),
+    ),
+  );
   const drop = tool("action.delete", ICONS.clear, () => remove(sheet()));
   const element = make("li", { class: "job" }, open, field, make("div", { class: "job-tools" }, stop, edit, drop));
   return { element, picture, badge, name, facts, open, stop, drop };
@@ -56,7 +95,8 @@ const card = (key) => {
 const fill = async (shownCard, sheet) => {
   const works = sheet.filter(({ state }) => BUSY.includes(state));
   const busy = works.length > 0;
-  const job = works.find(({ state }) => state === "running") ?? works[0] ?? sheet.find(({ id }) => id === shown) ?? sheet[0];
+  const job =
+    works.find(({ state }) => state === "running") ?? works[0] ?? sheet.find(({ id }) => id === shown) ?? sheet[0];
   shownCard.name.textContent = titleOf(job);
   shownCard.badge.textContent = stopping.has(job.id) ? text("job.stopping") : text(`state.${job.state}`);
   shownCard.badge.className = `badge is-${job.state}`;
@@ -77,7 +117,10 @@ const fill = async (shownCard, sheet) => {
     shownCard.picture.src = wanted;
   }
   const facts = await factsOf(job.form.video);
-  const one = sheet.length === 1 ? [`× ${job.form.strength}`, text("jobs.seed", { seed: job.form.seed })] : [text("jobs.pictures", { count: sheet.length })];
+  const one =
+    sheet.length === 1
+      ? [`× ${job.form.strength}`, text("jobs.seed", { seed: job.form.seed })]
+      : [text("jobs.pictures", { count: sheet.length })];
   const details = [part(job, facts), ...one, clock.format(new Date(job.created))];
   shownCard.facts.textContent = details.filter(Boolean).join(" · ");
 };
@@ -93,6 +136,9 @@ watchJobs(() => {
     if (!cards.has(key)) cards.set(key, card(key));
     const shownCard = cards.get(key);
     if (list.children[place] !== shownCard.element) list.insertBefore(shownCard.element, list.children[place] ?? null);
-    fill(shownCard, jobs.filter((job) => sheetKey(job) === key));
+    fill(
+      shownCard,
+      jobs.filter((job) => sheetKey(job) === key),
+    );
   });
 });

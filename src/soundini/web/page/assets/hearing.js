@@ -20,29 +20,74 @@ const chips = make("div", { class: "chips", role: "group", "aria-label": text("h
 const unsure = make("p", { class: "warning", hidden: true }, text("heard.unsure"));
 const until = make("span", {});
 const problem = problemOf("heard", ["heardAs", "sound"]);
-const repeat = make("button", { type: "button", class: "small", onclick: () => change({ loop: true }) }, text("look.loop"));
+const repeat = make(
+  "button",
+  { type: "button", class: "small", onclick: () => change({ loop: true }) },
+  text("look.loop"),
+);
 const short = make("p", { class: "warning", hidden: true }, until, repeat);
-const words = make("input", { type: "text", maxlength: "500", placeholder: text("heard.text_info"), "aria-label": text("heard.text") });
+const words = make("input", {
+  type: "text",
+  maxlength: "500",
+  placeholder: text("heard.text_info"),
+  "aria-label": text("heard.text"),
+});
 words.addEventListener("change", () => change({ words: words.value.trim() }));
 const inWords = make("label", { class: "in-words", hidden: true }, make("span", {}, text("heard.text")), words);
 const where = make("span", {});
-const useLoudest = make("button", { type: "button", class: "small", onclick: () => {
-  fresh = true;
-  toLoudest();
-} }, text("heard.use_loudest"));
+const useLoudest = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    onclick: () => {
+      fresh = true;
+      toLoudest();
+    },
+  },
+  text("heard.use_loudest"),
+);
 const silent = make("p", { class: "warning", hidden: true }, where, useLoudest);
-export const element = make("section", { class: "heard", hidden: true, "aria-label": text("heard.title") }, line, silent, chips, unsure, short, inWords, problem);
+export const element = make(
+  "section",
+  { class: "heard", hidden: true, "aria-label": text("heard.title") },
+  line,
+  silent,
+  chips,
+  unsure,
+  short,
+  inWords,
+  problem,
+);
 
 const showChips = () => {
-  const chip = (name, label, shown) => make("button", { type: "button", class: `chip of-${name || "heard"}`, "aria-pressed": String(draft.heardAs === name), onclick: () => change({ heardAs: name }) }, ...(shown ? [shown] : []), make("span", {}, label));
-  chips.replaceChildren(chip("", text("heard.as_heard")), ...classes.map((name) => chip(name, soundName(name), soundIcon(name))));
+  const chip = (name, label, shown) =>
+    make(
+      "button",
+      {
+        type: "button",
+        class: `chip of-${name || "heard"}`,
+        "aria-pressed": String(draft.heardAs === name),
+        onclick: () => change({ heardAs: name }),
+      },
+      ...(shown ? [shown] : []),
+      make("span", {}, label),
+    );
+  chips.replaceChildren(
+    chip("", text("heard.as_heard")),
+    ...classes.map((name) => chip(name, soundName(name), soundIcon(name))),
+  );
   chips.hidden = !classes.length;
 };
 const likeliest = (heard) => Object.entries(heard.mean)[0] ?? ["", 0];
 const show = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = classes.includes(draft.heardAs);
-  said.textContent = meant ? text("heard.now", { name: soundName(draft.heardAs) }) : name ? text("heard.is", { name: soundName(name), share: Math.round(100 * share) }) : "";
+  said.textContent = meant
+    ? text("heard.now", { name: soundName(draft.heardAs) })
+    : name
+      ? text("heard.is", { name: soundName(name), share: Math.round(100 * share) })
+      : "";
   silent.hidden = Math.max(...heard.envelope) > UNSEEN;
   where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const last = heard.peaks.findLastIndex((level) => level > SILENT);
@@ -56,7 +101,9 @@ const show = (heard) => {
 const advise = debounce(async () => {
   const name = draft.heardAs || (kept && likeliest(kept)[0]);
   const needs = draft.sound && name ? await lacking(name) : [];
-  advice.textContent = needs.length ? text("heard.suits", { parts: needs.map((part) => text(`part.${part}`)).join(", ") }) : "";
+  advice.textContent = needs.length
+    ? text("heard.suits", { parts: needs.map((part) => text(`part.${part}`)).join(", ") })
+    : "";
 }, 500);
 
 // Move to a loud moment of a new sound, so that the first picture shows an effect.
@@ -64,7 +111,8 @@ let fresh = true;
 const standWhereLoud = ({ envelope, times }) => {
   if (fresh && draft.frame === frameAt(partStart())) {
     const most = Math.max(...envelope);
-    if (envelope[0] < PALE * most) put({ frame: frameAt(partStart() + times[envelope.findIndex((level) => level > 0.9 * most)]) });
+    if (envelope[0] < PALE * most)
+      put({ frame: frameAt(partStart() + times[envelope.findIndex((level) => level > 0.9 * most)]) });
   }
   fresh = false;
 };

@@ -4,7 +4,18 @@ import { icon, ICONS, make, text } from "./dom.js";
 import { offered, takeBack } from "./toast.js";
 
 const back = () => (offered() > changed() ? takeBack() : undo());
-const button = (name, work) => make("button", { type: "button", class: "tool", title: text(`action.${name}`), "aria-label": text(`action.${name}`), onclick: work }, icon(ICONS[name]));
+const button = (name, work) =>
+  make(
+    "button",
+    {
+      type: "button",
+      class: "tool",
+      title: text(`action.${name}`),
+      "aria-label": text(`action.${name}`),
+      onclick: work,
+    },
+    icon(ICONS[name]),
+  );
 export const undoButton = button("undo", back);
 export const redoButton = button("redo", redo);
 const show = () => {

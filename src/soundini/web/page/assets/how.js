@@ -5,18 +5,38 @@ import { problemOf } from "./problems.js";
 import { exact } from "./stage.js";
 
 const shows = [];
-const field = (name, input, info) => make("label", { class: "field" }, make("span", { class: "field-name" }, text(`look.${name}`)), input, info ? make("span", { class: "hint" }, text(`look.${name}_info`)) : null);
+const field = (name, input, info) =>
+  make(
+    "label",
+    { class: "field" },
+    make("span", { class: "field-name" }, text(`look.${name}`)),
+    input,
+    info ? make("span", { class: "hint" }, text(`look.${name}_info`)) : null,
+  );
 const choice = (name, label, values, words) => {
   const group = make("div", { class: "segments", role: "radiogroup", "aria-label": text(label) });
   const shown = () => {
     const known = values.includes(draft[name]) ? values : [...values, draft[name]];
-    group.replaceChildren(...known.map((value) => {
-      const input = make("input", { type: "radio", name: `choice-${name}`, value, onchange: () => change({ [name]: value }) });
-      input.checked = draft[name] === value;
-      return make("label", {}, input, make("span", {}, words(value)));
-    }));
+    group.replaceChildren(
+      ...known.map((value) => {
+        const input = make("input", {
+          type: "radio",
+          name: `choice-${name}`,
+          value,
+          onchange: () => change({ [name]: value }),
+        });
+        input.checked = draft[name] === value;
+        return make("label", {}, input, make("span", {}, words(value)));
+      }),
+    );
   };
-  shows.push([name, () => (group.querySelector(`input[value="${CSS.escape(draft[name])}"]`) ? group.querySelectorAll("input").forEach((input) => (input.checked = input.value === draft[name])) : shown())]);
+  shows.push([
+    name,
+    () =>
+      group.querySelector(`input[value="${CSS.escape(draft[name])}"]`)
+        ? group.querySelectorAll("input").forEach((input) => (input.checked = input.value === draft[name]))
+        : shown(),
+  ]);
   return make("div", { class: "field" }, make("span", { class: "field-name" }, text(label)), group);
 };
 const plain = (name, attributes, read) => {
@@ -31,17 +51,30 @@ const number = (other, low, high) => (entered) => {
 };
 const preset = (name) => text(`preset.${name}`);
 
-const strength = make("input", { type: "range", min: "0.25", max: "2", step: "0.05", "aria-label": text("look.strength") });
+const strength = make("input", {
+  type: "range",
+  min: "0.25",
+  max: "2",
+  step: "0.05",
+  "aria-label": text("look.strength"),
+});
 const factor = make("output", {});
 strength.addEventListener("input", () => change({ strength: Number(strength.value) }));
-shows.push(["strength", () => {
-  strength.value = draft.strength;
-  factor.textContent = `× ${draft.strength}`;
-}]);
+shows.push([
+  "strength",
+  () => {
+    strength.value = draft.strength;
+    factor.textContent = `× ${draft.strength}`;
+  },
+]);
 const loop = make("input", { type: "checkbox", onchange: () => change({ loop: loop.checked }) });
 shows.push(["loop", () => (loop.checked = draft.loop)]);
 const oneOf = (name, values, words) => {
-  const select = make("select", { onchange: () => change({ [name]: select.value }) }, ...values.map((value) => make("option", { value }, words(value))));
+  const select = make(
+    "select",
+    { onchange: () => change({ [name]: select.value }) },
+    ...values.map((value) => make("option", { value }, words(value))),
+  );
   shows.push([name, () => (select.value = draft[name])]);
   return select;
 };
@@ -49,23 +82,69 @@ const oneOf = (name, values, words) => {
 const quality = choice("preset", "look.preset", ["fast", "quality"], preset);
 quality.title = text("look.preset_info");
 
-const more = make("details", { class: "more" }, make("summary", {}, text("look.more")),
-  make("div", { class: "fields" },
-    field("seed", plain("seed", { type: "number", min: "0", step: "1" }, (entered) => Math.round(number(0, 0, Number.MAX_SAFE_INTEGER)(entered))), true),
-    field("feather", plain("feather", { type: "number", min: "0", max: "1", step: "0.05" }, (entered) => (entered === "" ? "" : String(number(0, 0, 1)(entered)))), true),
+const more = make(
+  "details",
+  { class: "more" },
+  make("summary", {}, text("look.more")),
+  make(
+    "div",
+    { class: "fields" },
+    field(
+      "seed",
+      plain("seed", { type: "number", min: "0", step: "1" }, (entered) =>
+        Math.round(number(0, 0, Number.MAX_SAFE_INTEGER)(entered)),
+      ),
+      true,
+    ),
+    field(
+      "feather",
+      plain("feather", { type: "number", min: "0", max: "1", step: "0.05" }, (entered) =>
+        entered === "" ? "" : String(number(0, 0, 1)(entered)),
+      ),
+      true,
+    ),
     field("dilate", plain("dilate", { type: "number", min: "-512", max: "512", step: "1" }, number(0, -512, 512))),
     make("label", { class: "field check" }, loop, make("span", {}, text("look.loop"))),
-    field("method", oneOf("method", ["soundini", "blended-diffusion", "layered-atlases", "vqgan-clip"], (value) => text(`method.${value}`)))),
-  field("settings", plain("settings", { type: "area", rows: "3", spellcheck: "false", placeholder: text("look.settings_hint") }, (entered) => entered)),
-  problemOf("settings", ["settings", "preset", "strength", "dilate", "feather", "seed", "method"], () => (more.open = true)),
-  exact);
+    field(
+      "method",
+      oneOf("method", ["soundini", "blended-diffusion", "layered-atlases", "vqgan-clip"], (value) =>
+        text(`method.${value}`),
+      ),
+    ),
+  ),
+  field(
+    "settings",
+    plain(
+      "settings",
+      { type: "area", rows: "3", spellcheck: "false", placeholder: text("look.settings_hint") },
+      (entered) => entered,
+    ),
+  ),
+  problemOf(
+    "settings",
+    ["settings", "preset", "strength", "dilate", "feather", "seed", "method"],
+    () => (more.open = true),
+  ),
+  exact,
+);
 
-export const element = make("section", { class: "panel how", "aria-label": text("step_look") },
-  make("div", { class: "fields" },
-    make("label", { class: "field strength" }, make("span", { class: "field-name" }, text("look.strength"), factor), strength),
+export const element = make(
+  "section",
+  { class: "panel how", "aria-label": text("step_look") },
+  make(
+    "div",
+    { class: "fields" },
+    make(
+      "label",
+      { class: "field strength" },
+      make("span", { class: "field-name" }, text("look.strength"), factor),
+      strength,
+    ),
     quality,
-    choice("audio", "look.audio", ["guide", "source", "mix", "none"], (value) => text(`audio.${value}`))),
-  more);
+    choice("audio", "look.audio", ["guide", "source", "mix", "none"], (value) => text(`audio.${value}`)),
+  ),
+  more,
+);
 for (const [name, show] of shows) watch([name], show);
 const appear = () => (element.hidden = !draft.video);
 watch(["video"], appear);

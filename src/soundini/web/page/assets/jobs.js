@@ -32,7 +32,12 @@ export const titleOf = ({ label, form }) => {
   return called && sound ? `${called} · ${stem(video)}` : label;
 };
 // Return the name that the server also gives to downloads.
-export const fileNameOf = ({ label }) => label.split(" + ").map(stem).join("-").replace(/[^\p{L}\p{N}_.-]+/gu, "-");
+export const fileNameOf = ({ label }) =>
+  label
+    .split(" + ")
+    .map(stem)
+    .join("-")
+    .replace(/[^\p{L}\p{N}_.-]+/gu, "-");
 const others = () => channel.postMessage("changed");
 
 const take = (latest) => {
@@ -59,7 +64,9 @@ export const refresh = async () => {
 // Follow every step of the job that is shown or runs.
 const listen = () => {
   const job = current();
-  const busy = [...(job ? [job, ...(spread ? sheetOf(job) : [])] : []), ...jobs].filter(({ state }) => BUSY.includes(state));
+  const busy = [...(job ? [job, ...(spread ? sheetOf(job) : [])] : []), ...jobs].filter(({ state }) =>
+    BUSY.includes(state),
+  );
   const wanted = (busy.find(({ state }) => state === "running") ?? busy[0])?.id ?? null;
   if (stream?.job === wanted) return;
   stream?.events.close();
@@ -94,7 +101,8 @@ export const show = (id, side = false) => {
 export const phase = (job) => {
   if (away) return text("wrong.away");
   if (stopping.has(job.id)) return text("job.stopping");
-  if (job.state === "queued" && job.queue_place) return job.step ? text("job.paused") : text("job.queue", { place: job.queue_place });
+  if (job.state === "queued" && job.queue_place)
+    return job.step ? text("job.paused") : text("job.queue", { place: job.queue_place });
   if (job.state === "queued") return text("job.starting");
   if (job.step) {
     const left = job.eta_seconds === null ? "" : ` · ${text("job.left", { time: duration(job.eta_seconds) })}`;

@@ -16,7 +16,10 @@ const WORK = {
 // Fields need all of these keys, sliders the arrows, and buttons that were reached with the keyboard need Space.
 const isTaken = (target, key) => {
   if (target.matches("input[type=range], [role=slider]")) return key.startsWith("arrow");
-  return target.matches("input, textarea, select, canvas") || (key === " " && target !== document.body && target.matches(":focus-visible"));
+  return (
+    target.matches("input, textarea, select, canvas") ||
+    (key === " " && target !== document.body && target.matches(":focus-visible"))
+  );
 };
 
 addEventListener("keydown", (event) => {

@@ -9,8 +9,23 @@ const GRASP = 14; // pixels from the curve within which the pointer grasps it
 const [TOP, HIGH, VIEW] = [2, 36, 40]; // of the curve in its picture
 const wave = draw("svg", { class: "wave", viewBox: `0 0 600 ${VIEW}`, preserveAspectRatio: "none", role: "img" });
 const ribbon = make("div", { class: "ribbon" });
-const slide = make("div", { class: "slide", role: "slider", tabindex: "0", title: text("time.slide"), "aria-label": text("time.slide") });
-const knob = make("div", { class: "knob", role: "slider", tabindex: "0", title: text("time.bend"), "aria-label": text("time.bend"), "aria-valuemin": "0", "aria-valuemax": "100", hidden: true });
+const slide = make("div", {
+  class: "slide",
+  role: "slider",
+  tabindex: "0",
+  title: text("time.slide"),
+  "aria-label": text("time.slide"),
+});
+const knob = make("div", {
+  class: "knob",
+  role: "slider",
+  tabindex: "0",
+  title: text("time.bend"),
+  "aria-label": text("time.bend"),
+  "aria-valuemin": "0",
+  "aria-valuemax": "100",
+  hidden: true,
+});
 export const guide = make("audio", { preload: "auto" });
 export const element = make("div", { class: "sounding" }, wave, ribbon, slide, knob);
 
@@ -27,8 +42,20 @@ export const soundAt = (time, row = draft, audio = guide) => {
 const LEAD = 0.3; // seconds shown before the loudest moment
 const recordingWave = draw("svg", { viewBox: "0 0 600 20", preserveAspectRatio: "none", "aria-hidden": "true" });
 const recordingWindow = make("div", { class: "recording-window" });
-const loudest = make("button", { type: "button", class: "loudest", title: text("heard.loudest"), "aria-label": text("heard.loudest"), onclick: () => toLoudest() });
-export const recording = make("div", { class: "recording", hidden: true, title: text("time.recording") }, recordingWave, recordingWindow, loudest);
+const loudest = make("button", {
+  type: "button",
+  class: "loudest",
+  title: text("heard.loudest"),
+  "aria-label": text("heard.loudest"),
+  onclick: () => toLoudest(),
+});
+export const recording = make(
+  "div",
+  { class: "recording", hidden: true, title: text("time.recording") },
+  recordingWave,
+  recordingWindow,
+  loudest,
+);
 // Bring the loudest moment of the recording into the part. The sound is moved, or the part if the sound is the video's own.
 export const toLoudest = () => {
   const lead = Math.min(LEAD, partSeconds() / 4);
@@ -104,7 +131,10 @@ const addedAt = (time, among = points()) => {
   const [[begin, low], [end, high]] = [among[Math.max(0, next - 1)], among[next]];
   return end === begin ? high : low + ((high - low) * (time - begin)) / (end - begin);
 };
-const plainAt = (time) => heard.envelope[Math.min(heard.envelope.length - 1, Math.max(0, Math.floor((time / heard.seconds) * heard.envelope.length)))];
+const plainAt = (time) =>
+  heard.envelope[
+    Math.min(heard.envelope.length - 1, Math.max(0, Math.floor((time / heard.seconds) * heard.envelope.length)))
+  ];
 const within = (level) => Math.min(1, Math.max(0, level));
 export const strengthAt = (time) => within(plainAt(time) + addedAt(soundAt(time)));
 const heightOf = (level) => TOP + HIGH * (1 - level);
@@ -116,9 +146,15 @@ const pull = (time, level) => {
   const reach = Math.max(0.1, REACH * partSeconds());
   const near = draft.points.find(([other, value]) => value && Math.abs(other - at) < reach / 2);
   const others = draft.points.filter((point) => point !== near);
-  const edges = near ? [] : [at - reach, at + reach].filter((edge, after) => !others.some(([other]) => (after ? other > at && other <= edge : other < at && other >= edge)));
+  const edges = near
+    ? []
+    : [at - reach, at + reach].filter(
+        (edge, after) => !others.some(([other]) => (after ? other > at && other <= edge : other < at && other >= edge)),
+      );
   const anchors = edges.map((edge) => (edge < 0 ? [0, added * (1 - at / reach)] : [edge, addedAt(edge, others)]));
-  const all = [...others, ...anchors, [near ? near[0] : at, Math.abs(added) < 0.03 ? 0 : added]].map((point) => point.map((value) => Number(value.toFixed(3))));
+  const all = [...others, ...anchors, [near ? near[0] : at, Math.abs(added) < 0.03 ? 0 : added]].map((point) =>
+    point.map((value) => Number(value.toFixed(3))),
+  );
   all.sort((one, other) => one[0] - other[0]);
   const apart = all.filter(([begin], i) => !i || begin > all[i - 1][0]);
   pulled = apart.filter(([, value], i) => value || apart[i - 1]?.[1] || apart[i + 1]?.[1]);
@@ -177,7 +213,15 @@ const showKnob = () => {
 const line = draw("path", { class: "envelope" });
 const drawLine = () => {
   if (!heard) return;
-  line.setAttribute("d", heard.times.map((time, i) => `${i ? "L" : "M"}${((600 * time) / heard.seconds).toFixed(1)} ${heightOf(strengthAt(time)).toFixed(1)}`).join(""));
+  line.setAttribute(
+    "d",
+    heard.times
+      .map(
+        (time, i) =>
+          `${i ? "L" : "M"}${((600 * time) / heard.seconds).toFixed(1)} ${heightOf(strengthAt(time)).toFixed(1)}`,
+      )
+      .join(""),
+  );
   showKnob();
 };
 
@@ -187,7 +231,10 @@ export const waveform = (peaks, middle) => {
   const step = 600 / peaks.length;
   const half = peaks.map((peak) => (0.9 * middle * peak) / most);
   const upper = half.map((high, i) => `L${(i * step).toFixed(1)} ${(middle - high).toFixed(1)}`).join("");
-  const lower = half.map((high, i) => `L${(i * step).toFixed(1)} ${(middle + high).toFixed(1)}`).reverse().join("");
+  const lower = half
+    .map((high, i) => `L${(i * step).toFixed(1)} ${(middle + high).toFixed(1)}`)
+    .reverse()
+    .join("");
   return draw("path", { class: "peaks", d: `M0 ${middle}${upper}${lower}Z` });
 };
 // Show an analysis of the sound, which does not include changes made by hand.
@@ -211,12 +258,23 @@ export const showHeard = (analysed) => {
     else pieces.push({ name, start: before, end: after });
   });
   for (const { name, start, end } of pieces) {
-    const piece = make("span", { class: `of-${name || "nothing"}`, title: name ? soundName(name) : "" }, name ? soundName(name) : "");
+    const piece = make(
+      "span",
+      { class: `of-${name || "nothing"}`, title: name ? soundName(name) : "" },
+      name ? soundName(name) : "",
+    );
     piece.style.width = `${(100 * (end - start)) / heard.seconds}%`;
     ribbon.append(piece);
   }
-  const said = pieces.filter(({ name }) => name).map(({ name, start, end }) => text("heard.at", { from: start.toFixed(1), to: end.toFixed(1), name: soundName(name) }));
-  wave.setAttribute("aria-label", text("heard.alt", { seconds: heard.seconds.toFixed(1), classes: said.join("; ") || text("heard.nothing") }));
+  const said = pieces
+    .filter(({ name }) => name)
+    .map(({ name, start, end }) =>
+      text("heard.at", { from: start.toFixed(1), to: end.toFixed(1), name: soundName(name) }),
+    );
+  wave.setAttribute(
+    "aria-label",
+    text("heard.alt", { seconds: heard.seconds.toFixed(1), classes: said.join("; ") || text("heard.nothing") }),
+  );
 };
 watch(["offset", "sound"], showSlide);
 watch(["offset", "loop", "start", "end"], showRecording);

@@ -15,7 +15,10 @@ export const clickedIn = (layer) => (layer?.items ?? []).filter((item) => CLICKE
 export const namesIn = (layer) => (layer?.items ?? []).filter((item) => item.tool === "part").map((item) => item.name);
 // Return whether only parts of the scene are chosen, such as the sky. They are found in every frame.
 export const onlyParts = (layers = draft.layers) =>
-  layers.length === 1 && !layers[0].base && layers[0].items.length > 0 && layers[0].items.every((item) => item.tool === "part");
+  layers.length === 1 &&
+  !layers[0].base &&
+  layers[0].items.length > 0 &&
+  layers[0].items.every((item) => item.tool === "part");
 
 // Return the layer that applies to a frame.
 export const layerAt = (frame, layers = draft.layers) => {
@@ -34,10 +37,21 @@ const putLayer = (frame, layer, more = {}) => {
 export const addItem = (frame, item) => {
   const held = layerAt(frame);
   const { width, height } = facts();
-  const all = { tool: "box", width: 0, points: [[0, 0], [width, height]] };
+  const all = {
+    tool: "box",
+    width: 0,
+    points: [
+      [0, 0],
+      [width, height],
+    ],
+  };
   const before = held?.items ?? (item.tool === "eraser" ? [all] : []);
   const grown = { base: held?.base ?? null, items: [...before, item] };
-  putLayer(draft.layers.length < 2 ? (held?.frame ?? frame) : frame, grown, clickedIn(grown).length ? { track: true } : {});
+  putLayer(
+    draft.layers.length < 2 ? (held?.frame ?? frame) : frame,
+    grown,
+    clickedIn(grown).length ? { track: true } : {},
+  );
 };
 export const dropItem = (frame, dropped) => {
   const held = layerAt(frame);
@@ -50,8 +64,12 @@ export const toggleAt = async (frame, point) => {
   const { video } = draft;
   const name = (await partsOf(video.id, frame))?.at(...point) ?? null;
   const there = clickedIn(layerAt(frame));
-  const things = await Promise.all(there.map((item) => (item.tool === "thing" ? thingOf(video.id, item.frame, item.point) : null)));
-  const chosen = there.find((item, i) => (item.tool === "part" ? item.name === name : item.frame === frame && things[i]?.covers(point)));
+  const things = await Promise.all(
+    there.map((item) => (item.tool === "thing" ? thingOf(video.id, item.frame, item.point) : null)),
+  );
+  const chosen = there.find((item, i) =>
+    item.tool === "part" ? item.name === name : item.frame === frame && things[i]?.covers(point),
+  );
   const item = SURFACES.includes(name) ? { tool: "part", name, frame } : { tool: "thing", name, point, frame };
   const found = item.tool === "part" || chosen || (await thingOf(video.id, frame, point));
   if (draft.video?.id !== video.id) return true;
@@ -71,27 +89,30 @@ export const setBase = (frame, file) => putLayer(layerAt(frame)?.frame ?? frame,
 // Load an uploaded mask. If it has no alpha, its white area counts.
 const baseOf = (file) => {
   if (!bases.has(file)) {
-    bases.set(file, new Promise((resolve) => {
-      const image = new Image();
-      image.onload = () => {
-        const canvas = document.createElement("canvas");
-        [canvas.width, canvas.height] = [image.naturalWidth, image.naturalHeight];
-        const pen = canvas.getContext("2d", { willReadFrequently: true });
-        pen.drawImage(image, 0, 0);
-        const picture = pen.getImageData(0, 0, canvas.width, canvas.height);
-        const { data } = picture;
-        let opaque = true;
-        for (let i = 3; i < data.length && opaque; i += 4) opaque = data[i] >= OPAQUE;
-        for (let i = 0; i < data.length; i += 4) {
-          if (opaque) data[i + 3] = data[i];
-          [data[i], data[i + 1], data[i + 2]] = [255, 90, 31];
-        }
-        pen.putImageData(picture, 0, 0);
-        resolve(canvas);
-      };
-      image.onerror = () => resolve(null);
-      image.src = url.content(file);
-    }));
+    bases.set(
+      file,
+      new Promise((resolve) => {
+        const image = new Image();
+        image.onload = () => {
+          const canvas = document.createElement("canvas");
+          [canvas.width, canvas.height] = [image.naturalWidth, image.naturalHeight];
+          const pen = canvas.getContext("2d", { willReadFrequently: true });
+          pen.drawImage(image, 0, 0);
+          const picture = pen.getImageData(0, 0, canvas.width, canvas.height);
+          const { data } = picture;
+          let opaque = true;
+          for (let i = 3; i < data.length && opaque; i += 4) opaque = data[i] >= OPAQUE;
+          for (let i = 0; i < data.length; i += 4) {
+            if (opaque) data[i + 3] = data[i];
+            [data[i], data[i + 1], data[i + 2]] = [255, 90, 31];
+          }
+          pen.putImageData(picture, 0, 0);
+          resolve(canvas);
+        };
+        image.onerror = () => resolve(null);
+        image.src = url.content(file);
+      }),
+    );
   }
   return bases.get(file);
 };
@@ -102,8 +123,23 @@ const trace = (pen, item) => {
   const [first] = item.points;
   const last = item.points.at(-1);
   pen.beginPath();
-  if (item.tool === "box") pen.rect(Math.min(first[0], last[0]), Math.min(first[1], last[1]), Math.abs(last[0] - first[0]), Math.abs(last[1] - first[1]));
-  else if (item.tool === "ellipse") pen.ellipse((first[0] + last[0]) / 2, (first[1] + last[1]) / 2, Math.abs(last[0] - first[0]) / 2, Math.abs(last[1] - first[1]) / 2, 0, 0, 2 * Math.PI);
+  if (item.tool === "box")
+    pen.rect(
+      Math.min(first[0], last[0]),
+      Math.min(first[1], last[1]),
+      Math.abs(last[0] - first[0]),
+      Math.abs(last[1] - first[1]),
+    );
+  else if (item.tool === "ellipse")
+    pen.ellipse(
+      (first[0] + last[0]) / 2,
+      (first[1] + last[1]) / 2,
+      Math.abs(last[0] - first[0]) / 2,
+      Math.abs(last[1] - first[1]) / 2,
+      0,
+      0,
+      2 * Math.PI,
+    );
   else {
     pen.lineWidth = item.width;
     pen.lineCap = pen.lineJoin = "round";
@@ -121,10 +157,12 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   latest.set(canvas, mine);
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
   const base = layer?.base ? await baseOf(layer.base) : null;
-  const pictures = await Promise.all(items.map(async (item) => {
-    if (item.tool === "thing") return (await thingOf(video, item.frame, item.point))?.picture;
-    return item.tool === "part" ? (await partsOf(video, item.frame))?.picture(item.name) : null;
-  }));
+  const pictures = await Promise.all(
+    items.map(async (item) => {
+      if (item.tool === "thing") return (await thingOf(video, item.frame, item.point))?.picture;
+      return item.tool === "part" ? (await partsOf(video, item.frame))?.picture(item.name) : null;
+    }),
+  );
   if (latest.get(canvas) !== mine) return;
   const pen = canvas.getContext("2d");
   pen.globalCompositeOperation = "source-over";
@@ -165,7 +203,15 @@ export const wholeForm = async (scope, changes = {}) => {
   const also = [];
   for (const row of others) {
     const { masks = [], region = null, track = null } = await place(row);
-    also.push({ sound: row.sound.id, masks, region, track, strength: row.strength, heard_as: row.heardAs, settings: soundSettings(row) });
+    also.push({
+      sound: row.sound.id,
+      masks,
+      region,
+      track,
+      strength: row.strength,
+      heard_as: row.heardAs,
+      settings: soundSettings(row),
+    });
   }
   return { ...formOf(scope, await place(first), first), also };
 };

@@ -5,7 +5,13 @@ import { layerAt, paintLayer } from "./layers.js";
 
 const known = new Map();
 export const factsOf = (file) => {
-  if (!known.has(file)) known.set(file, get(`/files/${file}`).then((found) => found.facts).catch(() => null));
+  if (!known.has(file))
+    known.set(
+      file,
+      get(`/files/${file}`)
+        .then((found) => found.facts)
+        .catch(() => null),
+    );
   return known.get(file);
 };
 const load = (source) =>
@@ -40,9 +46,13 @@ export const drawLive = async (canvas, job) => {
   const facts = await factsOf(job.form.video);
   if (!facts) return;
   const index = job.preview_frame ?? Math.min(facts.frames - 1, job.form.at);
-  const [frame, preview] = await Promise.all([frameOf(job.form.video, index), job.preview_box ? load(url.preview(job.id, job.step)) : null]);
+  const [frame, preview] = await Promise.all([
+    frameOf(job.form.video, index),
+    job.preview_box ? load(url.preview(job.id, job.step)) : null,
+  ]);
   if (!frame) return;
-  if (canvas.width !== frame.naturalWidth || canvas.height !== frame.naturalHeight) [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
+  if (canvas.width !== frame.naturalWidth || canvas.height !== frame.naturalHeight)
+    [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
   const laid = document.createElement("canvas");
   [laid.width, laid.height] = [canvas.width, canvas.height];
   if (preview) {

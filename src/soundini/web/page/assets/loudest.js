@@ -23,9 +23,17 @@ export const chooseSome = async () => {
   if (!facts().has_sound) return;
   const asked = { ...formOf("all"), sound: "self", start: null, end: null, heard_as: "", settings: [] };
   const heard = await post("/heard", asked).catch(() => null); // for example because it is silent
-  const untouched = draft.video?.id === video.id && draft.start === null && draft.end === CHOSEN && !draft.layers.length;
+  const untouched =
+    draft.video?.id === video.id && draft.start === null && draft.end === CHOSEN && !draft.layers.length;
   if (!heard || !untouched) return;
   const start = loudest(heard);
   if (start < 0.05) return;
-  change({ start: Number(start.toFixed(2)), end: Number((start + CHOSEN).toFixed(2)), frame: Math.round(start * facts().frame_rate) }, true);
+  change(
+    {
+      start: Number(start.toFixed(2)),
+      end: Number((start + CHOSEN).toFixed(2)),
+      frame: Math.round(start * facts().frame_rate),
+    },
+    true,
+  );
 };

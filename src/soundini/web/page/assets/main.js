@@ -22,11 +22,23 @@ const page = document.getElementById("page");
 const anew = make("button", { type: "button", class: "link", onclick: media.startOver }, text("anew"));
 document.getElementById("top-actions").append(undoButton, redoButton, media.recipeButton, anew);
 page.replaceChildren(
-  make("div", { class: "work" }, media.notice, media.welcome, media.element, result.element, timeline.element, check.element, check.problems, hearing.element),
+  make(
+    "div",
+    { class: "work" },
+    media.notice,
+    media.welcome,
+    media.element,
+    result.element,
+    timeline.element,
+    check.element,
+    check.problems,
+    hearing.element,
+  ),
   make("div", { class: "side" }, download.element, how.element, compare.element, gallery.element),
   toast.element,
   spoken,
-  make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")));
+  make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
+);
 result.start();
 stage.start();
 timeline.start();

@@ -13,7 +13,14 @@ const ACCEPT = { video: "video/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*"
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
-  choosers[kind] = make("input", { type: "file", accept: ACCEPT[kind], hidden: true, "data-kind": kind, tabindex: "-1", "aria-hidden": "true" });
+  choosers[kind] = make("input", {
+    type: "file",
+    accept: ACCEPT[kind],
+    hidden: true,
+    "data-kind": kind,
+    tabindex: "-1",
+    "aria-hidden": "true",
+  });
   choosers[kind].addEventListener("change", () => {
     const [file] = choosers[kind].files;
     choosers[kind].value = "";
@@ -27,9 +34,19 @@ const pill = (kind) => {
   const name = make("span", { class: "pill-name" });
   const more = make("span", { class: "pill-facts" });
   const bar = make("progress", { max: 1, value: 0, hidden: true, "aria-label": text("drop.sending") });
-  const button = make("button", { type: "button", class: "pill-main", onclick: () => choose(kind) }, icon(ICONS[kind]), make("span", { class: "pill-words" }, name, more), bar);
+  const button = make(
+    "button",
+    { type: "button", class: "pill-main", onclick: () => choose(kind) },
+    icon(ICONS[kind]),
+    make("span", { class: "pill-words" }, name, more),
+    bar,
+  );
   const problem = problemOf(kind, [kind]);
-  const stop = make("button", { type: "button", class: "small", hidden: true, onclick: () => claim(kind) }, text("action.cancel"));
+  const stop = make(
+    "button",
+    { type: "button", class: "small", hidden: true, onclick: () => claim(kind) },
+    text("action.cancel"),
+  );
   const actions = make("div", { class: "pill-actions" }, stop);
   const element = make("div", { class: "pill", "data-kind": kind }, button, actions, problem);
   const complain = (words) => {
@@ -69,22 +86,45 @@ const say = (words, ...more) => {
   notice.hidden = !words;
 };
 
-const own = make("button", { type: "button", class: "small", "aria-pressed": "false", onclick: () => {
-  claim("sound");
-  change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND });
-  pills.sound.complain("");
-} }, text("sound.own"));
-const record = make("button", { type: "button", class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) }, icon(ICONS.record));
+const own = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    "aria-pressed": "false",
+    onclick: () => {
+      claim("sound");
+      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND });
+      pills.sound.complain("");
+    },
+  },
+  text("sound.own"),
+);
+const record = make(
+  "button",
+  { type: "button", class: "small", hidden: !(navigator.mediaDevices && window.MediaRecorder) },
+  icon(ICONS.record),
+);
 const nameRecord = (key) => {
   record.title = text(key);
   record.setAttribute("aria-label", text(key));
 };
 nameRecord("sound.record");
-const another = make("button", { type: "button", class: "small", title: text("sound.another"), "aria-label": text("sound.another"), onclick: () => {
-  claim("sound");
-  addRow();
-  pills.sound.button.focus();
-} }, icon(ICONS.add));
+const another = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    title: text("sound.another"),
+    "aria-label": text("sound.another"),
+    onclick: () => {
+      claim("sound");
+      addRow();
+      pills.sound.button.focus();
+    },
+  },
+  icon(ICONS.add),
+);
 pills.sound.actions.append(own, record, another);
 let recorder = null;
 record.addEventListener("click", async () => {
@@ -119,7 +159,16 @@ const took = {
     const anywhere = { layers: [], track: false, offset: 0 };
     const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
     const others = draft.others.filter(hasSound).map((row) => ({ ...row, ...anywhere }));
-    change({ video: file, ...anywhere, frame: 0, start: null, end: null, others, row: Math.min(draft.row, others.length), ...(hasSound(draft) ? {} : { sound: null }) });
+    change({
+      video: file,
+      ...anywhere,
+      frame: 0,
+      start: null,
+      end: null,
+      others,
+      row: Math.min(draft.row, others.length),
+      ...(hasSound(draft) ? {} : { sound: null }),
+    });
     return void chooseSome();
   },
   sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND }),
@@ -133,7 +182,11 @@ const lengthOf = (kind, file) =>
       URL.revokeObjectURL(address);
       resolve(Number.isFinite(length) ? length : 0);
     };
-    const film = make(kind === "video" ? "video" : "audio", { preload: "metadata", onloadedmetadata: () => done(film.duration), onerror: () => done(0) });
+    const film = make(kind === "video" ? "video" : "audio", {
+      preload: "metadata",
+      onloadedmetadata: () => done(film.duration),
+      onerror: () => done(0),
+    });
     setTimeout(done, 2000, 0);
     film.src = address;
   });
@@ -142,7 +195,9 @@ const refuseExcess = async (kind, file) => {
   const limits = await get("/limits");
   const [size, length] = [limits[`${kind}_mib`], limits[`${kind}_seconds`]];
   const refuse = (what, most) => {
-    const raised = ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname) ? text("limit.raise", { setting: `--set ${kind}_${what}=${2 * most}` }) : "";
+    const raised = ["localhost", "127.0.0.1", "[::1]"].includes(location.hostname)
+      ? text("limit.raise", { setting: `--set ${kind}_${what}=${2 * most}` })
+      : "";
     throw new Problem(`${text(`limit.${what}`, { name: file.name, most })} ${raised}`.trim(), 0);
   };
   if (file.size > size * 2 ** 20) refuse("mib", size);
@@ -167,7 +222,13 @@ const send = async (kind, file) => {
     const { waiting } = draft;
     await refuseExcess(kind, file);
     if (signal.aborted) return undefined;
-    const stored = await upload(kind, file, file.name, (share) => signal.aborted || shown.busy(share, file.name), signal);
+    const stored = await upload(
+      kind,
+      file,
+      file.name,
+      (share) => signal.aborted || shown.busy(share, file.name),
+      signal,
+    );
     if (signal.aborted) return undefined;
     await took[kind](stored, signal);
     if (waiting && waiting === draft.waiting) await restore(waiting, signal);
@@ -218,21 +279,36 @@ const restore = async (recipe, signal, film = null) => {
   const files = ["video", "sound", "mask"].filter((name) => missing.includes(name));
   put({ waiting: files.includes("video") || files.includes("sound") ? recipe : null });
   const settings = missing.filter((name) => !files.includes(name));
-  const notes = files.filter((name) => name !== "mask" || !files.includes("video")).map((name) => text(`missing.${name === "video" && draft.video ? "another" : name}`, { name: names[name] || text(`missing.its_${name}`) }));
+  const notes = files
+    .filter((name) => name !== "mask" || !files.includes("video"))
+    .map((name) =>
+      text(`missing.${name === "video" && draft.video ? "another" : name}`, {
+        name: names[name] || text(`missing.its_${name}`),
+      }),
+    );
   if (settings.length) notes.push(text("missing.settings", { names: settings.join(", ") }));
   if (!film) return say(notes.join(" "));
-  const further = make("button", { type: "button", class: "small", onclick: () => {
-    put({ waiting: null });
-    say("");
-    took.video(film);
-  } }, text("recipe.further"));
+  const further = make(
+    "button",
+    {
+      type: "button",
+      class: "small",
+      onclick: () => {
+        put({ waiting: null });
+        say("");
+        took.video(film);
+      },
+    },
+    text("recipe.further"),
+  );
   return say([text("recipe.inside", { name: film.label }), ...notes].join(" "), further);
 };
 export const restoreForm = async (form, signal = claim("video", "sound")) => {
   const video = form.video ? await get(`/files/${form.video}`, signal) : null;
   const fields = fieldsOf(form, video?.facts);
   for (const { sound } of [fields, ...fields.others])
-    if (sound) sound.label = sound.id === "self" ? text("sound.own_label") : (await get(`/files/${sound.id}`, signal)).label;
+    if (sound)
+      sound.label = sound.id === "self" ? text("sound.own_label") : (await get(`/files/${sound.id}`, signal)).label;
   change({ ...fields, video: video ?? draft.video, sound: fields.sound ?? draft.sound });
 };
 
@@ -246,9 +322,16 @@ export const startOver = () => {
 
 // Remove files that the server no longer has.
 export const lookAfter = async () => {
-  const here = await Promise.all(draft.others.map(({ sound }) => sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404)));
+  const here = await Promise.all(
+    draft.others.map(
+      ({ sound }) => sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404),
+    ),
+  );
   if (here.includes(false)) put({ others: draft.others.filter((row, i) => here[i]), row: 0 });
-  for (const [kind, left] of [["video", { video: null, layers: [], frame: 0 }], ["sound", { sound: null }]]) {
+  for (const [kind, left] of [
+    ["video", { video: null, layers: [], frame: 0 }],
+    ["sound", { sound: null }],
+  ]) {
     const held = draft[kind];
     if (!held || held.id === "self") continue;
     try {
@@ -319,29 +402,60 @@ const take = async (name) => {
 const showExamples = async () => {
   const there = await get("/examples").catch(() => []);
   if (there.length && !facts()) playShowcase();
-  examples.replaceChildren(...there.map(({ name }) => {
-    const result = make("img", { src: url.examplePicture(name), alt: "", loading: "lazy", onerror: () => result.replaceWith(soundIcon(name)) });
-    const card = make("button", { type: "button", class: `example of-${name}`, onclick: async () => {
-      card.disabled = true;
-      const signal = claim("video", "sound");
-      try {
-        await restoreForm(await post(`/examples/${name}`, null, signal), signal);
-        put({ frame: Math.floor(facts().frames / 2) }); // all example sounds are heard there
-        toggle();
-      } catch (problem) {
-        if (!signal.aborted) say(problem.message);
-        wrong = true;
-      }
-      card.disabled = false;
-    } }, result, make("span", {}, soundName(name)));
-    return card;
-  }));
+  examples.replaceChildren(
+    ...there.map(({ name }) => {
+      const result = make("img", {
+        src: url.examplePicture(name),
+        alt: "",
+        loading: "lazy",
+        onerror: () => result.replaceWith(soundIcon(name)),
+      });
+      const card = make(
+        "button",
+        {
+          type: "button",
+          class: `example of-${name}`,
+          onclick: async () => {
+            card.disabled = true;
+            const signal = claim("video", "sound");
+            try {
+              await restoreForm(await post(`/examples/${name}`, null, signal), signal);
+              put({ frame: Math.floor(facts().frames / 2) }); // all example sounds are heard there
+              toggle();
+            } catch (problem) {
+              if (!signal.aborted) say(problem.message);
+              wrong = true;
+            }
+            card.disabled = false;
+          },
+        },
+        result,
+        make("span", {}, soundName(name)),
+      );
+      return card;
+    }),
+  );
   examples.parentElement.hidden = !there.length;
-  samples.replaceChildren(...there.map(({ name }) => make("button", { type: "button", class: `chip of-${name}`, onclick: () => take(name) }, soundIcon(name), make("span", {}, soundName(name)))));
+  samples.replaceChildren(
+    ...there.map(({ name }) =>
+      make(
+        "button",
+        { type: "button", class: `chip of-${name}`, onclick: () => take(name) },
+        soundIcon(name),
+        make("span", {}, soundName(name)),
+      ),
+    ),
+  );
 };
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
-const dropHere = make("button", { type: "button", class: "drop-here", onclick: () => choose("video") }, icon(ICONS.video), dropTitle, make("span", {}, text("video.hint")));
+const dropHere = make(
+  "button",
+  { type: "button", class: "drop-here", onclick: () => choose("video") },
+  icon(ICONS.video),
+  dropTitle,
+  make("span", {}, text("video.hint")),
+);
 const first = make("div", { class: "first" }, dropHere);
 // In the first view, the edit of an example is playing over its source.
 const showcase = make("div", { class: "showcase", hidden: true });
@@ -357,9 +471,24 @@ const playShowcase = () => {
   showcase.replaceChildren(screen);
   showcase.hidden = false;
 };
-export const welcome = make("section", { class: "welcome", "aria-label": text("video.title") }, make("div", { class: "opening" }, showcase, first),
-  make("div", { class: "try" }, make("h2", {}, text("example.title")), make("p", { class: "hint" }, text("example.hint")), examples));
-export const recipeButton = make("button", { type: "button", class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") }, icon(ICONS.recipe), make("span", {}, text("recipe.title")));
+export const welcome = make(
+  "section",
+  { class: "welcome", "aria-label": text("video.title") },
+  make("div", { class: "opening" }, showcase, first),
+  make(
+    "div",
+    { class: "try" },
+    make("h2", {}, text("example.title")),
+    make("p", { class: "hint" }, text("example.hint")),
+    examples,
+  ),
+);
+export const recipeButton = make(
+  "button",
+  { type: "button", class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") },
+  icon(ICONS.recipe),
+  make("span", {}, text("recipe.title")),
+);
 
 const show = () => {
   const known = facts();
@@ -372,9 +501,16 @@ const show = () => {
   (known ? pills.video.button : dropHere).append(pills.video.bar);
   dropTitle.textContent = pills.video.sent || text("video.title");
   pills.video.name.textContent = draft.video?.label ?? text("video.title");
-  pills.video.more.textContent = pills.video.sent || (known
-    ? text("video.facts", { width: known.width, height: known.height, seconds: brief(known.seconds), sound: text(known.has_sound ? "video.with_sound" : "video.without_sound") })
-    : "");
+  pills.video.more.textContent =
+    pills.video.sent ||
+    (known
+      ? text("video.facts", {
+          width: known.width,
+          height: known.height,
+          seconds: brief(known.seconds),
+          sound: text(known.has_sound ? "video.with_sound" : "video.without_sound"),
+        })
+      : "");
   pills.video.button.title = text("video.other");
   pills.sound.name.textContent = draft.sound?.label ?? text("sound.title");
   pills.sound.more.textContent = pills.sound.sent || text(draft.sound ? "sound.other" : "sound.hint");
@@ -386,7 +522,14 @@ const show = () => {
   if (known && held) pills.video.button.focus();
 };
 watch(["video", "sound", "others"], show);
-export const element = make("section", { class: "media", "aria-label": text("step_media"), lang: language }, pills.video.element, pills.sound.element, samples, ...Object.values(choosers));
+export const element = make(
+  "section",
+  { class: "media", "aria-label": text("step_media"), lang: language },
+  pills.video.element,
+  pills.sound.element,
+  samples,
+  ...Object.values(choosers),
+);
 export const start = () => {
   show();
   showExamples();

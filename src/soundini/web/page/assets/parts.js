@@ -17,7 +17,10 @@ const read = (image) => {
   const { data } = pen.getImageData(0, 0, width, height);
   const pictures = new Map();
   // Return the name at a place, given in shares of the frame, or null.
-  const at = (x, y) => NAMES[data[4 * (Math.min(height - 1, Math.floor(y * height)) * width + Math.min(width - 1, Math.floor(x * width)))]] ?? null;
+  const at = (x, y) =>
+    NAMES[
+      data[4 * (Math.min(height - 1, Math.floor(y * height)) * width + Math.min(width - 1, Math.floor(x * width)))]
+    ] ?? null;
   const picture = (name) => {
     if (pictures.has(name)) return pictures.get(name);
     const canvas = canvasOf(width, height);
@@ -48,15 +51,18 @@ const read = (image) => {
 // Load a picture once, and keep the latest results. Returns null if the server has no such picture.
 const kept = (pictures, address, work) => {
   if (!pictures.has(address)) {
-    pictures.set(address, new Promise((resolve) => {
-      const image = new Image();
-      image.onload = () => resolve(work(image));
-      image.onerror = () => {
-        pictures.delete(address);
-        resolve(null);
-      };
-      image.src = address;
-    }));
+    pictures.set(
+      address,
+      new Promise((resolve) => {
+        const image = new Image();
+        image.onload = () => resolve(work(image));
+        image.onerror = () => {
+          pictures.delete(address);
+          resolve(null);
+        };
+        image.src = address;
+      }),
+    );
     if (pictures.size > KEPT) pictures.delete(pictures.keys().next().value);
   }
   return pictures.get(address);
@@ -72,7 +78,8 @@ const readThing = (image) => {
   const { data } = picture;
   for (let i = 0; i < data.length; i += 4) data.set([255, 90, 31, data[i]], i);
   pen.putImageData(picture, 0, 0);
-  const covers = ([x, y]) => data[4 * (Math.floor(y * (canvas.height - 1)) * canvas.width + Math.floor(x * (canvas.width - 1))) + 3] > 127;
+  const covers = ([x, y]) =>
+    data[4 * (Math.floor(y * (canvas.height - 1)) * canvas.width + Math.floor(x * (canvas.width - 1))) + 3] > 127;
   return { picture: canvas, covers };
 };
 // Return the connected thing at a point of a frame, given in shares of the frame.

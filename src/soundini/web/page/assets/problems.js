@@ -3,7 +3,12 @@ import { watch } from "./draft.js";
 import { make, sentence } from "./dom.js";
 
 const places = new Map();
-const OF = { masks: ["box", "ellipse", "whole_frame", "region", "track"], part: ["start", "end", "at", "scope"], settings: ["preset", "strength", "dilate", "feather", "seed", "method"], heard: ["heard_as"] };
+const OF = {
+  masks: ["box", "ellipse", "whole_frame", "region", "track"],
+  part: ["start", "end", "at", "scope"],
+  settings: ["preset", "strength", "dilate", "feather", "seed", "method"],
+  heard: ["heard_as"],
+};
 const placeOf = (field) => Object.keys(OF).find((name) => OF[name].includes(field)) ?? field;
 
 // Make the line for problems with a field. Changing one of `fields` hides it, and `open` unfolds its surroundings.

@@ -4,17 +4,39 @@ import { showSheet } from "./compare.js";
 import { draft, watch } from "./draft.js";
 import { icon, ICONS, make, sentence, text } from "./dom.js";
 import { share } from "./done.js";
-import { BUSY, cancel, current, fileNameOf, phase, resume, sheetOf, show as showJob, spread, stopping, watchJobs } from "./jobs.js";
+import {
+  BUSY,
+  cancel,
+  current,
+  fileNameOf,
+  phase,
+  resume,
+  sheetOf,
+  show as showJob,
+  spread,
+  stopping,
+  watchJobs,
+} from "./jobs.js";
 import { drawLive } from "./live.js";
 import { restoreForm } from "./media.js";
 import { player } from "./player.js";
 
 const root = make("div", { class: "result", "aria-live": "off" });
-export const element = make("section", { class: "panel result-panel", tabindex: "-1", hidden: true, "aria-label": text("step_result") });
+export const element = make("section", {
+  class: "panel result-panel",
+  tabindex: "-1",
+  hidden: true,
+  "aria-label": text("step_result"),
+});
 const narrow = matchMedia("(max-width: 899px)");
 let state = "";
 let live = {};
-const back = make("button", { type: "button", class: "link", onclick: () => showJob(null) }, icon(ICONS.back), make("span", {}, text("result.back")));
+const back = make(
+  "button",
+  { type: "button", class: "link", onclick: () => showJob(null) },
+  icon(ICONS.back),
+  make("span", {}, text("result.back")),
+);
 
 // In levels of 255. Flames, rain and snow move by themselves: good edits of them change by 4 to 6 more than their source, and those
 // of which every frame is drawn anew by 20 to 30. Of seams, a share alone says little: flames change by a fifth more at some frames.
@@ -38,10 +60,18 @@ const working = () => {
     picture: make("canvas", { class: "live", role: "img", "aria-label": text("result.live") }),
     bar: make("progress", { max: 1, "aria-label": text("result.progress") }),
     words: make("p", { class: "progress-words", role: "status" }, text("job.starting")),
-    stop: make("button", { type: "button", disabled: true, onclick: () => cancel(current().id) }, text("action.cancel")),
+    stop: make(
+      "button",
+      { type: "button", disabled: true, onclick: () => cancel(current().id) },
+      text("action.cancel"),
+    ),
     step: -1,
   };
-  root.replaceChildren(make("div", { class: "live-place" }, live.picture), live.bar, make("div", { class: "working" }, live.words, live.stop));
+  root.replaceChildren(
+    make("div", { class: "live-place" }, live.picture),
+    live.bar,
+    make("div", { class: "working" }, live.words, live.stop),
+  );
 };
 const progress = async (job) => {
   const stops = stopping.has(job.id);
@@ -64,16 +94,36 @@ const progress = async (job) => {
 const resting = (job) => {
   const words = job.state === "failed" ? text("job.failed", { error: sentence(job.error) }) : text(`job.${job.state}`);
   root.replaceChildren(
-    make("div", { class: "rest" }, make("p", { class: job.state === "failed" ? "problem" : "rest-words", role: "status" }, words),
-      make("div", { class: "row" }, act("resume", "strong", () => resume(job.id).catch(complain)), act("restore", "", () => restoreForm(job.form).catch(complain)))));
+    make(
+      "div",
+      { class: "rest" },
+      make("p", { class: job.state === "failed" ? "problem" : "rest-words", role: "status" }, words),
+      make(
+        "div",
+        { class: "row" },
+        act("resume", "strong", () => resume(job.id).catch(complain)),
+        act("restore", "", () => restoreForm(job.form).catch(complain)),
+      ),
+    ),
+  );
 };
 
-const row = (name, value) => make("div", {}, make("dt", {}, text(`summary.${name}`)), make("dd", {}, value), make("dd", { class: "hint" }, text(`summary.${name}_note`)));
+const row = (name, value) =>
+  make(
+    "div",
+    {},
+    make("dt", {}, text(`summary.${name}`)),
+    make("dd", {}, value),
+    make("dd", { class: "hint" }, text(`summary.${name}_note`)),
+  );
 const verdicts = (summary) => {
   const names = [];
-  if (typeof summary.flicker === "number") names.push(summary.flicker <= STEADY ? "steady" : summary.flicker <= FLICKERS ? "lively" : "flickers");
-  if (typeof summary.follows === "number") names.push(summary.follows >= FOLLOWS ? "follows" : summary.follows >= PARTLY ? "partly" : "apart");
-  if (typeof summary.seam_step === "number") names.push(summary.seams <= SEAM_SHARE || summary.seam_step <= SEAM_STEP ? "seamless" : "seams");
+  if (typeof summary.flicker === "number")
+    names.push(summary.flicker <= STEADY ? "steady" : summary.flicker <= FLICKERS ? "lively" : "flickers");
+  if (typeof summary.follows === "number")
+    names.push(summary.follows >= FOLLOWS ? "follows" : summary.follows >= PARTLY ? "partly" : "apart");
+  if (typeof summary.seam_step === "number")
+    names.push(summary.seams <= SEAM_SHARE || summary.seam_step <= SEAM_STEP ? "seamless" : "seams");
   return names.map((name) => make("span", { class: `verdict is-${name}` }, text(`verdict.${name}`)));
 };
 const details = (job) => {
@@ -86,19 +136,49 @@ const details = (job) => {
     row("cost", text("summary.cost_value", { seconds: summary.seconds.toFixed(1), frames: summary.frames })),
     row("seed", String(job.form.seed)),
   ];
-  return make("details", { class: "more" }, make("summary", {}, text("result.details")), make("div", { class: "row" }, ...verdicts(summary)), make("dl", { class: "figures" }, ...figures));
+  return make(
+    "details",
+    { class: "more" },
+    make("summary", {}, text("result.details")),
+    make("div", { class: "row" }, ...verdicts(summary)),
+    make("dl", { class: "figures" }, ...figures),
+  );
 };
 const done = (job) => {
-  const link = (address, name, look, path, label = "") => make("a", { href: address, download: label, class: `button ${look}`, "aria-label": text(`result.${name}`) }, icon(path), make("span", {}, text(`result.${name}`)));
+  const link = (address, name, look, path, label = "") =>
+    make(
+      "a",
+      { href: address, download: label, class: `button ${look}`, "aria-label": text(`result.${name}`) },
+      icon(path),
+      make("span", {}, text(`result.${name}`)),
+    );
   const { warnings } = job.summary;
   const one = job.summary.frames === 1;
   const [screen, transport, problem] = player(url.source(job.id), url.video(job.id), one);
-  if (sheetOf(job).length > 1) transport.append(make("button", { type: "button", class: "small", onclick: () => showJob(job.id, true) }, text("result.sheet")));
+  if (sheetOf(job).length > 1)
+    transport.append(
+      make("button", { type: "button", class: "small", onclick: () => showJob(job.id, true) }, text("result.sheet")),
+    );
   root.replaceChildren(
-    screen, transport, problem,
-    make("div", { class: "row" }, one ? link(url.picture(job.id), "download", "strong", ICONS.download, `${fileNameOf(job)}.png`) : link(url.download(job.id), "download", "strong", ICONS.download), share(job, one), job.form.layer && job.scope === "all" ? link(url.layer(job.id), "layer", "", ICONS.download) : "", link(url.recipe(job.id), "recipe", "recipe", ICONS.recipe), act("restore", "", () => restoreForm(job.form).catch(complain))),
-    warnings.length ? make("ul", { class: "warnings" }, ...warnings.map((words) => make("li", {}, sentence(words)))) : "",
-    details(job));
+    screen,
+    transport,
+    problem,
+    make(
+      "div",
+      { class: "row" },
+      one
+        ? link(url.picture(job.id), "download", "strong", ICONS.download, `${fileNameOf(job)}.png`)
+        : link(url.download(job.id), "download", "strong", ICONS.download),
+      share(job, one),
+      job.form.layer && job.scope === "all" ? link(url.layer(job.id), "layer", "", ICONS.download) : "",
+      link(url.recipe(job.id), "recipe", "recipe", ICONS.recipe),
+      act("restore", "", () => restoreForm(job.form).catch(complain)),
+    ),
+    warnings.length
+      ? make("ul", { class: "warnings" }, ...warnings.map((words) => make("li", {}, sentence(words))))
+      : "",
+    details(job),
+  );
 };
 
 const show = () => {
@@ -130,6 +210,9 @@ const show = () => {
 };
 element.append(back, root);
 // Return to the viewer when a setting changes.
-watch(null, (names) => draft.video && current() && names.some((name) => !["frame", "waiting"].includes(name)) && showJob(null));
+watch(
+  null,
+  (names) => draft.video && current() && names.some((name) => !["frame", "waiting"].includes(name)) && showJob(null),
+);
 export const start = () => show();
 watchJobs(show);

@@ -32,13 +32,19 @@ const showSounds = () => {
 };
 
 const placeName = ({ layers }) => {
-  const names = clickedIn(layers[0]).map((item) => text(item.tool === "part" ? `part.${item.name}` : `thing.${item.name ?? "other"}`));
+  const names = clickedIn(layers[0]).map((item) =>
+    text(item.tool === "part" ? `part.${item.name}` : `thing.${item.name ?? "other"}`),
+  );
   return names.join(", ") || text(layers.length ? "row.painted" : "row.anywhere");
 };
 const listen = async (row) => {
   const form = { ...formOf("all", {}, row), heard_as: "" };
   const key = JSON.stringify([form.video, form.sound, form.start, form.end, form.settings]);
-  if (!heard.has(key)) heard.set(key, post("/heard", form).catch(() => null));
+  if (!heard.has(key))
+    heard.set(
+      key,
+      post("/heard", form).catch(() => null),
+    );
   return heard.get(key);
 };
 const show = async (row, wave, button) => {
@@ -48,14 +54,39 @@ const show = async (row, wave, button) => {
   button.classList.add(`of-${row.heardAs || Object.keys(found.mean)[0] || "heard"}`);
 };
 const line = (row, place) => {
-  const wave = draw("svg", { class: "row-wave", viewBox: "0 0 600 40", preserveAspectRatio: "none", "aria-hidden": "true" });
+  const wave = draw("svg", {
+    class: "row-wave",
+    viewBox: "0 0 600 40",
+    preserveAspectRatio: "none",
+    "aria-hidden": "true",
+  });
   const called = /^\w+$/.test(row.heardAs) ? soundName(row.heardAs) : row.sound.label;
-  const button = make("button", { type: "button", class: "row-open", title: text("row.open"), onclick: () => openRow(place) }, wave, make("span", {}, `${called} · ${placeName(row)}`));
-  const drop = make("button", { type: "button", class: "tool", title: text("row.drop"), "aria-label": text("row.drop"), onclick: () => dropRow(place) }, icon(ICONS.close));
+  const button = make(
+    "button",
+    { type: "button", class: "row-open", title: text("row.open"), onclick: () => openRow(place) },
+    wave,
+    make("span", {}, `${called} · ${placeName(row)}`),
+  );
+  const drop = make(
+    "button",
+    {
+      type: "button",
+      class: "tool",
+      title: text("row.drop"),
+      "aria-label": text("row.drop"),
+      onclick: () => dropRow(place),
+    },
+    icon(ICONS.close),
+  );
   show(row, wave, button);
   return make("div", { class: "sound-row" }, button, drop);
 };
-export const element = make("div", { class: "sound-rows", role: "group", "aria-label": text("row.title"), hidden: true });
+export const element = make("div", {
+  class: "sound-rows",
+  role: "group",
+  "aria-label": text("row.title"),
+  hidden: true,
+});
 const showRows = debounce(() => {
   element.hidden = !draft.others.length || !facts();
   const lines = rows().flatMap((row, place) => (place === draft.row || !row.sound ? [] : [line(row, place)]));

@@ -3,7 +3,19 @@ import { url } from "./api.js";
 import { change, draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, text } from "./dom.js";
 import { hold, isDrawing, pictureOf, watchEdit } from "./edit.js";
-import { addItem, addKey, clear, clickedIn, dropItem, dropKey, isKey, layerAt, onlyParts, paintLayer, toggleAt } from "./layers.js";
+import {
+  addItem,
+  addKey,
+  clear,
+  clickedIn,
+  dropItem,
+  dropKey,
+  isKey,
+  layerAt,
+  onlyParts,
+  paintLayer,
+  toggleAt,
+} from "./layers.js";
 import { partsOf, SURFACES, thingOf } from "./parts.js";
 import { button as zoomButton, zoomable, zoomByKey, zoomTo } from "./zoom.js";
 
@@ -19,17 +31,58 @@ let byKeys = false;
 let followed = false; // whether the mask was followed through the video
 let choosing = false; // whether the tools are shown instead of the edit
 
-export const source = make("video", { class: "source", playsInline: true, preload: "auto", tabindex: "-1", "aria-hidden": "true" });
-export const film = make("video", { class: "film", playsInline: true, preload: "auto", muted: true, hidden: true, tabindex: "-1", "aria-label": text("mask.film") });
+export const source = make("video", {
+  class: "source",
+  playsInline: true,
+  preload: "auto",
+  tabindex: "-1",
+  "aria-hidden": "true",
+});
+export const film = make("video", {
+  class: "film",
+  playsInline: true,
+  preload: "auto",
+  muted: true,
+  hidden: true,
+  tabindex: "-1",
+  "aria-label": text("mask.film"),
+});
 export const drawn = make("img", { class: "drawn", alt: text("mask.film"), draggable: "false", hidden: true });
 const picture = make("img", { class: "still", alt: "", draggable: "false", hidden: true });
 const mask = make("canvas", { class: "mask", "aria-hidden": "true" });
 const shade = make("canvas", { class: "mask-shade", "aria-hidden": "true" });
 const edited = make("canvas", { class: "edited", role: "img", "aria-label": text("result.edited"), hidden: true });
-const wipe = make("input", { type: "range", class: "wipe", min: "0", max: "100", step: "1", value: 0, hidden: true, "aria-label": text("result.wipe") });
+const wipe = make("input", {
+  type: "range",
+  class: "wipe",
+  min: "0",
+  max: "100",
+  step: "1",
+  value: 0,
+  hidden: true,
+  "aria-label": text("result.wipe"),
+});
 const wipeLine = make("div", { class: "wipe-line", "aria-hidden": "true", hidden: true });
-const above = make("canvas", { class: "above", tabindex: "0", role: "application", "aria-label": text("paint.canvas") });
-const screen = make("div", { class: "stage" }, source, picture, edited, wipeLine, wipe, film, drawn, mask, shade, above);
+const above = make("canvas", {
+  class: "above",
+  tabindex: "0",
+  role: "application",
+  "aria-label": text("paint.canvas"),
+});
+const screen = make(
+  "div",
+  { class: "stage" },
+  source,
+  picture,
+  edited,
+  wipeLine,
+  wipe,
+  film,
+  drawn,
+  mask,
+  shade,
+  above,
+);
 
 // Show the edit of a frame. The previous picture stays until it is drawn.
 let wanted = null;
@@ -46,7 +99,8 @@ export const showEdit = async (frame) => {
   }
   const bitmap = await createImageBitmap(jpeg).catch(() => null);
   if (wanted !== frame || !bitmap) return undefined;
-  if (edited.width !== bitmap.width || edited.height !== bitmap.height) [edited.width, edited.height] = [bitmap.width, bitmap.height];
+  if (edited.width !== bitmap.width || edited.height !== bitmap.height)
+    [edited.width, edited.height] = [bitmap.width, bitmap.height];
   edited.getContext("2d").drawImage(bitmap, 0, 0);
   bitmap.close();
   edited.dataset.frame = frame;
@@ -60,32 +114,103 @@ wipe.addEventListener("input", () => {
   cut(Number(wipe.value));
   compareButton.setAttribute("aria-pressed", String(wipe.value === "100"));
 });
-export const compareButton = make("button", { type: "button", class: "small", "aria-pressed": "false", title: text("result.hold"), "aria-label": text("result.hold"), onclick: () => {
-  wipe.value = wipe.value === "100" ? 0 : 100;
-  wipe.dispatchEvent(new Event("input"));
-} }, text("result.source"));
+export const compareButton = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    "aria-pressed": "false",
+    title: text("result.hold"),
+    "aria-label": text("result.hold"),
+    onclick: () => {
+      wipe.value = wipe.value === "100" ? 0 : 100;
+      wipe.dispatchEvent(new Event("input"));
+    },
+  },
+  text("result.source"),
+);
 
 const tools = {};
 const toolButton = (name, path, work, pressed) =>
-  make("button", { type: "button", class: "tool", title: text(`paint.${name}`), "aria-label": text(`paint.${name}`), "aria-pressed": pressed, onclick: work }, icon(path));
+  make(
+    "button",
+    {
+      type: "button",
+      class: "tool",
+      title: text(`paint.${name}`),
+      "aria-label": text(`paint.${name}`),
+      "aria-pressed": pressed,
+      onclick: work,
+    },
+    icon(path),
+  );
 const pick = (name) => {
   tool = name;
   screen.classList.toggle("is-choosing", choosing && name === "choose");
   for (const [other, button] of Object.entries(tools)) button.setAttribute("aria-pressed", String(other === name));
 };
-for (const name of ["choose", "brush", "eraser", "box", "ellipse"]) tools[name] = toolButton(name, ICONS[name], () => pick(name), String(name === tool));
-const size = make("input", { type: "range", min: "2", max: "60", value: "16", "aria-label": text("paint.size"), title: text("paint.size") });
+for (const name of ["choose", "brush", "eraser", "box", "ellipse"])
+  tools[name] = toolButton(name, ICONS[name], () => pick(name), String(name === tool));
+const size = make("input", {
+  type: "range",
+  min: "2",
+  max: "60",
+  value: "16",
+  "aria-label": text("paint.size"),
+  title: text("paint.size"),
+});
 const clearButton = toolButton("clear", ICONS.clear, () => clear(draft.frame));
-const follow = make("button", { type: "button", class: "tool named", "aria-pressed": "false", title: text("mask.track_info"), "aria-label": text("mask.track"), onclick: () => change({ track: !draft.track }) }, icon(ICONS.follow), make("span", {}, text("mask.follow")));
-const keep = make("button", { type: "button", class: "tool named", title: text("paint.keep_info"), onclick: () => (isKey(draft.frame) ? dropKey(draft.frame) : addKey(draft.frame)) }, icon(ICONS.key), make("span", {}, text("paint.key")));
-const check = make("button", { type: "button", class: "tool named", title: text("mask.check_info"), "aria-label": text("mask.check") }, icon(ICONS.play), make("span", {}, text("mask.look")));
+const follow = make(
+  "button",
+  {
+    type: "button",
+    class: "tool named",
+    "aria-pressed": "false",
+    title: text("mask.track_info"),
+    "aria-label": text("mask.track"),
+    onclick: () => change({ track: !draft.track }),
+  },
+  icon(ICONS.follow),
+  make("span", {}, text("mask.follow")),
+);
+const keep = make(
+  "button",
+  {
+    type: "button",
+    class: "tool named",
+    title: text("paint.keep_info"),
+    onclick: () => (isKey(draft.frame) ? dropKey(draft.frame) : addKey(draft.frame)),
+  },
+  icon(ICONS.key),
+  make("span", {}, text("paint.key")),
+);
+const check = make(
+  "button",
+  { type: "button", class: "tool named", title: text("mask.check_info"), "aria-label": text("mask.check") },
+  icon(ICONS.play),
+  make("span", {}, text("mask.look")),
+);
 export const checkButton = check;
-const bar = make("div", { class: "tools", hidden: true, role: "toolbar", "aria-label": text("paint.tools") },
+const bar = make(
+  "div",
+  { class: "tools", hidden: true, role: "toolbar", "aria-label": text("paint.tools") },
   make("div", { class: "group" }, ...Object.values(tools)),
   make("label", { class: "size" }, size),
   make("div", { class: "group" }, clearButton, zoomButton),
-  make("div", { class: "group end" }, follow, keep, check));
-export const chooseButton = make("button", { type: "button", class: "small", "aria-pressed": "false", title: text("paint.where_info"), onclick: () => choose(!choosing) }, icon(ICONS.choose), make("span", {}, text("paint.where")));
+  make("div", { class: "group end" }, follow, keep, check),
+);
+export const chooseButton = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    "aria-pressed": "false",
+    title: text("paint.where_info"),
+    onclick: () => choose(!choosing),
+  },
+  icon(ICONS.choose),
+  make("span", {}, text("paint.where")),
+);
 export const choose = (on) => {
   choosing = on;
   chooseButton.setAttribute("aria-pressed", String(on));
@@ -101,19 +226,44 @@ export const choose = (on) => {
   showEdit(draft.frame);
 };
 const hint = make("p", { class: "stage-hint", "aria-live": "polite" });
-const chosen = make("div", { class: "chosen", role: "group", "aria-label": text("part.chosen"), "aria-live": "polite" });
+const chosen = make("div", {
+  class: "chosen",
+  role: "group",
+  "aria-label": text("part.chosen"),
+  "aria-live": "polite",
+});
 
 const numbers = ["left", "top", "width", "height"].map((name, place) =>
-  make("input", { type: "number", min: "0", max: "100", step: "any", value: [30, 30, 40, 40][place], "aria-label": text(`paint.${name}`) }));
+  make("input", {
+    type: "number",
+    min: "0",
+    max: "100",
+    step: "any",
+    value: [30, 30, 40, 40][place],
+    "aria-label": text(`paint.${name}`),
+  }),
+);
 const drawNumbers = (name) => {
   const [left, top, wide, high] = numbers.map((field) => Number(field.value) / 100);
-  const corners = [[left, top], [left + wide, top + high]].map(([x, y]) => [x * mask.width, y * mask.height]);
+  const corners = [
+    [left, top],
+    [left + wide, top + high],
+  ].map(([x, y]) => [x * mask.width, y * mask.height]);
   addItem(draft.frame, { tool: name, width: 0, points: corners });
 };
-export const exact = make("details", { class: "exact" }, make("summary", {}, text("paint.exact")),
-  make("div", { class: "fields" },
+export const exact = make(
+  "details",
+  { class: "exact" },
+  make("summary", {}, text("paint.exact")),
+  make(
+    "div",
+    { class: "fields" },
     ...numbers.map((field) => make("label", {}, make("span", {}, field.getAttribute("aria-label")), field)),
-    ...["box", "ellipse"].map((name) => make("button", { type: "button", onclick: () => drawNumbers(name) }, text(`paint.draw_${name}`)))));
+    ...["box", "ellipse"].map((name) =>
+      make("button", { type: "button", onclick: () => drawNumbers(name) }, text(`paint.draw_${name}`)),
+    ),
+  ),
+);
 
 const brushWidth = () => (Number(size.value) / 100) * Math.min(mask.width, mask.height);
 // Darken everything outside the mask, and draw a white edge around it. A tint would look like fire.
@@ -125,7 +275,8 @@ const darken = () => {
   pen.globalCompositeOperation = "source-over";
   pen.clearRect(0, 0, width, height);
   if (!layerAt(draft.frame) && !stroke) return;
-  for (let turn = 0; turn < 8; turn++) pen.drawImage(mask, EDGE * Math.cos((turn * Math.PI) / 4), EDGE * Math.sin((turn * Math.PI) / 4), width, height);
+  for (let turn = 0; turn < 8; turn++)
+    pen.drawImage(mask, EDGE * Math.cos((turn * Math.PI) / 4), EDGE * Math.sin((turn * Math.PI) / 4), width, height);
   pen.globalCompositeOperation = "source-in";
   pen.fillStyle = "#fff";
   pen.fillRect(0, 0, width, height);
@@ -149,13 +300,19 @@ const aim = () => {
   if (!cursor) return;
   const unit = above.width / (above.getBoundingClientRect().width || above.width);
   if (tool === "choose") point(pen, unit);
-  for (const [colour, thick] of [["#000", 3], ["#fff", 1.5]]) {
+  for (const [colour, thick] of [
+    ["#000", 3],
+    ["#fff", 1.5],
+  ]) {
     pen.strokeStyle = colour;
     pen.lineWidth = thick * unit;
     pen.beginPath();
     if (tool === "brush" || tool === "eraser") pen.arc(cursor[0], cursor[1], brushWidth() / 2, 0, 2 * Math.PI);
     if (byKeys || tool === "box" || tool === "ellipse")
-      for (const [dx, dy] of [[1, 0], [0, 1]]) {
+      for (const [dx, dy] of [
+        [1, 0],
+        [0, 1],
+      ]) {
         pen.moveTo(cursor[0] - 9 * dx * unit, cursor[1] - 9 * dy * unit);
         pen.lineTo(cursor[0] + 9 * dx * unit, cursor[1] + 9 * dy * unit);
       }
@@ -171,7 +328,9 @@ const point = (pen, unit) => {
     findThing();
     return;
   }
-  const isChosen = clickedIn(layerAt(draft.frame)).some((item) => (surface ? item.name === name : item.point && item.frame === draft.frame && thing.covers(item.point)));
+  const isChosen = clickedIn(layerAt(draft.frame)).some((item) =>
+    surface ? item.name === name : item.point && item.frame === draft.frame && thing.covers(item.point),
+  );
   pen.globalAlpha = isChosen ? 0 : 0.3;
   pen.drawImage(surface ? parts.picture(name) : thing.picture, 0, 0, above.width, above.height);
   pen.globalAlpha = 1;
@@ -221,7 +380,10 @@ const finish = () => {
 };
 const at = (event) => {
   const place = above.getBoundingClientRect();
-  return [((event.clientX - place.left) / place.width) * mask.width, ((event.clientY - place.top) / place.height) * mask.height].map(Math.round);
+  return [
+    ((event.clientX - place.left) / place.width) * mask.width,
+    ((event.clientY - place.top) / place.height) * mask.height,
+  ].map(Math.round);
 };
 above.addEventListener("pointerdown", (event) => {
   if (event.button !== 0 || !event.isPrimary) return;
@@ -256,14 +418,23 @@ above.addEventListener("pointercancel", () => {
   pressed = stroke = null;
   redraw();
 });
-above.addEventListener("pointerleave", () => { cursor = null; aim(); });
-above.addEventListener("blur", () => { finish(); cursor = null; aim(); });
+above.addEventListener("pointerleave", () => {
+  cursor = null;
+  aim();
+});
+above.addEventListener("blur", () => {
+  finish();
+  cursor = null;
+  aim();
+});
 above.addEventListener("keydown", (event) => {
   const far = Math.max(1, Math.round((event.shiftKey ? 0.1 : 0.02) * Math.min(mask.width, mask.height)));
   const steps = { ArrowLeft: [-far, 0], ArrowRight: [far, 0], ArrowUp: [0, -far], ArrowDown: [0, far] };
   const middle = [mask.width / 2, mask.height / 2].map(Math.round);
   if (event.key in steps) {
-    cursor = (cursor ?? middle).map((v, i) => Math.min(Math.max(v + steps[event.key][i], 0), i ? mask.height : mask.width));
+    cursor = (cursor ?? middle).map((v, i) =>
+      Math.min(Math.max(v + steps[event.key][i], 0), i ? mask.height : mask.width),
+    );
     if (stroke) stroke.points.push(cursor);
   } else if (event.key === " " || event.key === "Enter") {
     cursor = cursor ?? middle;
@@ -310,20 +481,33 @@ const showTools = () => {
   keep.setAttribute("aria-pressed", String(key));
   keep.setAttribute("aria-label", text(key ? "paint.drop" : "paint.keep"));
   check.disabled = !layer;
-  const unseen = draft.track && layer && !onlyParts() && !followed && !draft.layers.some(({ frame }) => frame === draft.frame);
+  const unseen =
+    draft.track && layer && !onlyParts() && !followed && !draft.layers.some(({ frame }) => frame === draft.frame);
   screen.classList.toggle("is-unseen", Boolean(unseen));
   chooseButton.classList.toggle("is-set", Boolean(layer));
   const clicked = clickedIn(layer);
   const shownItems = JSON.stringify(clicked);
   if (chosen.dataset.items !== shownItems) {
     chosen.dataset.items = shownItems;
-    chosen.replaceChildren(...clicked.map((item) => {
-      const name = text(item.tool === "part" ? `part.${item.name}` : `thing.${item.name ?? "other"}`);
-      return make("button", { type: "button", class: "chip", "aria-label": text("part.drop", { name }), onclick: () => {
-        dropItem(draft.frame, item);
-        above.focus();
-      } }, make("span", {}, name), icon(ICONS.close));
-    }));
+    chosen.replaceChildren(
+      ...clicked.map((item) => {
+        const name = text(item.tool === "part" ? `part.${item.name}` : `thing.${item.name ?? "other"}`);
+        return make(
+          "button",
+          {
+            type: "button",
+            class: "chip",
+            "aria-label": text("part.drop", { name }),
+            onclick: () => {
+              dropItem(draft.frame, item);
+              above.focus();
+            },
+          },
+          make("span", {}, name),
+          icon(ICONS.close),
+        );
+      }),
+    );
   }
   hint.textContent = notice || (!layer ? text("paint.help") : unseen ? text("mask.unseen") : "");
   hint.hidden = !hint.textContent;
@@ -338,7 +522,8 @@ const showVideo = () => {
   element.hidden = !known;
   if (!known) return source.removeAttribute("src");
   for (const canvas of [mask, above])
-    if (canvas.width !== known.width || canvas.height !== known.height) [canvas.width, canvas.height] = [known.width, known.height];
+    if (canvas.width !== known.width || canvas.height !== known.height)
+      [canvas.width, canvas.height] = [known.width, known.height];
   const smaller = Math.min(1, SHADE_SIDE / Math.max(known.width, known.height));
   [shade.width, shade.height] = [known.width, known.height].map((side) => Math.round(side * smaller));
   screen.style.setProperty("--ratio", known.width / known.height);

@@ -1,7 +1,19 @@
 // The timeline: pictures of the video, its sound, the edited part and the current frame. A short part of a long video fills most of
 // it, and a line above shows the whole.
 import { url } from "./api.js";
-import { change, draft, facts, frameAt, partEnd, partSeconds, partStart, put, soundRows, timeOf, watch } from "./draft.js";
+import {
+  change,
+  draft,
+  facts,
+  frameAt,
+  partEnd,
+  partSeconds,
+  partStart,
+  put,
+  soundRows,
+  timeOf,
+  watch,
+} from "./draft.js";
 import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
 import { enough, pictureOf, isDrawing, rest, watchEdit } from "./edit.js";
 import { element as sounding, guide, own, recording } from "./lane.js";
@@ -15,35 +27,96 @@ const AROUND = 0.25; // share of the part's length that is then shown on either 
 const pictures = make("img", { class: "strip", alt: "", draggable: "false" });
 const marks = make("div", { class: "marks" });
 const shade = [make("div", { class: "shade" }), make("div", { class: "shade" })];
-const head = make("input", { type: "range", class: "head", min: "0", step: "1", value: 0, "aria-label": text("time.position") });
+const head = make("input", {
+  type: "range",
+  class: "head",
+  min: "0",
+  step: "1",
+  value: 0,
+  "aria-label": text("time.position"),
+});
 const needle = make("div", { class: "needle", "aria-hidden": "true" });
-const handle = (name) => make("div", { class: `handle ${name}`, role: "slider", tabindex: "0", "aria-label": text(`time.${name}`), "aria-valuemin": "0" });
+const handle = (name) =>
+  make("div", {
+    class: `handle ${name}`,
+    role: "slider",
+    tabindex: "0",
+    "aria-label": text(`time.${name}`),
+    "aria-valuemin": "0",
+  });
 const from = handle("from");
 const to = handle("to");
 const drawnPart = make("div", { class: "drawn-part", "aria-hidden": "true" });
 const track = make("div", { class: "track" }, pictures, sounding, ...shade, marks, drawnPart, head, needle, from, to);
-const whole = make("button", { type: "button", class: "whole", hidden: true, title: text("time.whole"), "aria-label": text("time.whole"), onclick: () => look(true) }, make("span", {}));
-export const play = make("button", { type: "button", class: "round strong", "aria-label": text("time.play") }, icon(ICONS.play));
+const whole = make(
+  "button",
+  {
+    type: "button",
+    class: "whole",
+    hidden: true,
+    title: text("time.whole"),
+    "aria-label": text("time.whole"),
+    onclick: () => look(true),
+  },
+  make("span", {}),
+);
+export const play = make(
+  "button",
+  { type: "button", class: "round strong", "aria-label": text("time.play") },
+  icon(ICONS.play),
+);
 const clock = make("output", { class: "clock" });
 const waiting = make("span", { class: "hint", role: "status" });
 const field = (name) => make("input", { type: "number", min: "0", step: "0.1", "aria-label": text(`look.${name}`) });
 const first = field("start");
 const last = field("end");
-const all = make("button", { type: "button", class: "link", onclick: () => change({ start: null, end: null }) }, text("time.all"));
+const all = make(
+  "button",
+  { type: "button", class: "link", onclick: () => change({ start: null, end: null }) },
+  text("time.all"),
+);
 const problem = problemOf("part", ["start", "end", "video"]);
-const fullScreen = make("button", { type: "button", class: "tool", hidden: !document.fullscreenEnabled, title: text("time.full"), "aria-label": text("time.full"), onclick: () => (document.fullscreenElement ? document.exitFullscreen() : theatre.requestFullscreen()) }, icon(ICONS.full));
+const fullScreen = make(
+  "button",
+  {
+    type: "button",
+    class: "tool",
+    hidden: !document.fullscreenEnabled,
+    title: text("time.full"),
+    "aria-label": text("time.full"),
+    onclick: () => (document.fullscreenElement ? document.exitFullscreen() : theatre.requestFullscreen()),
+  },
+  icon(ICONS.full),
+);
 
-const part = make("div", { class: "part" }, make("label", {}, make("span", {}, text("time.from_short")), first), make("label", {}, make("span", {}, text("time.to_short")), last), make("span", {}, text("unit.seconds")), all);
-const controls = make("div", { class: "transport controls" }, play, clock, waiting, make("div", { class: "end" }, part, compareButton, chooseButton, fullScreen));
+const part = make(
+  "div",
+  { class: "part" },
+  make("label", {}, make("span", {}, text("time.from_short")), first),
+  make("label", {}, make("span", {}, text("time.to_short")), last),
+  make("span", {}, text("unit.seconds")),
+  all,
+);
+const controls = make(
+  "div",
+  { class: "transport controls" },
+  play,
+  clock,
+  waiting,
+  make("div", { class: "end" }, part, compareButton, chooseButton, fullScreen),
+);
 const theatre = make("div", { class: "theatre" }, viewer, controls);
-export const element = make("section", { class: "timeline", "aria-label": text("time.title") },
+export const element = make(
+  "section",
+  { class: "timeline", "aria-label": text("time.title") },
   theatre,
   whole,
   track,
   recording,
   others,
   problem,
-  guide);
+  guide,
+);
 
 // Beginning and end of the visible timeline, in seconds.
 const length = () => facts()?.seconds ?? 1;
@@ -68,7 +141,10 @@ export const setPart = (start, end) => {
   const video = length();
   const low = Math.min(Math.max(0, start), video - least());
   const high = Math.max(low + least(), Math.min(end, video));
-  change({ start: low <= 0.001 ? null : Number(low.toFixed(3)), end: high >= video - 0.001 ? null : Number(high.toFixed(3)) });
+  change({
+    start: low <= 0.001 ? null : Number(low.toFixed(3)),
+    end: high >= video - 0.001 ? null : Number(high.toFixed(3)),
+  });
 };
 const drag = (place, work) => {
   place.addEventListener("pointerdown", (event) => {
@@ -120,7 +196,8 @@ const turn = () => {
   showWaiting();
 };
 // Say that the current frame is being drawn.
-const showWaiting = () => (waiting.textContent = draws || (!plays && isDrawing() && !pictureOf(draft.frame)) ? text("time.drawing") : "");
+const showWaiting = () =>
+  (waiting.textContent = draws || (!plays && isDrawing() && !pictureOf(draft.frame)) ? text("time.drawing") : "");
 const stop = () => {
   if (plays) put({ frame: frameAt(source.currentTime - least() / 2) });
   plays = draws = false;
@@ -195,7 +272,10 @@ const showPart = () => {
   from.style.left = sounding.style.left = share(low);
   to.style.left = share(high);
   sounding.style.width = `${(100 * (high - low)) / (view[1] - view[0])}%`;
-  for (const [place, time] of [[from, low], [to, high]]) {
+  for (const [place, time] of [
+    [from, low],
+    [to, high],
+  ]) {
     place.setAttribute("aria-valuemax", length().toFixed(2));
     place.setAttribute("aria-valuenow", time.toFixed(2));
     place.setAttribute("aria-valuetext", seconds(time));
@@ -219,7 +299,14 @@ const showDrawn = debounce(() => {
   const steps = [];
   for (let frame = begin; frame < end; frame++) steps.push(pictureOf(frame) ? 1 : 0);
   const colour = (drawn) => (drawn ? "var(--good)" : "transparent");
-  const stops = steps.flatMap((drawn, i) => (i && drawn === steps[i - 1] ? [] : [`${colour(steps[i - 1] ?? drawn)} ${(100 * i) / steps.length}%`, `${colour(drawn)} ${(100 * i) / steps.length}%`]));
+  const stops = steps.flatMap((drawn, i) =>
+    i && drawn === steps[i - 1]
+      ? []
+      : [
+          `${colour(steps[i - 1] ?? drawn)} ${(100 * i) / steps.length}%`,
+          `${colour(drawn)} ${(100 * i) / steps.length}%`,
+        ],
+  );
   const complete = !steps.includes(0);
   drawnPart.hidden = complete || !steps.includes(1);
   drawnPart.style.left = share(partStart());
@@ -228,11 +315,19 @@ const showDrawn = debounce(() => {
 }, 50);
 const showMarks = () => {
   const layers = draft.layers.length > 1 ? draft.layers : [];
-  marks.replaceChildren(...layers.map(({ frame }) => {
-    const mark = make("button", { type: "button", class: "mark", "aria-label": text("paint.frame", { frame }), title: text("paint.frame", { frame }), onclick: () => goTo(frame) });
-    mark.style.left = share(timeOf(frame + 0.5));
-    return mark;
-  }));
+  marks.replaceChildren(
+    ...layers.map(({ frame }) => {
+      const mark = make("button", {
+        type: "button",
+        class: "mark",
+        "aria-label": text("paint.frame", { frame }),
+        title: text("paint.frame", { frame }),
+        onclick: () => goTo(frame),
+      });
+      mark.style.left = share(timeOf(frame + 0.5));
+      return mark;
+    }),
+  );
 };
 const showPictures = () => {
   if (!facts()) return;

@@ -25,6 +25,9 @@ export const offer = (words, undo, commit = () => {}) => {
   end = close(commit);
   since = Date.now();
   about = words;
-  element.replaceChildren(words, make("button", { type: "button", class: "link", onclick: close(undo) }, text("action.undo")));
+  element.replaceChildren(
+    words,
+    make("button", { type: "button", class: "link", onclick: close(undo) }, text("action.undo")),
+  );
   element.hidden = false;
 };

@@ -7,10 +7,22 @@ const STEP = 1.5;
 let [scale, x, y] = [1, 0, 0];
 let [place, screen] = [null, null];
 
-export const button = make("button", { type: "button", class: "tool zoom", title: text("paint.zoom"), "aria-label": text("paint.zoom"), "aria-pressed": "false", onclick: () => zoomTo(scale >= 4 ? 1 : 2 * scale) }, icon(ICONS.zoom));
+export const button = make(
+  "button",
+  {
+    type: "button",
+    class: "tool zoom",
+    title: text("paint.zoom"),
+    "aria-label": text("paint.zoom"),
+    "aria-pressed": "false",
+    onclick: () => zoomTo(scale >= 4 ? 1 : 2 * scale),
+  },
+  icon(ICONS.zoom),
+);
 
 // Keep the picture within its place, or centred if it is smaller.
-const held = (moved, base, whole, room) => (whole <= room ? (room - whole) / 2 - base : Math.min(-base, Math.max(room - whole - base, moved)));
+const held = (moved, base, whole, room) =>
+  whole <= room ? (room - whole) / 2 - base : Math.min(-base, Math.max(room - whole - base, moved));
 const move = (right, down) => {
   const [room, there] = [place.getBoundingClientRect(), screen.getBoundingClientRect()];
   x = scale === 1 ? 0 : held(right, there.left - x - room.left, scale * screen.clientWidth, room.width);
@@ -36,11 +48,15 @@ export const zoomByKey = (key) => {
 };
 export const zoomable = (around, picture) => {
   [place, screen] = [around, picture];
-  place.addEventListener("wheel", (event) => {
-    const zooms = event.ctrlKey || event.metaKey;
-    if (!zooms && scale === 1) return;
-    event.preventDefault();
-    if (zooms) zoomTo(scale * Math.exp(-event.deltaY / 200), [event.clientX, event.clientY]);
-    else move(x - (event.shiftKey ? event.deltaY : event.deltaX), y - (event.shiftKey ? 0 : event.deltaY));
-  }, { passive: false });
+  place.addEventListener(
+    "wheel",
+    (event) => {
+      const zooms = event.ctrlKey || event.metaKey;
+      if (!zooms && scale === 1) return;
+      event.preventDefault();
+      if (zooms) zoomTo(scale * Math.exp(-event.deltaY / 200), [event.clientX, event.clientY]);
+      else move(x - (event.shiftKey ? event.deltaY : event.deltaX), y - (event.shiftKey ? 0 : event.deltaY));
+    },
+    { passive: false },
+  );
 };

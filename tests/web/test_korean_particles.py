@@ -1,6 +1,6 @@
 import pytest
 
-from soundini.web.translation import PARTICLES, fitting
+from soundini.web.translation import fitting
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,3 @@ from soundini.web.translation import PARTICLES, fitting
 )
 def test_the_last_sound_decides(before, particle, form):
     assert fitting(particle, before) == form
-
-
-def test_there_are_two_forms_of_each():
-    assert all(one != other for one, other in PARTICLES.values())

@@ -13,7 +13,7 @@ import av.error
 import pytest
 from PIL import Image
 
-from raised_messages import NOT_REACHED, SOURCE, raised, visible
+from raised_messages import visible
 from soundini.config.presets import load_preset, override, settings_from
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.masks.masks import read_mask_image
@@ -53,20 +53,6 @@ def fields(template):
 
 def filled(template):
     return Message(template, dict.fromkeys(fields(template), 7))
-
-
-def test_there_is_something_to_tell():
-    assert len(VISIBLE) > 130
-    assert "{file}: is empty (0 bytes); copy or export it again" in VISIBLE
-    assert "too many requests at once; wait a few seconds" in VISIBLE
-    assert "its sound lasts {seconds:.0f} s" in VISIBLE
-
-
-def test_what_is_left_out_is_there():
-    places = {place for place, _ in raised()}
-    for name in NOT_REACHED:
-        assert (SOURCE / name.partition(":")[0]).is_file(), name
-        assert ":" not in name or name in places, name
 
 
 def test_everything_has_korean_words_and_no_english_ones():

@@ -42,12 +42,15 @@ def check_output(path: str | Path, inputs: Iterable[str | Path] = ()) -> Path:
     if path.suffix.lower() != ".mp4":
         raise MediaError("{file}: the output must end in .mp4; choose such a name", file=path)
     check_target(path, inputs)
-    folder = path.parent
-    if not folder.is_dir():
-        raise MediaError("{folder}: no such folder; create it first", folder=folder)
-    with PartialFile(path):  # mode bits do not prove that a file can be created
-        pass
+    check_writable(path)
     return path
+
+
+def check_writable(path: Path) -> None:
+    """Create a file next to a path and remove it again, because mode bits do not prove that this works."""
+    if not path.parent.is_dir():
+        raise MediaError("{folder}: no such folder; create it first", folder=path.parent)
+    PartialFile(path).discard()
 
 
 def check_target(path: Path, inputs: Iterable[str | Path] = ()) -> None:
@@ -188,6 +191,13 @@ def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
         except OSError as error:
             raise write_error(path, error) from None
         file.commit()
+
+
+def make_folder_of(path: Path) -> None:
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise write_error(path, error) from None
 
 
 def partial_path(path: Path, token: str) -> Path:

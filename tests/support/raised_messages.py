@@ -41,6 +41,7 @@ NOT_REACHED = {
     "request/own_files.py": "outputs are named by the server",
     "files.py:check_output": "outputs are named by the server",
     "files.py:check_target": "outputs are named by the server",
+    "files.py:check_writable": "outputs are named by the server",
     "jobs/job.py:find_job": "jobs are named on the command line",
     "jobs/moved.py": "the server keeps the inputs of its jobs",
     "weights/importing.py:import_folder": "a command",

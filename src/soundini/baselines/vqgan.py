@@ -17,7 +17,7 @@ from torch import Tensor, nn
 from soundini.config.recipe import VqganClipConfig
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.sampling import SamplingStep
-from soundini.guidance.compose import WeightedTerm
+from soundini.guidance.compose import WeightedTerm, total_loss
 from soundini.guidance.terms import GuidanceContext
 from soundini.settings_files import read_json
 from soundini.state_files import loading, read_state
@@ -459,10 +459,13 @@ def _improve(
         return source.lerp(model.decode(model.vqgan.straight_through(z), source), frames.mask)
 
     for iteration in range(config.iterations):
-        key = stable_seed(seed, frames.indices[0], iteration)
+        generator = torch.Generator().manual_seed(stable_seed(seed, frames.indices[0], iteration))
         with torch.enable_grad():
             picture = render()
-            loss, figures = _loss(guidance, picture, torch.Generator().manual_seed(key))
+            context = GuidanceContext(
+                picture, picture, picture, t=0, num_timesteps=1, generator=generator
+            )
+            loss, figures = total_loss(guidance, context)
             (z.grad,) = torch.autograd.grad(loss, z)
         start = z.detach().clone()
         adam.step()
@@ -496,19 +499,3 @@ class _Autocast:
 
     def _arithmetic(self) -> torch.autocast:
         return torch.autocast(self.device.type, self.dtype, enabled=self.dtype is not None)
-
-
-def _loss(
-    guidance: Sequence[WeightedTerm], picture: Tensor, generator: torch.Generator
-) -> tuple[Tensor, dict[str, Tensor]]:
-    """Return the weighted sum of the terms, and the mean of each."""
-    context = GuidanceContext(
-        x=picture, pred_xstart=picture, x_in=picture, t=0, num_timesteps=1, generator=generator
-    )
-    total = picture.new_zeros(())
-    figures: dict[str, Tensor] = {}
-    for weighted in guidance:
-        loss = weighted.term(context)
-        figures[weighted.term.name] = loss.detach().mean()
-        total = total + weighted.weight * loss.sum()
-    return total, figures

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from soundini.config.written import CURVE_SUFFIXES
 from soundini.errors import ConfigError, MediaError
+from soundini.files import check_target, check_writable, write_whole
 from soundini.request.own_files import keep_other_files
 
 if TYPE_CHECKING:
@@ -30,15 +31,10 @@ def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = Fals
         raise MediaError(
             "{file}: a picture is written as PNG; choose a name that ends in .png", file=path
         )
-    from soundini.files import PartialFile, check_target
-
     check_target(path, inputs)
     if not force:
         keep_other_files([path])
-    if not path.parent.is_dir():
-        raise MediaError("{parent}: no such folder; create it first", parent=path.parent)
-    with PartialFile(path):
-        pass
+    check_writable(path)
     return path
 
 
@@ -50,8 +46,6 @@ def write_png(path: Path, rgb: np.ndarray) -> None:
     """Write ``uint8 [H, W, 3]``; the file appears by atomic rename."""
     from PIL import Image
     from PIL.PngImagePlugin import PngInfo
-
-    from soundini.files import write_whole
 
     about = PngInfo()
     about.add_text("Software", "soundini")
@@ -98,8 +92,6 @@ def write_curve(
         sound_times: seconds in the sound, negative before it begins. ``sound.envelope`` reads them, so that it gives the same
             curve again. They are empty for a sound that repeats.
     """
-    from soundini.files import write_whole
-
     rows: list[dict[str, float | None]] = [
         {"time": round(time, 4), "value": round(value, 4), "sound_time": None}
         for time, value in zip(times, values, strict=True)
@@ -121,8 +113,6 @@ def write_curve(
 
 def check_curve(path: Path, inputs: Sequence[Path], *, force: bool = False) -> None:
     """Check that a curve can be written to a path, as :func:`check_picture` does."""
-    from soundini.files import check_target
-
     if path.suffix.lower() not in CURVE_SUFFIXES:
         raise ConfigError("{file}: a curve is a .csv or a .json; choose such a name", file=path)
     check_target(path, inputs)

@@ -134,7 +134,7 @@ class GuidedDenoiser:
                 assert self.secondary is not None
                 xstart = self._hold(self.secondary.estimate(self.denoiser.schedule, x_leaf, t))
             context = self._context(x_leaf, xstart, t, generator)
-            total, diagnostics = _loss(active, context)
+            total, diagnostics = total_loss(active, context)
             (gradient,) = torch.autograd.grad(total, x_leaf)
         return Prediction(
             eps=prediction.eps.detach(),
@@ -236,7 +236,7 @@ class GuidedDenoiser:
         return -scale / math.sqrt(1.0 - self.denoiser.schedule.abar(t)) * unit
 
 
-def _loss(
+def total_loss(
     terms: Sequence[WeightedTerm], context: GuidanceContext
 ) -> tuple[Tensor, dict[str, Tensor]]:
     """Return the weighted sum of the terms, and the mean of each."""

@@ -45,15 +45,19 @@ class PooledFeatures(nn.Module):
         return self(region_crops(frames, masks, SIZE))
 
     def _pooled(self, frames: Tensor) -> Tensor:
-        if frames.shape[-2:] != (SIZE, SIZE):
-            frames = F.interpolate(
-                frames, (SIZE, SIZE), mode="bicubic", align_corners=False, antialias=True
-            ).clamp(-1, 1)
+        frames = resize_square(frames, SIZE)
         _, *taps = self.network.scales(frames.contiguous(memory_format=torch.channels_last))
         pooled = [self.network.head(taps[-1])]
         for tap in taps:
             pooled += [tap.mean((2, 3)), tap.var((2, 3), correction=0).sqrt()]
         return torch.cat(pooled, 1)
+
+
+def resize_square(pictures: Tensor, side: int) -> Tensor:
+    """Resize pictures ``[T, 3, H, W]`` in [-1, 1] to a network's input."""
+    if pictures.shape[-2:] == (side, side):
+        return pictures
+    return F.interpolate(pictures, (side, side), mode="bicubic", antialias=True).clamp(-1, 1)
 
 
 def region_crops(frames: np.ndarray, masks: np.ndarray, size: int) -> Tensor:

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 
 from soundini.errors import ConfigError, ModelError
 from soundini.lab.data import CLASSES
-from soundini.lab.features import region_crops
+from soundini.lab.features import region_crops, resize_square
 from soundini.state_files import first_line, read_state
 
 MODEL = "google/siglip-base-patch16-224"
@@ -118,11 +118,7 @@ class Judge(nn.Module):
         Shape:
             ``pictures``: ``[T, 3, H, W]`` in [-1, 1]; returns cosines ``[T, classes]``.
         """
-        size = (_SIDE, _SIDE)
-        if pictures.shape[-2:] != size:
-            pictures = F.interpolate(
-                pictures, size, mode="bicubic", align_corners=False, antialias=True
-            ).clamp(-1, 1)
+        pictures = resize_square(pictures, _SIDE)
         embeds = torch.cat([self.network(part) for part in pictures.split(_BATCH_SIZE)])
         return F.normalize(embeds, dim=-1) @ self.sentences.T
 

@@ -25,7 +25,7 @@ from torch.distributed.nn.functional import all_gather
 from soundini.diffusion.adm import WEIGHTS_FILE as UNET_FILE
 from soundini.diffusion.denoiser import CONDITION_FILE
 from soundini.errors import ConfigError
-from soundini.files import PartialFile, write_whole
+from soundini.files import PartialFile, make_folder_of, write_whole
 from soundini.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.lab.recipes import TrainRecipe
 from soundini.packs.config import PACK_FILE
@@ -378,7 +378,7 @@ def write_tensors(
     state: Mapping[str, Tensor], path: Path, meta: dict[str, str] | None = None
 ) -> None:
     """Write tensors and metadata atomically, and create the folder."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_folder_of(path)
     # with a fixed token, killed runs leave at most one partial file
     with PartialFile(path, "train") as file:
         save_file({k: v.contiguous() for k, v in state.items()}, file.partial, metadata=meta)

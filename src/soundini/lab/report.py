@@ -21,7 +21,7 @@ from PIL import Image, ImageDraw
 from torch import Tensor
 
 from soundini.errors import ConfigError
-from soundini.files import write_whole
+from soundini.files import make_folder_of, write_whole
 from soundini.lab.data import IMAGE_CLASS
 from soundini.lab.features import HEAD_FEATURES, MIDDLE_FEATURES, PooledFeatures
 from soundini.lab.metrics import I3D, bootstrap_interval, frechet_distance, kernel_distance
@@ -77,7 +77,7 @@ def write_sheet(path: Path, rows: Rows) -> None:
 
 def write(path: Path, content: bytes | str) -> None:
     """Write a file atomically, and create its folder."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_folder_of(path)
     write_whole(path, content)
 
 

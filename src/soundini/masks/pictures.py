@@ -18,13 +18,9 @@ from soundini.masks.shapes import shape_mask
 from soundini.masks.values import Picture
 from soundini.media.containers import read_at
 from soundini.media.foreign import unsupported_kind
-from soundini.media.limits import FRAMES, MAX_PIXELS
-from soundini.media.opening import (
-    check_readable,
-    is_still_image,
-    read_still_image,
-    reason,
-)
+from soundini.media.limits import MAX_PIXELS, check_frame_number
+from soundini.media.opening import check_readable, is_still_image, read_still_image, reason
+from soundini.media.rare import duration_ms
 from soundini.media.video import alpha_of
 from soundini.settings_files import read_text
 
@@ -42,8 +38,6 @@ _DARK_LEVEL = 32
 _MAX_JSON_BYTES = 64 * 2**20
 _CORNERS = 6
 """Coordinates of the smallest polygon."""
-_MIN_DURATION_MS = 10
-"""Milliseconds up to which a duration counts as not stated."""
 
 
 def is_picture(path: Path) -> bool:
@@ -123,12 +117,10 @@ def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fra
     with _readable_errors(path), _opened(path) as opened:
         check_size(path, (opened.height, opened.width), frame_size)
         for number, page in enumerate(_pages(opened)):
-            if number >= FRAMES.value:
-                what = Message("has a frame number {frame}", {"frame": number})
-                raise FRAMES.exceeded(path, what)
+            check_frame_number(path, number)
             opened.seek(page)
             yield time, _of_image(opened)
-            time += Fraction(_shown(opened)) / 1000
+            time += Fraction(duration_ms(opened)) / 1000
 
 
 def check_size(path: Path, size: tuple[int, int], frame_size: tuple[int, int]) -> None:
@@ -162,12 +154,6 @@ def _pages(image: Image.Image) -> Sequence[int]:
         image.seek(page)
         sizes.append((image.width * image.height, image.width))
     return [page for page, size in enumerate(sizes) if size == max(sizes)]
-
-
-def _shown(image: Image.Image) -> float:
-    """Return the milliseconds for which a picture of an animation is shown: 100 if the file does not state them."""
-    said = float(image.info.get("duration", 0))
-    return said if said > _MIN_DURATION_MS else 100.0
 
 
 def _still_frame(path: Path) -> AvFrame | None:

@@ -260,11 +260,7 @@ def planes_of(frame: AvFrame, pixel_format: str) -> tuple[np.ndarray, ...] | Non
         return None
     if name.startswith(("nv", "p0", "yuyv", "uyvy")):
         frame = frame.reformat(format=pixel_format)
-    dtype = Layout.of(pixel_format).dtype
-    return tuple(
-        np.frombuffer(cast("bytes", plane), dtype).reshape(plane.height, -1)[:, : plane.width]
-        for plane in list(frame.planes)[:3]
-    )
+    return _samples_of(frame, Layout.of(pixel_format))
 
 
 def frame_of(planes: tuple[np.ndarray, ...], pixel_format: str) -> AvFrame:
@@ -277,12 +273,11 @@ def frame_of(planes: tuple[np.ndarray, ...], pixel_format: str) -> AvFrame:
 
 
 def _samples_of(frame: AvFrame, layout: Layout) -> tuple[np.ndarray, ...]:
-    """Return the planes of a frame as writable arrays."""
+    """Return writable views of a frame's luma and chroma planes."""
+    dtype = layout.dtype
     return tuple(
-        np.frombuffer(cast("bytes", plane), layout.dtype).reshape(plane.height, -1)[
-            :, : plane.width
-        ]
-        for plane in frame.planes
+        np.frombuffer(cast("bytes", plane), dtype).reshape(plane.height, -1)[:, : plane.width]
+        for plane in frame.planes[:3]
     )
 
 

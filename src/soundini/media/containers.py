@@ -22,7 +22,7 @@ BROADCAST = "mpegts"
 _LARGE = 0x3B000000
 _FEW = 8
 """A length of at least ``_LARGE`` is a placeholder too if the file has less than one in ``_FEW`` of its bytes."""
-_ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"moof", b"sidx")
+ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"moof", b"sidx")
 _EBML = b"\x1a\x45\xdf\xa3"
 _SEGMENT = 0x18538067
 _MAX_HEADER_BYTES = 1 << 26
@@ -141,7 +141,7 @@ def is_cut_off(path: Path) -> bool:
     """
     size = path.stat().st_size
     head = read_at(path, 0, 12)
-    if head[4:8] in _ISO_BOXES:
+    if head[4:8] in ISO_BOXES:
         named = takewhile(lambda box: box[0].isalnum(), boxes(path))  # what follows is not a box
         return any(at + length > size for _, at, length in named)
     if head[:4] in (b"RIFF", b"FORM"):

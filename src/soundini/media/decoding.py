@@ -448,9 +448,8 @@ def _frames(
         while True:
             idle = IdleTimeout(path)
             codec = stream.codec_context.name
-            failed: list[
-                tuple[av.error.FFmpegError, int | None]
-            ] = []  # in a row, each with its position
+            # errors in a row, each with the position of its packet
+            failed: list[tuple[av.error.FFmpegError, int | None]] = []
             try:
                 for packet in packets_of(container, stream):
                     idle.check()
@@ -471,7 +470,7 @@ def _frames(
             if not failed:
                 return
             found = None
-            (_, position) = failed[0]
+            _, position = failed[0]
             if container.format.name == BROADCAST and position is not None:
                 found = _reopened(path, begin, begin + position, stream)
             if found is None:

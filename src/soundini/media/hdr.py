@@ -1,25 +1,15 @@
 """Converts HDR video to ordinary video (BT.709, 8 bits) that looks as HDR does on a phone."""
 
 import tempfile
-from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
 
-import av.filter
 import numpy as np
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, VideoReformatter
 
-from soundini.media.color import (
-    BT709,
-    BT2020,
-    COMMON,
-    FULL,
-    HLG,
-    PQ,
-    SCALER,
-    ColorTags,
-)
+from soundini.media.color import BT709, BT2020, COMMON, FULL, HLG, PQ, SCALER, ColorTags
+from soundini.media.video_info import Filters
 
 REFERENCE_WHITE = 203.0
 """Light of white paper in HDR video, in cd/m² (ITU-R BT.2408). It becomes the white of ordinary video."""
@@ -52,7 +42,7 @@ class SdrConverter:
         self._tags = tags
         self._to_rgb = VideoReformatter()
         self._to_yuv = VideoReformatter()
-        self._graph: av.filter.Graph | None = None
+        self._lookup: Filters | None = None
 
     def __call__(self, frame: AvFrame) -> AvFrame:
         """Return the frame in ``yuv420p`` with the colours of :data:`soundini.media.color.SDR`."""
@@ -67,11 +57,8 @@ class SdrConverter:
             dst_color_range=ColorRange.JPEG,
             interpolation=SCALER,
         )
-        if self._graph is None:
-            self._graph = _table_filter(wide, self._tags)
-        self._graph.vpush(wide)
         out = self._to_yuv.reformat(
-            self._graph.vpull(),
+            self._apply_table(wide),
             format=COMMON,
             src_colorspace=BT709,
             dst_colorspace=BT709,
@@ -84,21 +71,14 @@ class SdrConverter:
         out.duration = frame.duration
         return out
 
-
-def _table_filter(frame: AvFrame, tags: ColorTags) -> av.filter.Graph:
-    graph = av.filter.Graph()
-    source = graph.add_buffer(
-        width=frame.width,
-        height=frame.height,
-        format=frame.format,
-        time_base=frame.time_base or Fraction(1, 25),
-    )
-    with tempfile.TemporaryDirectory() as folder:  # FFmpeg reads such a table only from a file
-        path = Path(folder, "sdr.cube")
-        path.write_text(_table(tags.transfer, tags.primaries), encoding="utf-8")
-        table = graph.add("lut3d", file=str(path), interp="tetrahedral")
-        graph.link_nodes(source, table, graph.add("buffersink")).configure()
-    return graph
+    def _apply_table(self, frame: AvFrame) -> AvFrame:
+        if self._lookup is not None:
+            return self._lookup(frame)
+        with tempfile.TemporaryDirectory() as folder:  # FFmpeg reads such a table only from a file
+            path = Path(folder, "sdr.cube")
+            path.write_text(_table(self._tags.transfer, self._tags.primaries), encoding="utf-8")
+            self._lookup = Filters(("lut3d", {"file": str(path), "interp": "tetrahedral"}))
+            return self._lookup(frame)
 
 
 @lru_cache(maxsize=4)
@@ -152,15 +132,15 @@ _PQ_FACTORS = 3424 / 4096, 2413 / 4096 * 32, 2392 / 4096 * 32
 
 
 def _from_pq(signal: np.ndarray) -> np.ndarray:
-    (n, m) = _PQ_POWERS
-    (c1, c2, c3) = _PQ_FACTORS
+    n, m = _PQ_POWERS
+    c1, c2, c3 = _PQ_FACTORS
     root = signal ** (1 / m)
     return 10_000 * ((root - c1).clip(0) / (c2 - c3 * root)) ** (1 / n)
 
 
 def _to_pq(light: np.ndarray | float) -> np.ndarray:
-    (n, m) = _PQ_POWERS
-    (c1, c2, c3) = _PQ_FACTORS
+    n, m = _PQ_POWERS
+    c1, c2, c3 = _PQ_FACTORS
     power = (np.asarray(light) / 10_000) ** n
     return ((c1 + c2 * power) / (1 + c3 * power)) ** m
 

@@ -27,6 +27,7 @@ from soundini.errors import MediaError, Message
 from soundini.files import (
     PartialFile,
     check_target,
+    check_writable,
     files_in,
     partial_path,
     replace_folder,
@@ -140,10 +141,7 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
         )
     else:
         check_target(path)
-    if not path.parent.is_dir():
-        raise MediaError("{folder}: no such folder; create it first", folder=path.parent)
-    with PartialFile(path):
-        pass
+    check_writable(path)
 
 
 def _is_ours(path: Path) -> bool:

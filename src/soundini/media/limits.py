@@ -65,6 +65,21 @@ IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
 """Seconds of reading a file without decoding a picture or a sound."""
 
 
+def check_frame_number(path: Path, number: int) -> None:
+    if number >= FRAMES.value:
+        raise FRAMES.exceeded(path, Message("has a frame number {frame}", {"frame": number}))
+
+
+def check_largest_size(path: Path, width: int, height: int) -> None:
+    if max(width, height) > MAX_SIDE or width * height > MAX_PIXELS:
+        raise MediaError(
+            "{file}: is {width}x{height} pixels; the largest size is 8192x4320, so scale it down first",
+            file=path,
+            width=width,
+            height=height,
+        )
+
+
 class IdleTimeout:
     """Stops reading a file if nothing was decoded for too long, for example in gigabytes without a picture."""
 

@@ -223,7 +223,7 @@ def envelope(
             np.pad(hops.rms(0.0), (moment - 1, 0)), moment
         )
         levels = np.minimum(levels, _MAX_LEAD * before.max(1))
-    decibels = 20 * np.log10(np.maximum(levels, 1e-9) / reference)
+    decibels = _decibels(levels, reference)
     strength = np.clip(1 + decibels / range_db, 0, 1)
     audible = strength > 0
     rise = np.maximum(np.diff(strength, prepend=0.0), 0)
@@ -235,6 +235,10 @@ def envelope(
     strength = np.where(audible, np.maximum(strength, floor), strength)
     moments = (np.arange(len(levels)) + 0.5) * hop_seconds
     return np.interp(np.asarray(times, float), moments, strength).astype(np.float32)
+
+
+def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
+    return 20 * np.log10(np.maximum(levels, 1e-9) / reference)
 
 
 def _follow(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
@@ -257,7 +261,7 @@ def onset_times(sound: Sound) -> list[float]:
     if len(levels) == 0 or reference <= 0:
         return []
     seconds = HOP / sound.sample_rate
-    decibels = np.maximum(20 * np.log10(np.maximum(levels, 1e-9) / reference), -_AUDIBLE_DB)
+    decibels = np.maximum(_decibels(levels, reference), -_AUDIBLE_DB)
     hops = max(1, round(_ONSET_REFERENCE / seconds))
     padded = np.pad(decibels, (hops, 0), constant_values=-_AUDIBLE_DB)
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)

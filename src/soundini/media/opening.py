@@ -17,13 +17,12 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from soundini.errors import MediaError, Message
-from soundini.media.containers import is_cut_off, read_at
+from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import IDLE_SECONDS, MAX_PIXELS
 from soundini.media.rare import repaired
 
-_ISO_MEDIA_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide")
 _TEXT = "tty"
 """FFmpeg's name for text that it draws as pictures."""
 _DEFAULT = 0x1  # AV_DISPOSITION_DEFAULT. In MP4, the track is switched on.
@@ -66,7 +65,7 @@ def open_input(path: Path) -> InputContainer:
         if kind := unsupported_kind(path, opened=not doubtful):
             container.close()
             raise kind
-        contents_of.keep(path, _contents(container))
+        _seen_contents(path)[:] = [_contents(container)]
         return container
     except av.error.ExitError:
         what = Message("nothing could be read from it for too long")
@@ -104,11 +103,18 @@ class Contents:
     chapters: tuple[Any, ...]
 
 
-@once_per_file()
 def contents_of(path: Path) -> Contents:
     """List the contents of a file. This does not open a file again that :func:`open_input` has opened."""
+    if seen := _seen_contents(path):
+        return seen[0]
     with open_input(path) as container:
         return _contents(container)
+
+
+@once_per_file()
+def _seen_contents(path: Path) -> list[Contents]:
+    """Return the list in which :func:`open_input` leaves the contents of this version of a file."""
+    return []
 
 
 def _contents(container: InputContainer) -> Contents:
@@ -196,7 +202,7 @@ def reason(error: Exception) -> str:
 
 
 def _unknown(path: Path, error: Exception) -> MediaError:
-    if read_at(path, 4, 4) in _ISO_MEDIA_BOXES:
+    if read_at(path, 4, 4) in ISO_BOXES:
         return _incomplete(path)
     return unsupported_kind(path) or MediaError(
         "{file}: is not a video, sound or image file that FFmpeg knows ({why}); "

@@ -17,7 +17,7 @@ import numpy as np
 from av.video.frame import VideoFrame
 from PIL import Image, ImageSequence
 
-from soundini.errors import MediaError, Message
+from soundini.errors import MediaError
 from soundini.media.containers import (
     BLOCK,
     MAX_PARTS,
@@ -32,7 +32,7 @@ from soundini.media.containers import (
     read_at,
 )
 from soundini.media.file_cache import once_per_file
-from soundini.media.limits import FRAMES, MAX_PIXELS
+from soundini.media.limits import check_frame_number, check_largest_size
 
 Piece = tuple[int, int] | bytes
 """A range of a file, from its first byte to one past its last, or bytes that replace it."""
@@ -42,10 +42,6 @@ _CONTROL = b"\x21\xf9\x04\0\0\0\0\0"
 """An empty graphic control block, after which browsers show a picture for a tenth of a second."""
 _ANIMATED = 2
 _TICK = Fraction(1, 1000)
-_MIN_DURATION_MS = 10
-_DEFAULT_DURATION_MS = 100
-"""Milliseconds. Browsers show a picture for ``_DEFAULT_DURATION_MS`` if its duration is ``_MIN_DURATION_MS`` or less."""
-
 _UNCOUNTED = (
     b"fLaC\0\0\0\x22",  # FLAC, with the head of its first block, whose length is fixed
     b"caff\0\1\0\0desc",  # Core Audio
@@ -159,19 +155,19 @@ def _pieces(path: Path) -> tuple[Piece, ...] | None:
     return tuple(pieces)
 
 
+def duration_ms(picture: Image.Image) -> float:
+    """Return how long browsers show a picture of an animation: for 100 ms if it states 10 ms or less."""
+    stated = float(picture.info.get("duration", 0))
+    return stated if stated > 10 else 100.0
+
+
 @once_per_file(1)
 def _webp_film(path: Path) -> bytes:
     """Convert an animated WebP to a QuickTime film of PNG pictures, without loss."""
     number = 0
     try:
         with Image.open(path, formats=("WEBP",)) as image:
-            if image.width * image.height > MAX_PIXELS:
-                raise MediaError(
-                    "{file}: is {width}x{height} pixels; the largest size is 8192x4320, so scale it down first",
-                    file=path,
-                    width=image.width,
-                    height=image.height,
-                )
+            check_largest_size(path, image.width, image.height)
             out = io.BytesIO()
             with av.open(out, "w", format="mov") as container:
                 stream = container.add_stream("png", rate=25, options={"compression_level": "1"})
@@ -180,15 +176,12 @@ def _webp_film(path: Path) -> bytes:
                 stream.codec_context.time_base = stream.time_base = _TICK
                 time = 0
                 for number, picture in enumerate(ImageSequence.Iterator(image)):
-                    if number >= FRAMES.value:
-                        what = Message("has a frame number {frame}", {"frame": number})
-                        raise FRAMES.exceeded(path, what)
+                    check_frame_number(path, number)
                     pixels = np.asarray(picture.convert(image.mode))
                     frame = VideoFrame.from_ndarray(pixels, format=stream.pix_fmt)
                     frame.pts = time
                     frame.time_base = _TICK
-                    said = int(picture.info.get("duration", 0))
-                    length = said if said > _MIN_DURATION_MS else _DEFAULT_DURATION_MS
+                    length = int(duration_ms(picture))
                     time += length
                     for packet in stream.encode(frame):
                         packet.duration = length

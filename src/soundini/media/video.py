@@ -25,16 +25,10 @@ from soundini.errors import MediaError, Message
 from soundini.media.color import ColorConverter, planes_of
 from soundini.media.containers import is_cut_off
 from soundini.media.hdr import SdrConverter
-from soundini.media.limits import FRAMES, VIDEO_SECONDS, IdleTimeout
+from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
 from soundini.media.opening import frames_of, open_input, packets_of, reason
 from soundini.media.packets import RESTART, Entry, find_entry, frame_ticks
-from soundini.media.video_info import (
-    Filters,
-    VideoInfo,
-    read_info,
-    stream_duration,
-    video_stream,
-)
+from soundini.media.video_info import Filters, VideoInfo, read_info, stream_duration, video_stream
 
 _MIN_SKIPPED_FRAMES = 24
 """Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
@@ -381,9 +375,7 @@ class Video:
                 down=frame.height,
                 frame=number,
             )
-        if number >= FRAMES.value:
-            what = Message("has a frame number {frame}", {"frame": number})
-            raise FRAMES.exceeded(info.path, what)
+        check_frame_number(info.path, number)
         seconds = float((self._time(frame) or info.start_time) - info.start_time)
         if seconds > VIDEO_SECONDS.value:
             what = Message(

@@ -21,7 +21,7 @@ from soundini.media.color import COMMON, FULL, RGB, SAME, SDR, UNTAGGED, ColorTa
 from soundini.media.containers import header
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
-from soundini.media.limits import MAX_PIXELS, MAX_SIDE, MIN_SIDE
+from soundini.media.limits import MIN_SIDE, check_largest_size
 from soundini.media.opening import (
     find_video,
     frames_of,
@@ -134,7 +134,6 @@ class VideoInfo(PictureFormat):
         start_time: The stream's time at its first frame, seconds; ``VideoFrame.time`` counts from here.
         pixel_format: Such as ``yuv420p``.
         codec: Such as ``h264``; ``audio_codec`` is such as ``aac``, or None.
-        container: FFmpeg's names for the container, such as ``mov,mp4,m4a,3gp,3g2,mj2``.
         hdr: The colours of the file if they are HDR or wide. Frames are converted, and ``color`` and ``pixel_format`` are
             those of the converted frames.
         fields: None if frames are not interlaced.
@@ -150,7 +149,6 @@ class VideoInfo(PictureFormat):
     audio_codec: str | None = None
     pixel_format: str = "yuv420p"
     codec: str = "h264"
-    container: str = ""
     hdr: ColorTags | None = None
     fields: FieldOrder | None = None
     hidden: Margins | None = None
@@ -183,10 +181,8 @@ def video_stream(container: InputContainer, path: Path) -> VideoStream:
 def _check_stream(container: InputContainer, stream: VideoStream, path: Path, head: bytes) -> None:
     """Refuse a video that cannot be edited."""
     names = container.format.name
-    if names == "mjpeg" and (
-        unsupported := unsupported_kind(path)
-    ):  # a document with a picture in it
-        raise unsupported
+    if names == "mjpeg" and (unsupported := unsupported_kind(path)):
+        raise unsupported  # a document with a picture in it
     pictures = names.endswith("_pipe") or names == "image2"
     if is_still(container, stream) or (pictures and not _is_film(path)):
         raise MediaError("{file}: is a still image; give a video file", file=path)
@@ -222,13 +218,7 @@ def _check_size(path: Path, width: int, height: int) -> None:
             height=height,
             least=MIN_SIDE,
         )
-    if max(width, height) > MAX_SIDE or width * height > MAX_PIXELS:
-        raise MediaError(
-            "{file}: is {width}x{height} pixels; the largest size is 8192x4320, so scale it down first",
-            file=path,
-            width=width,
-            height=height,
-        )
+    check_largest_size(path, width, height)
 
 
 def _check_colors(path: Path, stream: VideoStream, head: bytes) -> None:
@@ -312,7 +302,6 @@ def _describe(
         audio_codec=audio.codec_context.name if audio is not None and audio.codec_context else None,
         pixel_format=COMMON if is_hdr else frame.format.name,
         codec=context.name,
-        container=container.format.name,
         hdr=tags if is_hdr else None,
         fields=_field_order(frame),
         hidden=hidden,
@@ -382,31 +371,32 @@ def _field_order(frame: AvFrame) -> FieldOrder | None:
 
 
 class Filters:
-    """A chain of FFmpeg's filters for frames of one size and pixel format.
+    """A chain of FFmpeg's filters for frames of one size and pixel format. The first frame configures it.
 
     Args:
-        filters: name and settings of each.
+        filters: name and settings of each, as on FFmpeg's command line or by their names.
     """
 
-    def __init__(self, *filters: tuple[str, str]) -> None:
+    def __init__(self, *filters: tuple[str, str | dict[str, str]]) -> None:
         self._filters = filters
         self._graph: av.filter.Graph | None = None
 
     def __call__(self, frame: AvFrame) -> AvFrame:
-        """Filter a frame."""
         if self._graph is None:
-            self._graph = av.filter.Graph()
-            last = self._graph.add_buffer(
+            self._graph = graph = av.filter.Graph()
+            source = graph.add_buffer(
                 width=frame.width,
                 height=frame.height,
                 format=frame.format,
                 time_base=frame.time_base or Fraction(1, 25),
             )
-            for name, settings in (*self._filters, ("buffersink", "")):
-                after = self._graph.add(name, settings or None)
-                last.link_to(after)
-                last = after
-            self._graph.configure()
+            nodes = [
+                graph.add(name, **settings)
+                if isinstance(settings, dict)
+                else graph.add(name, settings or None)
+                for name, settings in self._filters
+            ]
+            graph.link_nodes(source, *nodes, graph.add("buffersink")).configure()
         self._graph.push(frame)
         return cast("AvFrame", self._graph.pull())
 

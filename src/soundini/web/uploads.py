@@ -24,7 +24,7 @@ from pydantic import ConfigDict, Field
 
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.files import rename_over, write_durably, write_error
-from soundini.media.containers import boxes
+from soundini.media.containers import boxes, read_at
 from soundini.settings_files import MAX_JSON, read_json
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
@@ -319,10 +319,9 @@ def recipe_inside(path: Path) -> bytes | None:
 @contextmanager
 def recipe_file(path: Path) -> Iterator[Path | None]:
     """Yield a JSON file with the recipe, from a JSON file or an MP4, or None if the MP4 has none."""
-    with path.open("rb") as file:
-        if file.read(64).lstrip().startswith(b"{"):
-            yield path
-            return
+    if _is_json(path):
+        yield path
+        return
     inside = recipe_inside(path)
     if inside is None:
         yield None
@@ -331,6 +330,10 @@ def recipe_file(path: Path) -> Iterator[Path | None]:
         copy = Path(folder) / path.name
         copy.write_bytes(inside)
         yield copy
+
+
+def _is_json(path: Path) -> bool:
+    return read_at(path, 0, 64).lstrip().startswith(b"{")
 
 
 def _video(path: Path, limits: Limits) -> VideoFacts:
@@ -386,10 +389,8 @@ def _mask(path: Path, limits: Limits) -> None:
 
 def _recipe(path: Path, limits: Limits) -> None:
     """Accept JSON, and videos, which may have been made here."""
-    with path.open("rb") as file:
-        head = file.read(64).lstrip()
     try:
-        if head.startswith(b"{"):
+        if _is_json(path):
             read_json(path)
         else:
             _video(path, limits)

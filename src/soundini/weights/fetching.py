@@ -12,15 +12,15 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from email.utils import mktime_tz, parsedate_tz
 from html.parser import HTMLParser
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from soundini.errors import Message, ModelError, Option, SoundiniError
-from soundini.files import home_folder, rename_over, take_lock, write_error
+from soundini.files import home_folder, make_folder_of, rename_over, take_lock, write_error
 from soundini.state_files import first_line
 from soundini.weights import store
-from soundini.weights.files import make_folder_of
 from soundini.weights.formats import find_format
 from soundini.weights.importing import Imported, State, import_checkpoint, status_of
 from soundini.weights.store import (
@@ -46,12 +46,6 @@ _MIN_PROGRESS_BYTES = 1 << 16
 """After a lost connection, the download is resumed at once if it has made at least this progress."""
 _DRIVE_HOSTS = ("drive.google.com", "drive.usercontent.google.com")
 _HUB = "https://huggingface.co"
-_OK = 200
-_PARTIAL = 206
-_UNAUTHORIZED = 401
-_NOT_SATISFIABLE = 416
-_TOO_MANY = 429
-_UNAVAILABLE = 503
 _MAX_WAITS = 3
 _USUAL_WAIT = 10
 """Seconds to wait for a server that limits requests and does not say for how long."""
@@ -206,12 +200,12 @@ def _attempt(
     with _answer(client, url, headers) as response:
         status = response.status_code
         tag = response.headers.get("ETag", "")
-        if have and status == _NOT_SATISFIABLE:
+        if have and status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
             # without the optional Content-Range (RFC 9110, 15.5.17), it is unknown whether the file is complete
             if have == source.bytes or response.headers.get("Content-Range") == f"bytes */{have}":
                 return
             raise _RestartError
-        if status not in (_OK, _PARTIAL):
+        if status not in (HTTPStatus.OK, HTTPStatus.PARTIAL_CONTENT):
             refusal = f"{status} {response.reason_phrase}".rstrip()
             if (seconds := _asked_wait(response)) is not None:
                 raise _BusyError(refusal, seconds)
@@ -243,14 +237,14 @@ def _attempt(
 
 def _asked_wait(response: httpx.Response) -> int | None:
     """Return the seconds after which a refused request may succeed, or None if waiting does not help."""
-    if response.status_code not in (_TOO_MANY, _UNAVAILABLE):
+    if response.status_code not in (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE):
         return None
     after = response.headers.get("Retry-After", "")
     if re.fullmatch("[0-9]{1,9}", after):
         return int(after)
     if (date := parsedate_tz(after)) and date[0] <= 9999:
         return max(0, round(mktime_tz(date) - time.time()))
-    if response.status_code == _UNAVAILABLE:
+    if response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
         return None
     reset = re.search(r"\bt=([0-9]{1,9})", response.headers.get("RateLimit", ""))
     return int(reset[1]) if reset else _USUAL_WAIT
@@ -261,7 +255,7 @@ def _request(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterato
     """Request an address with the user's token, if it takes one. If the token is refused, ask as anybody."""
     login = _login(url)
     with client.stream("GET", url, headers=headers | login) as response:
-        if not login or response.status_code != _UNAUTHORIZED:
+        if not login or response.status_code != HTTPStatus.UNAUTHORIZED:
             yield response
             return
     with client.stream("GET", url, headers=headers) as response:
@@ -296,7 +290,7 @@ def _is_page(response: httpx.Response) -> bool:
 
 def _extent(response: httpx.Response) -> tuple[int, int | None]:
     """Return a response's offset in the file, and the file's size."""
-    if response.status_code == _PARTIAL:
+    if response.status_code == HTTPStatus.PARTIAL_CONTENT:
         content_range = response.headers.get("Content-Range", "")
         span, _, total = content_range.removeprefix("bytes ").partition("/")
         first = span.partition("-")[0]
@@ -503,8 +497,7 @@ def _sound_encoders(chosen: str | None) -> tuple[Entry, ...]:
 def _arrived_bytes(entry: Entry) -> int:
     folder = downloads_folder()
     source = entry.sources[0]
-    parts = (part_file(folder, source, actual_address(url)) for url in source.urls)
-    return max((part.stat().st_size for part in parts if part.is_file()), default=0)
+    return max(_size(part_file(folder, source, actual_address(url))) for url in source.urls)
 
 
 def _missing_error(needs: Sequence[Need], folder: Path, offline: bool) -> ModelError:

@@ -16,7 +16,7 @@ from torch import Tensor
 
 from soundini.diffusion.noise import stable_seed
 from soundini.errors import ModelError
-from soundini.files import PartialFile, write_error
+from soundini.files import PartialFile, make_folder_of, write_error
 from soundini.state_files import first_line, named_tensors, read_stored
 
 SUFFIXES = (".safetensors", ".pt", ".pth", ".ckpt", ".bin")
@@ -111,14 +111,6 @@ def write_safetensors(path: Path, state: Mapping[str, Tensor], notes: Mapping[st
             raise write_error(path, error) from None
         target.commit()
     return path
-
-
-def make_folder_of(path: Path) -> None:
-    """Create the parent folder of a file."""
-    try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise write_error(path, error) from None
 
 
 def random_tensors(layout: Layout, seed: int = 0) -> Iterator[tuple[str, Tensor]]:

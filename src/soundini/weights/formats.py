@@ -119,9 +119,8 @@ class Format:
             weights = self.prepare(weights)
         network = self._empty()
         names = {self.published(key): key for key in network.state_dict()}
-        if (
-            not set(names.values()) <= weights.keys()
-        ):  # otherwise, another program has already renamed them
+        is_renamed = set(names.values()) <= weights.keys()  # by another program
+        if not is_renamed:
             weights = {names.get(key, key): value for key, value in weights.items()}
         load_weights(network, weights, self.name)
         return weights

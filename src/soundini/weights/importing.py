@@ -7,12 +7,11 @@ from pathlib import Path
 from typing import Literal
 
 from soundini.errors import ModelError
-from soundini.files import file_hash, files_in, write_whole
+from soundini.files import file_hash, files_in, make_folder_of, write_whole
 from soundini.state_files import naming
 from soundini.weights.files import (
     NOTE,
     SUFFIXES,
-    make_folder_of,
     read_checkpoint,
     read_note,
     write_random,

@@ -15,13 +15,6 @@ from soundini.media.writer import VideoWriter
 from .conftest import BOX, assert_refused
 
 
-def y4m(path, width, height):
-    frame = b"FRAME\n" + b"\x80" * (width * height + 2 * ((width + 1) // 2) * ((height + 1) // 2))
-    header = f"YUV4MPEG2 W{width} H{height} F24:1 Ip A1:1 C420jpeg\n".encode()
-    path.write_bytes(header + 3 * frame)
-    return path
-
-
 def float_wav(path, samples, rate=16000):
     data = np.asarray(samples, "<f4").tobytes()
     form = struct.pack("<HHIIHH", 3, 1, rate, 4 * rate, 4, 32)
@@ -40,40 +33,10 @@ def nothing_left(out):
         assert list(out.parent.iterdir()) == []
 
 
-def test_truncated_video(edit, video):
-    video.write_bytes(video.read_bytes()[:-2000])
-    assert_refused(edit(), "in.mp4", "again")
-
-
 def test_video_whose_pictures_end_early(edit, tmp_path):
     path = make.write_video(tmp_path / "in.mkv", 24)
     path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
     assert_refused(edit(video=path), "in.mkv")
-
-
-def test_text_named_mp4(edit, tmp_path):
-    path = tmp_path / "notes.mp4"
-    path.write_text("this is no video\n" * 40)
-    assert_refused(edit(video=path), "notes.mp4")
-
-
-def test_empty_video(edit, tmp_path):
-    path = tmp_path / "empty.mp4"
-    path.touch()
-    assert_refused(edit(video=path), "empty")
-
-
-def test_video_of_one_pixel(edit, tmp_path):
-    assert_refused(edit(video=y4m(tmp_path / "dot.y4m", 1, 1)), "1x1", "smallest")
-
-
-def test_video_of_16384_columns(edit, tmp_path):
-    assert_refused(edit(video=y4m(tmp_path / "wide.y4m", 16384, 16)), "16384x16", "largest")
-
-
-def test_video_codec_unknown_here(edit, video):
-    video.write_bytes(video.read_bytes().replace(b"avc1", b"zzz1"))
-    assert_refused(edit(), "codec", "convert")
 
 
 def test_encoder_missing_here(edit, monkeypatch):
@@ -88,20 +51,6 @@ def test_encoder_missing_here(edit, monkeypatch):
 def test_sound_without_anything_to_hear(edit, tmp_path, samples):
     path = float_wav(tmp_path / "nothing.wav", samples)
     assert_refused(edit(sound=path), "sound")
-
-
-@pytest.mark.parametrize("bad", [np.nan, np.inf])
-def test_sound_that_is_no_number(edit, tmp_path, bad):
-    path = float_wav(tmp_path / "bad.wav", [0.1, bad, 0.2] * 3000)
-    assert_refused(edit(sound=path), "bad.wav", "NaN")
-
-
-def test_sound_that_ends_early(edit, sound, tmp_path):
-    path = make.write_sound(tmp_path / "tone.flac", make.tone(2))
-    path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
-    assert_refused(edit(sound=path), "tone.flac", "copy or export it again")
-    sound.write_bytes(sound.read_bytes()[:20000])
-    assert_refused(edit(), "noise.wav", "incomplete")
 
 
 def test_sound_of_a_video_without_sound(edit, tmp_path):

@@ -52,7 +52,6 @@ class FlowPairs:
     def to(
         self, device: torch.device | str | None = None, dtype: torch.dtype | None = None
     ) -> "FlowPairs":
-        """Copy the pairs to another device or dtype."""
         return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
 
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
@@ -159,7 +158,7 @@ def carry_between(
     used.
 
     f_k is estimated directly between frame i and the keyframe. Chaining the flows of neighbours accumulates errors and was less
-    accurate at every distance from 2 to 8 frames (docs/bench.md).
+    accurate at every distance from 2 to 8 frames.
 
     Args:
         known: values at the keyframes.
@@ -198,7 +197,6 @@ def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) ->
     Small errors of the flow do not show in them, so this can do without the flows that :func:`carry_between` estimates.
 
     Args:
-        known: values at the keyframes.
         keyframes: indices of the keyframes, ascending from 0.
         pairs: flow between all neighbouring frames.
 

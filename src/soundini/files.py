@@ -137,7 +137,6 @@ class PartialFile:
             raise write_error(self.path, error) from None
 
     def discard(self) -> None:
-        """Remove the partial file if it still exists."""
         with contextlib.suppress(PermissionError):  # on Windows, if a program still has it open
             self.partial.unlink(missing_ok=True)
 
@@ -180,11 +179,7 @@ def write_durably(path: Path, data: bytes) -> None:
 
 
 def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
-    """Write bytes, or text as UTF-8, to a file in one step.
-
-    Args:
-        token: see :class:`PartialFile`.
-    """
+    """Write bytes, or text as UTF-8, atomically. For ``token``, see :class:`PartialFile`."""
     with PartialFile(path, token) as file:
         try:
             file.partial.write_bytes(data.encode() if isinstance(data, str) else data)
@@ -201,7 +196,6 @@ def make_folder_of(path: Path) -> None:
 
 
 def partial_path(path: Path, token: str) -> Path:
-    """Return the hidden name of a file that is being written."""
     return path.with_name(f".{path.stem}.{token}.part{path.suffix}")
 
 

@@ -148,7 +148,6 @@ def parse_table(
 def _table_with(
     text: str, delimiter: str, column: str, units: bool
 ) -> list[tuple[int, dict[str, str]]] | None:
-    """Parse a table with one kind of separator; see :func:`parse_table`."""
     rows = csv.reader(text.split("\n"), delimiter=delimiter)
     for head in rows:
         names = [_UNIT.sub("", name) if units else name for name in head]

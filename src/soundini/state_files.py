@@ -56,24 +56,12 @@ def _inert_classes() -> list[tuple[type, str]]:
 
 
 def read_state(path: Path) -> dict[str, Tensor]:
-    """Read a state dict onto the CPU, without running its code.
-
-    Args:
-        path: ``.safetensors``, or a state dict written by ``torch.save``.
-
-    Raises:
-        ModelError: the file is missing, unreadable, or contains anything but named tensors.
-    """
+    """Read a state dict onto the CPU, see :func:`read_stored`. Refuse a file with anything but named tensors."""
     return named_tensors(read_stored(path), path)
 
 
 def read_stored(path: Path) -> Any:
-    """Read the whole content of a weight file.
-
-    Tensors are memory-mapped if the format allows it.
-
-    Args:
-        path: ``.safetensors``, or tensors in plain containers written by ``torch.save``.
+    """Read ``.safetensors``, or tensors in plain containers written by ``torch.save``, memory-mapped if possible.
 
     Raises:
         ModelError: the file is missing or damaged, or contains code, which is not run.
@@ -100,28 +88,14 @@ def read_stored(path: Path) -> Any:
 
 
 def named_tensors(stored: Any, path: Path) -> dict[str, Tensor]:
-    """Check that the content of a file is a state dict.
-
-    Args:
-        stored: the content.
-        path: the file, for the message.
-
-    Raises:
-        ModelError: it holds anything but named tensors.
-    """
+    """Refuse the content of a file unless it is a state dict."""
     if not isinstance(stored, dict) or not all(isinstance(v, Tensor) for v in stored.values()):
         raise ModelError("{file} is not a state dict of tensors; save only the weights", file=path)
     return {str(key): value for key, value in stored.items()}
 
 
 def load_weights(network: nn.Module, state: Mapping[str, Tensor], what: str) -> None:
-    """Load a state dict into a network.
-
-    The network may be on the meta device.
-
-    Raises:
-        ModelError: names or shapes differ.
-    """
+    """Load a state dict into a network, which may be on the meta device. Refuse other names or shapes."""
     try:
         network.load_state_dict(state, assign=True)
     except RuntimeError as error:
@@ -158,5 +132,4 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
 
 
 def first_line(error: Exception) -> str:
-    """Return the first line of an error's message."""
     return (str(error) or type(error).__name__).splitlines()[0].rstrip(":")

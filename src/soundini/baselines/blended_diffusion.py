@@ -45,7 +45,6 @@ def best_of(
     Args:
         sample: starts the sampler of a candidate, given its number.
         score: rates finished frames, ``[T, 3, H, W]`` -> ``[T]``. The paper uses CLIP for this, we use the joint space.
-        candidates: number of candidates.
     """
     best: Tensor | None = None
     scores: Tensor | None = None

@@ -108,12 +108,9 @@ _NODE_FEATURES = 4
 def perceptron(
     widths: Sequence[int], generator: torch.Generator, *, zero: bool = False
 ) -> nn.Sequential:
-    """Build linear layers with ReLU between them.
+    """Build linear layers with ReLU between them, with Kaiming-uniform weights and biases of 0.
 
-    Weights are Kaiming-uniform, and biases 0.
-
-    Args:
-        zero: set the weights of the last layer to 0 too, so that the output is 0.
+    With ``zero``, the weights of the last layer are 0 too, and so is the output.
     """
     layers: list[nn.Module] = []
     for number, (fan_in, fan_out) in enumerate(pairwise(widths), 2):
@@ -143,7 +140,6 @@ class _Field(nn.Module):
         self.layers = perceptron(widths, generator, zero=True)
 
     def forward(self, points: Tensor) -> Tensor:
-        """Compute the values of points."""
         angles = (points[..., None] * self.factors).flatten(1)
         return self.layers(torch.cat([points, angles.sin(), angles.cos()], dim=1))
 
@@ -183,7 +179,6 @@ class Atlas(nn.Module):
         self.paint = perceptron((len(_GRID_SIDES) * _NODE_FEATURES, 64, 64, 3), generator)
 
     def forward(self, positions: Tensor) -> Tensor:
-        """Compute the colours at positions."""
         grid_positions = (positions / DOMAIN)[None, :, None]
         features = [
             F.grid_sample(grid, grid_positions, padding_mode="border", align_corners=True)
@@ -244,11 +239,7 @@ def fit_layers(
 
 
 def fit_terms(layers: LayeredAtlases, batch: PointBatch, step: float) -> dict[str, Tensor]:
-    """Compute all loss terms of the fit, unweighted.
-
-    Args:
-        step: distance between neighbouring pixels, in the units of the points.
-    """
+    """Compute the unweighted loss terms. ``step`` is the distance between neighbouring pixels, in the units of the points."""
     count = len(batch.moved)
     points = torch.cat([batch.at, batch.moved])
     alphas = layers.alpha(points)
@@ -284,13 +275,8 @@ def rigidity(here: Tensor, right: Tensor, below: Tensor, step: float) -> Tensor:
     the paper minus its minimum, ``|J^T J|_F + |(J^T J)^-1|_F - 2 sqrt(2)``, where J is the mapping's Jacobian by finite
     differences.
 
-    Args:
-        here: positions on the atlas.
-        right: positions of the right neighbours.
-        below: positions of the lower neighbours.
-
     Shape:
-        positions: ``[N, 2]``; returns a scalar.
+        atlas positions of pixels and of their right and lower neighbours: ``[N, 2]`` each; returns a scalar.
     """
     along = (right - here) / step
     down = (below - here) / step
@@ -314,10 +300,7 @@ def consistency(a: Tensor, b: Tensor, weight: Tensor) -> Tensor:
 
 
 def sparsity(alpha: Tensor, foreground: Tensor) -> Tensor:
-    """Penalise colours in invisible parts of the foreground (eq. 7).
-
-    Otherwise it would copy the background.
-    """
+    """Penalise colours in invisible parts of the foreground, which would otherwise copy the background (eq. 7)."""
     return ((1 - alpha) * (foreground + 1) / 2).square().sum(1).mean()
 
 
@@ -345,7 +328,6 @@ class AtlasPositions:
     pixel: float
 
     def layers(self) -> tuple[tuple[Tensor, Tensor], tuple[Tensor, Tensor]]:
-        """Return (positions, share) for foreground and background."""
         return (self.foreground, self.alpha), (self.background, 1 - self.alpha)
 
 

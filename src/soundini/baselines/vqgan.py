@@ -62,7 +62,6 @@ class VQGANConfig:
         return tuple(self.ch * factor for factor in self.ch_mult)
 
     def attends(self, level: int) -> bool:
-        """Return whether a level has self-attention."""
         return self.resolution // 2**level in self.attn_resolutions
 
 
@@ -94,7 +93,6 @@ class ResnetBlock(nn.Module):
         self.nin_shortcut = nn.Conv2d(channels, out_channels, 1) if resizes else None
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the block: ``[B, C, H, W]`` -> ``[B, C', H, W]``."""
         h = self.conv1(F.silu(self.norm1(x)))
         h = self.conv2(F.silu(self.norm2(h)))
         return h + (x if self.nin_shortcut is None else self.nin_shortcut(x))
@@ -109,7 +107,6 @@ class AttnBlock(nn.Module):
         self.q, self.k, self.v, self.proj_out = (nn.Conv2d(channels, channels, 1) for _ in range(4))
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the block to ``[B, C, H, W]``."""
         h = self.norm(x)
         q, k, v = (part(h).flatten(2).transpose(1, 2) for part in (self.q, self.k, self.v))
         attended = F.scaled_dot_product_attention(q, k, v).transpose(1, 2)
@@ -124,7 +121,6 @@ class Downsample(nn.Module):
         self.conv = nn.Conv2d(channels, channels, 3, stride=2)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the layer: ``[B, C, H, W]`` -> ``[B, C, H / 2, W / 2]``."""
         return self.conv(F.pad(x, (0, 1, 0, 1)))
 
 
@@ -136,7 +132,6 @@ class Upsample(nn.Module):
         self.conv = nn.Conv2d(channels, channels, 3, padding=1)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the layer: ``[B, C, H, W]`` -> ``[B, C, 2 H, 2 W]``."""
         return self.conv(F.interpolate(x, scale_factor=2.0, mode="nearest"))
 
 
@@ -150,7 +145,6 @@ class Middle(nn.Module):
         self.block_2 = ResnetBlock(channels, channels, groups)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the blocks to ``[B, C, H, W]``."""
         return self.block_2(self.attn_1(self.block_1(x)))
 
 
@@ -181,7 +175,6 @@ class Level(nn.Module):
             self.add_module(self._resample, kind(out_channels))
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the level: ``[B, C, H, W]`` -> ``[B, C', H', W']``."""
         for index, block in enumerate(self.block):
             x = block(x)
             if len(self.attn):
@@ -243,8 +236,6 @@ class Decoder(nn.Module):
 
 
 class Codebook(nn.Module):
-    """The codes, and the search for the nearest one."""
-
     def __init__(self, config: VQGANConfig) -> None:
         super().__init__()
         self.embedding = nn.Embedding(config.n_embed, config.embed_dim)
@@ -295,11 +286,7 @@ class VQGAN(nn.Module):
         self.post_quant_conv = nn.Conv2d(config.embed_dim, config.z_channels, 1)
 
     def encode(self, x: Tensor) -> Tensor:
-        """Encode pictures in [-1, 1] to latents, before quantisation.
-
-        Shape:
-            ``x``: ``[B, 3, H, W]``; returns ``[B, D, H / f, W / f]``.
-        """
+        """Encode pictures ``[B, 3, H, W]`` in [-1, 1] to latents ``[B, D, H / f, W / f]``, before quantisation."""
         return self.quantize.compared(self.quant_conv(self.encoder(x)).float())
 
     def decode(self, codes: Tensor) -> Tensor:
@@ -326,14 +313,12 @@ WEIGHTS_FILE = "model.safetensors"
 
 
 def build_vqgan(config: VQGANConfig, seed: int = 0) -> VQGAN:
-    """Build a VQGAN with random weights from a seed."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         return VQGAN(config)
 
 
 def config_text(config: VQGANConfig) -> str:
-    """Format the configuration for ``config.json``."""
     return json.dumps(asdict(config), indent=2) + "\n"
 
 
@@ -356,8 +341,6 @@ Terms = Callable[[Tensor], Sequence[WeightedTerm]]
 
 @dataclass(frozen=True)
 class CodedFrames:
-    """Frames whose codes are optimised."""
-
     indices: tuple[int, ...]
     """Index of each frame in the video, which seeds its random views."""
     source: Tensor

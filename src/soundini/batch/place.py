@@ -152,7 +152,6 @@ def refuse_links(path: Path, root: Path) -> None:
 
 
 def output_path(folder: Path, name: str) -> Path:
-    """Return the path of the output with this name."""
     path = Path(os.path.normpath(folder / f"{name}.mp4"))
     if "\0" in name or not path.is_relative_to(folder) or path.name == ".mp4":
         raise ConfigError(
@@ -162,7 +161,6 @@ def output_path(folder: Path, name: str) -> Path:
 
 
 def is_url(text: str) -> bool:
-    """Check whether a root is an address rather than a folder."""
     return "://" in text
 
 

@@ -58,7 +58,6 @@ def fetch(
 
 
 def _print_plan(plan: FetchPlan) -> None:
-    """Print the purpose, licence and size of each file, then the totals."""
     for need in plan.needs:
         _print_need(need)
     print(
@@ -135,7 +134,6 @@ def _watch(fetched: Generator[FetchEvent, None, object]) -> None:
 
 
 def report_import(done: Imported) -> None:
-    """Print what was imported, and where it was saved."""
     note = f", {done.note}" if done.note else ""
     print(f"{done.source.name}: {done.format}, {done.parameters:,} parameters{note}")
     print(f"  -> {done.weights}", flush=True)

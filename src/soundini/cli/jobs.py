@@ -30,7 +30,6 @@ class List:
     """Folder of the jobs. Default: with soundini's other files."""
 
     def run(self) -> int:
-        """Print the list."""
         jobs = _jobs(self.folder)
         print("\n".join(_table(jobs)) if jobs else "there are no jobs")
         return 0
@@ -48,7 +47,6 @@ class Clean:
     """Do not ask."""
 
     def run(self) -> int:
-        """Show what would be deleted, ask, and delete it."""
         jobs = _jobs(self.folder)
         known = {status.folder.name for status in jobs}
         for name in self.names:
@@ -89,7 +87,6 @@ class Jobs:
     ] = field(default_factory=List)
 
     def run(self) -> int:
-        """Run the chosen subcommand, by default the list."""
         return self.action.run()
 
 

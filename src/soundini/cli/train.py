@@ -40,7 +40,6 @@ class Data:
     """The data folder."""
 
     def run(self) -> int:
-        """List or check the folder. Returns 1 if a file is damaged."""
         from soundini.lab.data import index_folder
 
         if self.what == "check":
@@ -93,7 +92,6 @@ class RunOptions:
     """A setting of the recipe, such as steps=200."""
 
     def settings(self, kind: type[RecipeT]) -> RecipeT:
-        """Load the settings of the run."""
         from soundini.config.presets import override
         from soundini.lab.recipes import load_train_recipe
 
@@ -112,7 +110,6 @@ class PackOptions(RunOptions):
     """The pack whose weights are trained further."""
 
     def load_start(self, dtype: str) -> tuple[ModelPack, EmbeddedJointSpace]:
-        """Load the pack to start from, and its joint space."""
         from soundini.compute import pick_device, pick_dtype
         from soundini.lab.evaluation import joint_of
         from soundini.packs.loading import load_pack
@@ -134,7 +131,6 @@ class TrainJoint(PackOptions):
     """The unpacked wheel of aisfx 0.1.2. Its network replaces the sound network, with a head fitted to your data."""
 
     def run(self) -> int:
-        """Train to the end, resuming an interrupted run."""
         from soundini.lab.joint import train_joint, with_classes
         from soundini.lab.loop import Workers, write_joint
         from soundini.lab.recipes import JointRecipe
@@ -165,7 +161,6 @@ class TrainJudge:
     """No longer used."""
 
     def run(self) -> int:
-        """Print a warning."""
         from soundini.lab.judge import MODEL
 
         print_warning(f"nothing was trained: the judge is now {MODEL}, which needs no training")
@@ -180,7 +175,6 @@ class TrainPrior(PackOptions):
     """
 
     def run(self) -> int:
-        """Train to the end, resuming an interrupted run."""
         from soundini.lab.composites import EFFECT_SHARES, PLAIN, CompositeCrops
         from soundini.lab.loop import Workers, write_prior
         from soundini.lab.photographs import LabelledImages
@@ -223,7 +217,6 @@ class TrainVqgan(RunOptions):
     """Folder of a VQGAN to train further. Default: random weights."""
 
     def run(self) -> int:
-        """Train to the end, resuming an interrupted run."""
         from soundini.baselines.vqgan import load_vqgan
         from soundini.compute import pick_device, pick_dtype
         from soundini.lab.photographs import LabelledImages
@@ -253,7 +246,6 @@ class TrainSceneParser(RunOptions):
     """Folder with the scene.safetensors to start from. Default: weights of ImageNet."""
 
     def run(self) -> int:
-        """Train to the end, resuming an interrupted run."""
         from soundini.lab.loop import write_half
         from soundini.lab.recipes import SceneRecipe
         from soundini.lab.scenes import LabelledScenes, begin_parser, train_parser
@@ -289,7 +281,6 @@ class TrainSoundEncoder(RunOptions):
     """The device, such as cpu or cuda."""
 
     def run(self) -> int:
-        """Train to the end, resuming an interrupted run."""
         import torch
 
         from soundini.compute import multiplies_bfloat16, pick_device
@@ -344,7 +335,6 @@ class TrainSoundEncoder(RunOptions):
 
 
 def _print_ignored(missing: Sequence[str], damaged: Mapping[str, str]) -> None:
-    """Print one line that says which clips are not used."""
     parts = []
     if missing:
         parts.append(f"{len(missing)} missing ({_shortened(missing)})")
@@ -377,7 +367,6 @@ class Train:
     what: What
 
     def run(self) -> int:
-        """Run the chosen subcommand."""
         return self.what.run()
 
 

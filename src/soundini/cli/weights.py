@@ -21,7 +21,6 @@ class List:
     """List every checkpoint: whether it is installed, its purpose, licence and origin."""
 
     def run(self) -> int:
-        """Print the registry."""
         return _print_inventory(check=False)
 
 
@@ -30,7 +29,6 @@ class Verify:
     """Hash all installed files and list the damaged ones."""
 
     def run(self) -> int:
-        """Print the registry, and return 1 if a file is damaged."""
         return _print_inventory(check=True)
 
 
@@ -49,7 +47,6 @@ class Fetch:
     Default: the first available."""
 
     def run(self) -> int:
-        """List the files, ask, download (resuming earlier attempts), and convert."""
         from soundini.cli.fetching import fetch
 
         _require(
@@ -87,7 +84,6 @@ class Where:
     """Print the folders of the weights. $SOUNDINI_HOME changes them."""
 
     def run(self) -> int:
-        """Print the folders."""
         from soundini.files import home_folder
         from soundini.weights.store import downloads_folder, models_folder
 
@@ -111,7 +107,6 @@ class MakeRandom:
     """Replace a file that soundini did not write."""
 
     def run(self) -> int:
-        """Write the file and print its path."""
         from soundini.request.own_files import keep_other_files
         from soundini.weights.importing import make_random
 
@@ -138,7 +133,6 @@ class Weights:
     action: Action
 
     def run(self) -> int:
-        """Run the chosen subcommand."""
         return self.action.run()
 
 

@@ -39,9 +39,7 @@ class Pool:
     Args:
         kind: the class of the actors. ``ready()`` returns when the actor can work, and ``do(task)`` returns the result.
             ``progress()`` is called during a task, and returns an event or None.
-        arguments: the arguments of the class.
         count: number of workers, 1 or more.
-        needs: the resources of each worker.
     """
 
     def __init__(
@@ -69,10 +67,7 @@ class Pool:
             ray.kill(worker.actor)
 
     def run(self, tasks: Sequence[Any]) -> Generator[tuple[int, Any, bool], None, None]:
-        """Do all tasks, each on one worker.
-
-        Args:
-            tasks: anything that can be pickled.
+        """Do all tasks, each on one worker. A task is anything that can be pickled.
 
         Yields:
             The number of a task, an event or the result, and whether the task has ended. Events are :class:`Begun`,

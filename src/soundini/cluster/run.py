@@ -98,7 +98,6 @@ class Worker:
         root: the batch's root on the machine that started it.
         url: address of the root; empty for a path that all machines share.
         jobs: folder of the jobs on the shared path, or None if each machine has its own.
-        threads: number of threads to compute with.
         version: the version of soundini on the machine that started the batch.
         uses_gpu: whether Ray reserved a GPU, or a share of one, for this worker.
     """

@@ -60,7 +60,6 @@ class ConditionEmbedding(nn.Module):
         return embedding
 
     def forward(self, condition: Tensor) -> Tensor:
-        """Embed a batch of conditions."""
         return self.outer(nn.functional.silu(self.inner(condition)))
 
 
@@ -312,5 +311,4 @@ class UNetDenoiser(nn.Module):
         return Prediction(eps=eps, pred_xstart=xstart, variance_mix=mix)
 
     def forward(self, x: Tensor, t: int) -> Prediction:
-        """Predict for frames at timestep ``t``."""
         return self.interpret(x, t, self.output(x, t))

@@ -41,7 +41,6 @@ class SamplingState:
     history: Tensor | None = None
 
     def to(self, device: torch.device | str) -> SamplingState:
-        """Copy the state to another device."""
         history = self.history.to(device) if self.history is not None else None
         return SamplingState(self.index, self.x.to(device), history)
 
@@ -67,18 +66,12 @@ class SamplingStep:
 
     @property
     def state(self) -> SamplingState:
-        """State from which the sampler can resume after this step."""
         return SamplingState(self.index + 1, self.x, self.history)
 
 
 @dataclass(frozen=True)
 class FitStep:
-    """A finished step of fitting a clip's layers.
-
-    Args:
-        index: counted from 0.
-        losses: the loss terms, unweighted.
-    """
+    """A finished step of fitting a clip's layers, counted from 0, with its unweighted loss terms."""
 
     index: int
     total: int

@@ -22,10 +22,7 @@ class NoiseSchedule:
     Timesteps count from 0 (least noise) to ``num_timesteps - 1``. :data:`CLEAN` (-1) is the image itself.
 
     Args:
-        alphas_cumprod: abar_t in (0, 1], decreasing, float64.
-
-    Shape:
-        ``alphas_cumprod``: ``[num_timesteps]``.
+        alphas_cumprod: abar_t in (0, 1], decreasing, float64 ``[num_timesteps]``.
     """
 
     alphas_cumprod: Tensor
@@ -59,7 +56,6 @@ class NoiseSchedule:
 
     @property
     def num_timesteps(self) -> int:
-        """Number of noise levels."""
         return len(self.alphas_cumprod)
 
     def abar(self, t: int) -> float:

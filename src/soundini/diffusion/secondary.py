@@ -42,17 +42,12 @@ class SecondaryDenoiser(nn.Module):
 
     @classmethod
     def from_state(cls, state: Mapping[str, Tensor]) -> SecondaryDenoiser:
-        """Load the published weights."""
         denoiser = cls()
         denoiser.load_state_dict(dict(state))
         return denoiser.eval().requires_grad_(False)
 
     def forward(self, x: Tensor, abar: float) -> Tensor:
-        """Estimate the clean frames. Differentiable.
-
-        Args:
-            abar: alpha squared, the share of the signal in the variance.
-        """
+        """Estimate the clean frames, differentiably. ``abar`` is alpha squared, the signal's fraction of the variance."""
         alpha = math.sqrt(abar)
         sigma = math.sqrt(1.0 - abar)
         time = x.new_tensor([math.atan2(sigma, alpha) * 2.0 / math.pi])
@@ -60,7 +55,6 @@ class SecondaryDenoiser(nn.Module):
         return alpha * x - sigma * self.net(torch.cat([x, planes], dim=1))
 
     def estimate(self, schedule: NoiseSchedule, x: Tensor, t: int) -> Tensor:
-        """Estimate the clean frames at a timestep of a schedule."""
         return self(x, float(schedule.abar(t)))
 
 

@@ -28,7 +28,6 @@ class DISFlow:
 
     @torch.no_grad()
     def __call__(self, frames_a: Tensor, frames_b: Tensor) -> Tensor:
-        """Estimate the flow, see :class:`FlowEstimator`."""
         if frames_a.shape != frames_b.shape:
             raise ValueError(f"frames differ in shape: {frames_a.shape}, {frames_b.shape}")
         batch, _, height, width = frames_a.shape

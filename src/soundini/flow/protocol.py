@@ -38,9 +38,5 @@ class EstimatesNeighbours(Protocol):
     """An estimator that is faster for all neighbours of a window together than for one pair after the other."""
 
     def between_neighbours(self, frames: Tensor, batch_size: int) -> tuple[Tensor, Tensor]:
-        """Estimate the flow between neighbours, in both directions.
-
-        Shape:
-            ``frames``: ``[T, 3, H, W]``; returns two flows ``[T-1, 2, H, W]``.
-        """
+        """Estimate the forward and backward flow, ``[T-1, 2, H, W]`` each, of frames ``[T, 3, H, W]``."""
         ...

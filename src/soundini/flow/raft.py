@@ -19,14 +19,9 @@ CELL = 8
 def refine(
     network: Any, features_a: Tensor, features_b: Tensor, context: Tensor, iterations: int
 ) -> Tensor:
-    """Compute the flow between frames from their features.
+    """Compute the flow between frames from their features, and the context encoder's output for the first frames.
 
     This is the loop of torchvision's network, but only the result of the last iteration is upsampled.
-
-    Args:
-        features_a: features of the first frames.
-        features_b: features of the second frames.
-        context: output of the context encoder for the first frames.
 
     Shape:
         ``features_a``, ``features_b``: ``[B, C, h, w]``; returns ``[B, 2, 8 h, 8 w]``.
@@ -49,11 +44,7 @@ def refine(
 
 
 def _correlations(features_a: Tensor, features_b: Tensor, levels: int) -> list[Tensor]:
-    """Correlate all cells of two batches, at several resolutions.
-
-    Shape:
-        returns ``[B * h * w, 1, h / 2^k, w / 2^k]`` for each level k.
-    """
+    """Correlate all cells of two batches. Level k of the pyramid is ``[B * h * w, 1, h / 2^k, w / 2^k]``."""
     products = (
         features_a.flatten(2).transpose(1, 2)
         @ features_b.flatten(2)
@@ -156,7 +147,6 @@ class RAFTFlow:
         return self
 
     def __call__(self, frames_a: Tensor, frames_b: Tensor) -> Tensor:
-        """Estimate the flow, see :class:`FlowEstimator`."""
         if frames_a.shape != frames_b.shape:
             raise ValueError(f"frames differ in shape: {frames_a.shape}, {frames_b.shape}")
         if len(frames_a) == 0:

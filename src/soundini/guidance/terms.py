@@ -239,7 +239,6 @@ class SoundGuidance:
         self.sound_embeds = sound_embeds
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        """Compute the cosine distance between regions and sounds."""
         return (1 - (self.embeddings(context) * self.sound_embeds).sum(-1)).mean(0)
 
 
@@ -282,7 +281,6 @@ class DirectionalSoundGuidance:
         self.active = (self.change.norm(dim=-1) > min_change).to(sound_embeds)
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        """Compute the cosine distance between changes of image and sound."""
         image_change = self.embeddings(context).diff(dim=1)
         similarity = F.cosine_similarity(image_change, self.change.expand_as(image_change), dim=-1)
         per_pair = (1 - similarity).mean(0) * self.active
@@ -295,10 +293,7 @@ def pairs_to_frames(per_pair: Tensor) -> Tensor:
 
 
 def mask_region(mask: Tensor) -> tuple[float, float, float, float]:
-    """Return the left, top, right and bottom of a window's masks.
-
-    They are in pixels. If no mask is above 0.5, the area above 0 counts.
-    """
+    """Return the left, top, right and bottom of a window's masks, in pixels: where they exceed 0.5, or else 0."""
     covered = mask.amax((0, 1)) > 0.5
     if not bool(covered.any()):
         covered = mask.amax((0, 1)) > 0
@@ -341,7 +336,6 @@ class FlowGuidance:
         self.effect = effect
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        """Compute the squared difference to the warped neighbours."""
         frames = context.pred_xstart if context.carried is None else context.carried
         if self.anchor is not None:
             frames = torch.cat([self.anchor, frames])
@@ -358,15 +352,9 @@ class FlowGuidance:
 
 
 def _squared_errors(frames: Tensor, pairs: FlowPairs, hidden: float = 0.0) -> list[Tensor]:
-    """Compute squared differences between frames and neighbours.
+    """Compute squared differences between frames and their warped next and previous ones, ``[T - 1, 1, H, W]`` each.
 
-    The first result is for each frame and the warped next one, the second one for the other direction.
-
-    Args:
-        hidden: value of points that are occluded in the neighbour.
-
-    Shape:
-        returns two tensors ``[T - 1, 1, H, W]``.
+    Points that are occluded in the neighbour get the value ``hidden``.
     """
     first = frames[:-1]
     second = frames[1:]
@@ -379,12 +367,9 @@ def _squared_errors(frames: Tensor, pairs: FlowPairs, hidden: float = 0.0) -> li
 
 
 class BackgroundGuidance:
-    """The loss L_back = L1(x0 (1 - m), x (1 - m)) + LPIPS(x0 (1 - m), x (1 - m)).
+    """The loss L_back = L1(x0 (1 - m), x (1 - m)) + LPIPS(x0 (1 - m), x (1 - m)), or L1 alone without ``perceptual``.
 
     Both parts are means over the whole frame, as in the paper and its authors' code, so a smaller background has less weight.
-
-    Args:
-        perceptual: None for L1 only.
     """
 
     name = "background"
@@ -398,7 +383,6 @@ class BackgroundGuidance:
         self.target = None if perceptual is None else perceptual.prepare(self.source)
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        """Compute the distance between the frames' backgrounds."""
         kept = context.pred_xstart * self.keep
         loss = (kept - self.source).abs().mean((1, 2, 3))
         if self.perceptual is not None and self.target is not None:
@@ -412,6 +396,5 @@ class RangeGuidance:
     name = "range"
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        """Compute the loss of each frame."""
         x = context.pred_xstart
         return (x - x.clamp(-1, 1)).square().mean((1, 2, 3))

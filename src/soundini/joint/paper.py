@@ -89,7 +89,6 @@ class ClipTowers(nn.Module):
         state: OpenAI's weights by their published names. The sizes are read from their shapes.
 
     Attributes:
-        dim: length of an embedding.
         image_size: side in pixels of the images.
     """
 
@@ -118,11 +117,9 @@ class ClipTowers(nn.Module):
 
     @property
     def device(self) -> torch.device:
-        """The device on which images are embedded."""
         return self.mean.device
 
     def text_parts(self) -> list[nn.Module]:
-        """List the networks of the text tower."""
         return [part for name, part in self.network.named_children() if name != "visual"]
 
     def embed_images(self, images: Tensor) -> Tensor:
@@ -209,7 +206,6 @@ class SwinSoundEncoder(_LoadedEncoder):
         return F.interpolate(windows[:, None], size=size, mode="bilinear", align_corners=False)
 
     def forward(self, windows: Tensor) -> Tensor:
-        """Embed windows. See the class for shapes."""
         return self.feature_extractor(self.image(windows))
 
 
@@ -253,7 +249,6 @@ class ResNetSoundEncoder(_LoadedEncoder):
         return resized.reshape(len(windows), 1, *_RESNET_INPUT_SIZE)
 
     def forward(self, windows: Tensor) -> Tensor:
-        """Embed windows. See the class for shapes."""
         return self.feature_extractor(self.conv(self.image(windows)))
 
 
@@ -313,7 +308,6 @@ class Wav2ClipSoundEncoder(_LoadedEncoder):
         return ((windows - mean) / (deviation + 1e-9))[:, None]
 
     def forward(self, windows: Tensor) -> Tensor:
-        """Embed windows. See the class for shapes."""
         return self.audio_transform(self.audio_encoder(self.image(windows)))
 
 
@@ -426,7 +420,6 @@ class VipAntSoundEncoder(nn.Module):
         return ((padded - _VIPANT_MEAN) / _VIPANT_STD).transpose(1, 2)[:, None]
 
     def forward(self, windows: Tensor) -> Tensor:
-        """Embed windows. See the class for shapes."""
         patches = self.conv1(self.image(windows)).flatten(2).transpose(1, 2)
         first = self.class_embedding.expand(len(patches), 1, -1)
         tokens = torch.cat([first, patches], dim=1) + self.positional_embedding
@@ -434,7 +427,6 @@ class VipAntSoundEncoder(nn.Module):
 
 
 def count_layers(state: Mapping[str, Tensor], prefix: str) -> int:
-    """Count the numbered layers whose names start with a prefix."""
     return len({key[len(prefix) :].split(".")[0] for key in state if key.startswith(prefix)})
 
 
@@ -469,7 +461,6 @@ class PaperJointSpace(nn.Module):
     Args:
         sound_encoder: ``[B, bands, window_columns]`` -> ``[B, dim]``.
         front_end: computes the encoder's spectrogram. None for :data:`PAPER_FRONT_END`.
-        sound_name: name of the sound encoder.
     """
 
     def __init__(
@@ -502,7 +493,6 @@ class PaperJointSpace(nn.Module):
         return cls(towers, sound_encoder, front_end, name)
 
     def embed_images(self, images: Tensor) -> Tensor:
-        """See :meth:`soundini.joint.protocol.JointSpace.embed_images`."""
         return self.clip.embed_images(images)
 
     def embed_text(self, texts: Sequence[str]) -> Tensor:
@@ -513,7 +503,6 @@ class PaperJointSpace(nn.Module):
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        """See :meth:`soundini.joint.protocol.JointSpace.embed_sound`."""
         device = self.clip.device
         self.sound_encoder.to(device)  # it may be on the CPU, see park()
         front = self.front_end
@@ -529,10 +518,8 @@ class PaperJointSpace(nn.Module):
         return F.normalize(torch.cat(embeds), dim=-1).to(waveform.device)
 
     def parkable(self) -> list[nn.Module]:
-        """See :meth:`soundini.joint.protocol.ParksTowers.parkable`."""
         return [self.sound_encoder, *self.clip.text_parts()]
 
     def park(self) -> None:
-        """See :meth:`soundini.joint.protocol.ParksTowers.park`."""
         for network in self.parkable():
             network.to("cpu")

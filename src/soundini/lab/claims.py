@@ -32,11 +32,7 @@ FIGURES = {
 
 @dataclass(frozen=True)
 class Claim:
-    """A figure that should be larger, or smaller, with one variant than with another.
-
-    Args:
-        sign: 1 for larger, -1 for smaller.
-    """
+    """A metric that should be larger (``sign`` 1) or smaller (-1) with one variant than with another."""
 
     words: str
     figure: str

@@ -36,8 +36,6 @@ Figures = Sequence[Mapping[str, Any]]
 
 
 class Target(NamedTuple):
-    """A target and its result."""
-
     description: str
     bound: float
     """Minimum of the result, or its maximum if ``is_maximum`` is true."""
@@ -46,7 +44,6 @@ class Target(NamedTuple):
 
     @property
     def met(self) -> bool:
-        """Whether the result meets the target."""
         return self.result <= self.bound if self.is_maximum else self.result >= self.bound
 
 

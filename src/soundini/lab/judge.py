@@ -82,14 +82,7 @@ class Judge(nn.Module):
 
     @classmethod
     def from_pretrained(cls, *, download: bool = True) -> Judge:
-        """Load the public model.
-
-        Args:
-            download: download the model if necessary. Otherwise only use an earlier download.
-
-        Raises:
-            ModelError: the model is not available.
-        """
+        """Load the public model. Without ``download``, raise a ``ModelError`` unless it was downloaded earlier."""
         from huggingface_hub import hf_hub_download
 
         try:
@@ -113,11 +106,7 @@ class Judge(nn.Module):
 
     @torch.no_grad()
     def likeness(self, pictures: Tensor) -> Tensor:
-        """Compare pictures of any size with each class.
-
-        Shape:
-            ``pictures``: ``[T, 3, H, W]`` in [-1, 1]; returns cosines ``[T, classes]``.
-        """
+        """Compute cosines ``[T, classes]`` of pictures ``[T, 3, H, W]`` in [-1, 1], of any size."""
         pictures = resize_square(pictures, _SIDE)
         embeds = torch.cat([self.network(part) for part in pictures.split(_BATCH_SIZE)])
         return F.normalize(embeds, dim=-1) @ self.sentences.T

@@ -75,10 +75,7 @@ class Workers:
             )
 
     def part(self, batch: Tensor) -> Tensor:
-        """Return this process's rows of a batch.
-
-        The length of the batch must be a multiple of ``count``.
-        """
+        """Return this process's rows of a batch, whose length must be a multiple of ``count``."""
         rows = len(batch) // self.count
         return batch[self.rank * rows : (self.rank + 1) * rows]
 
@@ -91,7 +88,6 @@ class Workers:
         return torch.cat(all_gather(part)) if self.count > 1 else part
 
     def wait(self) -> None:
-        """Wait for the other processes."""
         if self.count > 1:
             dist.barrier()
 
@@ -108,18 +104,13 @@ class Workers:
         return float(loss)
 
     def leave(self) -> None:
-        """Leave the process group."""
         if self.count > 1:
             dist.destroy_process_group()
 
 
 @dataclass(frozen=True)
 class TrainStep:
-    """An optimiser step is done.
-
-    Args:
-        figures: other figures for the log.
-    """
+    """An optimiser step is done. ``figures`` are further metrics for the log."""
 
     step: int
     total: int
@@ -272,7 +263,6 @@ class Trainer(Generic[ModuleT]):
 
     @torch.no_grad()
     def _update_average(self) -> None:
-        """Move the running average towards the current weights."""
         self._updates += 1
         decay = min(self.recipe.ema, (1 + self._updates) / (10 + self._updates))
         for old, new in zip(
@@ -284,7 +274,6 @@ class Trainer(Generic[ModuleT]):
                 old.copy_(new)
 
     def _save(self, step: int) -> None:
-        """Save the weights, their average, and the optimiser's state."""
         tensors = {f"model.{k}": v for k, v in self.module.state_dict().items()}
         tensors |= {f"ema.{k}": v for k, v in self.average.state_dict().items()}
         for index, state in self._optimizer.state_dict()["state"].items():
@@ -294,7 +283,6 @@ class Trainer(Generic[ModuleT]):
         write_tensors(tensors, self.folder / CHECKPOINT_FILE, meta)
 
     def _load(self) -> None:
-        """Restore the state from the checkpoint."""
         parts: dict[str, dict[str, Tensor]] = {"model": {}, "ema": {}, "optimizer": {}}
         with safe_open(self.folder / CHECKPOINT_FILE, "pt") as file:
             meta = file.metadata()
@@ -323,9 +311,7 @@ def _widened(kernel: Tensor, like: Tensor) -> Tensor:
 
 
 def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
-    """Compute the factor on the learning rate.
-
-    It has a linear warm-up, a plateau, and a cosine decay to 0.
+    """Compute the factor on the learning rate: a linear warm-up, a plateau, and a cosine decay to 0.
 
     Args:
         step: finished optimiser steps, 0 to ``steps - 1``.
@@ -370,7 +356,6 @@ def _change_json(path: Path, changed: Mapping[str, object]) -> None:
 
 
 def write_half(state: Mapping[str, Tensor], path: Path) -> None:
-    """Write weights in half precision."""
     write_tensors({k: v.half() if v.is_floating_point() else v for k, v in state.items()}, path)
 
 

@@ -200,10 +200,7 @@ class HeldOutComposites:
     def losses(
         self, denoiser: UNetDenoiser, *, withheld: bool = False
     ) -> dict[str, dict[int, float]]:
-        """Compute the mean squared error of v by class and timestep.
-
-        The noise is the same for all denoisers.
-        """
+        """Compute the mean squared error of v by class and timestep, with the same noise for all denoisers."""
         losses: dict[str, dict[int, float]] = {}
         for effect, batch in self.batches.items():
             x_start = batch.target

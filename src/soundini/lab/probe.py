@@ -17,17 +17,12 @@ _TEMPERATURES = torch.logspace(-0.7, 0.7, 57)
 
 @dataclass(frozen=True, eq=False)
 class Probe:
-    """A linear classifier.
-
-    Shape:
-        ``weight``: ``[classes, features]``; ``bias``: ``[classes]``.
-    """
+    """A linear classifier, with weights ``[classes, features]`` and biases ``[classes]``."""
 
     weight: Tensor
     bias: Tensor
 
     def logits(self, features: Tensor) -> Tensor:
-        """Compute the logits: ``[N, features]`` -> ``[N, classes]``."""
         return features @ self.weight.T + self.bias
 
 
@@ -69,15 +64,9 @@ def fit_probe(
 
 
 def fit_temperature(logits: Tensor, targets: Tensor, importance: Tensor) -> tuple[float, float]:
-    """Fit the temperature T of softmax(logits / T).
+    """Fit T of softmax(logits / T) (Guo et al. 2017, arXiv 1706.04599), and return it with its loss in nats.
 
-    See Guo et al. 2017, arXiv 1706.04599.
-
-    Args:
-        importance: weight of each class.
-
-    Returns:
-        The temperature, and its loss in nats.
+    ``importance`` is the weight of each class.
     """
     share = example_weights(targets, importance)
     losses = torch.stack([_cross_entropy(logits / t, targets, share) for t in _TEMPERATURES])
@@ -91,13 +80,7 @@ def class_importance(counts: Mapping[str, float]) -> Tensor:
 
 
 def example_weights(targets: Tensor, importance: Tensor) -> Tensor:
-    """Compute a weight for each example from those of the classes.
-
-    The total weight of a class is proportional to its importance.
-
-    Returns:
-        ``[N]``, with a mean of 1.
-    """
+    """Compute weights ``[N]`` with a mean of 1, so that the total weight of a class is proportional to its importance."""
     share = (importance / torch.bincount(targets, minlength=len(importance)))[targets]
     return share / share.mean()
 

@@ -14,8 +14,6 @@ from soundini.settings_files import read_yaml
 
 
 class TrainRecipe(Section):
-    """Common settings of all trainings."""
-
     file: ClassVar[str]
     """File in ``recipes/`` with the settings of the shipped weights."""
 
@@ -54,8 +52,6 @@ class CropRecipe(PictureRecipe):
 
 
 class PriorRecipe(CropRecipe):
-    """Settings of the diffusion prior's training."""
-
     file: ClassVar[str] = "prior.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
@@ -140,8 +136,6 @@ class VqganRecipe(CropRecipe):
 
 
 class SceneRecipe(TrainRecipe):
-    """Settings of the scene parser's training."""
-
     file: ClassVar[str] = "scene-parser.yaml"
 
     steps: int = Field(default=1500, ge=1)
@@ -250,11 +244,7 @@ def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT
 
 
 def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:
-    """Read settings from a YAML file.
-
-    Args:
-        key: name of a single setting whose value is the whole file, or empty.
-    """
+    """Read settings from a YAML file. With ``key``, the whole file is the value of that one setting."""
     try:
         content = read_yaml(path)
         return settings_from({key: content} if key else content, model)

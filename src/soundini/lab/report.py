@@ -89,10 +89,7 @@ def spread_frames(count: int) -> list[int]:
 def few_frames(
     frames: np.ndarray, edited: np.ndarray, masks: np.ndarray
 ) -> dict[str, list[np.ndarray]]:
-    """Resize a few frames of an edit and its source for a sheet.
-
-    The first source frame shows the region.
-    """
+    """Resize a few frames of an edit and its source for a sheet. The first source frame shows the region."""
     chosen = spread_frames(len(frames))
     source = [overlay(frames[0], masks[0]), *(frames[i] for i in chosen[1:])]
     size = round(HEIGHT * frames.shape[2] / frames.shape[1]), HEIGHT
@@ -244,10 +241,7 @@ class Table(NamedTuple):
 
 
 def write_csv(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
-    """Write a line for each job.
-
-    Text that could be a formula gets a leading apostrophe.
-    """
+    """Write a line for each job. Text that could be a formula gets a leading apostrophe."""
 
     def as_text(cell: str | float | None) -> str | float | None:
         return f"'{cell}" if isinstance(cell, str) and cell.startswith(_FORMULA_STARTS) else cell
@@ -270,10 +264,7 @@ def means(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
 
 
 def summarise(jobs: Sequence[BenchmarkJob]) -> Table:
-    """Compute the means of each variant over its jobs.
-
-    Columns without values are left out.
-    """
+    """Compute the means of each variant over its jobs. Columns without values are left out."""
     head = [""]
     columns = [list(means(jobs, "seconds"))]
     for key, title, digits, better in COLUMNS:
@@ -479,7 +470,6 @@ def render(template: str, **values: Any) -> str:
 
 
 def data_url(kind: str, path: Path) -> str:
-    """Encode a file as a ``data:`` URL."""
     return f"data:{kind};base64,{base64.b64encode(path.read_bytes()).decode()}"
 
 

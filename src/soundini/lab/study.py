@@ -25,8 +25,6 @@ QUESTIONS = {
 
 
 class Pair(Section):
-    """The clip, the sound and the two variants of a pair."""
-
     clip: str
     sound: str
     a: str
@@ -50,13 +48,9 @@ class Answers(Section):
 
 
 class Preference(NamedTuple):
-    """The votes for one variant in comparison with another.
+    """The fraction of votes for one variant against another, with its 95 % confidence interval.
 
-    Args:
-        share: share of votes for ``variant``. "No difference" counts as half a vote.
-        low: lower end of the share's 95 % confidence interval.
-        high: upper end of the interval.
-        votes: number of votes.
+    "No difference" counts as half a vote.
     """
 
     question: str
@@ -137,7 +131,6 @@ def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Mess
 
 
 def tally(key: Path, votes: Mapping[Path, Sequence[Vote]]) -> list[Preference]:
-    """Count the votes of a study."""
     pairs = _read(key, TypeAdapter(dict[str, Pair]), "the key of a study")
     values: dict[tuple[str, str, str], list[float]] = {}
     for path, viewer_votes in votes.items():

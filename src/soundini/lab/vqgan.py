@@ -89,10 +89,7 @@ def begin_as_averages(vqgan: VQGAN, crops: Tensor, seed: int = 0) -> None:
 
 
 def _latents_as_components(vqgan: VQGAN, crops: Tensor) -> None:
-    """Set the last layer of the encoder by principal components.
-
-    Latents are then centred and scaled components.
-    """
+    """Set the encoder's last layer so that latents are centred and scaled principal components."""
     outputs = vqgan.encoder(crops).movedim(1, -1).flatten(0, -2)
     mean = outputs.mean(0)
     _, singular_values, components = torch.linalg.svd(outputs - mean, full_matrices=False)
@@ -128,7 +125,6 @@ def _rotation(conv: nn.Conv2d, generator: torch.Generator) -> Tensor:
 
 
 def _set(conv: nn.Conv2d, weight: Tensor, bias: Tensor | None = None) -> None:
-    """Set the weights and the bias of a convolution."""
     assert conv.bias is not None
     conv.weight.copy_(weight)
     conv.bias.copy_(torch.zeros(()) if bias is None else bias)
@@ -214,7 +210,6 @@ class AdversarialVQGAN(nn.Module):
 
     @torch.no_grad()
     def count(self, indices: Tensor) -> None:
-        """Update the usage with the indices of a step's codes."""
         uses = torch.bincount(indices.flatten(), minlength=len(self.usage))
         self.usage.lerp_(uses.to(self.usage), 1 - _USAGE_DECAY)
 
@@ -236,7 +231,6 @@ class AdversarialVQGAN(nn.Module):
         return (self.usage >= _MIN_USAGE).float().mean()
 
     def perplexity(self) -> Tensor:
-        """Compute the perplexity of the codes' frequencies."""
         return torch.special.entr(self.usage / self.usage.sum().clamp_min(1)).sum().exp()
 
 
@@ -338,10 +332,7 @@ def colour_distance(a: Tensor, b: Tensor) -> Tensor:
 
 
 def balance(reconstruction: Tensor, fooled: Tensor, last: Tensor) -> Tensor:
-    """Compute the ratio of two losses' gradients in a layer.
-
-    This is the weight for the second loss.
-    """
+    """Compute the weight of the second loss: the ratio of the two losses' gradients in a layer."""
     norms = [
         torch.autograd.grad(loss, last, retain_graph=True)[0].norm()
         for loss in (reconstruction, fooled)
@@ -383,5 +374,4 @@ class PatchDiscriminator(nn.Module):
 
 
 def hinge(real: Tensor, fake: Tensor) -> Tensor:
-    """Compute the discriminator's hinge loss."""
     return 0.5 * (F.relu(1 - real).mean() + F.relu(1 + fake).mean())

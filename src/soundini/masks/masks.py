@@ -320,13 +320,10 @@ def _natural(path: Path) -> list[tuple[int, str]]:
 
 
 def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
-    """Return the frame of each file, by the number in which the names differ, or by their order.
+    """Return the frame of each file, by the number in which the names differ, or by their natural order.
 
     Numbers count from 1 if there is a 1 and no 0, or if they go up to the number of frames. Otherwise they count from 0. If they
     span exactly as many frames as the video has, the lowest number is the first frame.
-
-    Args:
-        files: in natural order.
     """
     numbers = _numbers(files)
     if numbers is None:
@@ -343,11 +340,7 @@ def _frame_numbers(files: Sequence[Path], video: Video | None) -> Sequence[int]:
 
 
 def _clashing(files: Sequence[Path]) -> str | None:
-    """Return the name of a file without a number among files with numbers, or None.
-
-    Args:
-        files: in natural order.
-    """
+    """Return the name of a file without a number among files with numbers, or None. Files are in natural order."""
     if len(files) < 2 or _numbers(files) is not None:
         return None
     groups = [re.findall(r"\d+", path.stem) for path in files]

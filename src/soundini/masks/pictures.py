@@ -87,11 +87,7 @@ def picture_size(path: Path) -> tuple[int, int]:
 
 
 def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
-    """Read a mask picture: an image, a NumPy array (``.npy``) or a COCO mask (JSON).
-
-    Args:
-        frame_size: height and width of the video, which the mask must have too.
-    """
+    """Read an image, a NumPy array (``.npy``) or a COCO mask (JSON), which must have the video's height and width."""
     if _is_array(path):
         return _of_array(path, _array(path), frame_size)
     if is_json(path):

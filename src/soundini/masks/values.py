@@ -38,13 +38,7 @@ _MAX_DRAWN_COLOURS = 64
 
 @dataclass(frozen=True, eq=False)
 class Picture:
-    """A mask picture as stored in its file.
-
-    Attributes:
-        values: ``[H, W]`` or ``[H, W, 3]``.
-        form: what kind of values they are.
-        alpha: 0 to 255, or None.
-    """
+    """A mask picture as stored in its file: values ``[H, W]`` or ``[H, W, 3]``, and alpha from 0 to 255."""
 
     values: np.ndarray
     form: Form
@@ -68,9 +62,7 @@ class _Seen:
 class Meaning:
     """Decides from all pictures of a mask what their values mean, so that all are read in the same way.
 
-    Args:
-        name: of the mask, for messages.
-        label: the one label that is edited; 0 for all.
+    ``label`` is the one label that is edited, or 0 for all. Messages call the mask ``name``.
     """
 
     def __init__(self, name: object, label: int = 0) -> None:

@@ -96,7 +96,6 @@ class ColorTags:
         return ColorTags(LIMITED, BT709, primaries, transfer)
 
     def for_rgb(self) -> ColorTags:
-        """Return these tags for an RGB file."""
         return ColorTags(FULL, 0, self.primaries, self.transfer)
 
 
@@ -243,13 +242,11 @@ class Layout:
 
     @classmethod
     def of(cls, pixel_format: str) -> Layout:
-        """Return the layout of a format that is written."""
         bits = 10 if pixel_format.endswith("10le") else 8
         return cls(1 if "444" in pixel_format else 2, 2 if "420" in pixel_format else 1, bits)
 
     @property
     def dtype(self) -> type[np.uint8] | type[np.uint16]:
-        """Type of the samples."""
         return np.uint8 if self.bits == 8 else np.uint16
 
 

@@ -45,7 +45,6 @@ _PICTURES = range(0xE0, 0xF0)
 
 
 def read_at(path: Path, at: int, count: int) -> bytes:
-    """Read some bytes of a file from a position. There are fewer at its end."""
     with path.open("rb") as file:
         file.seek(at)
         return file.read(count)
@@ -53,7 +52,6 @@ def read_at(path: Path, at: int, count: int) -> bytes:
 
 @once_per_file(_LISTS)
 def marks(path: Path, mark: bytes) -> tuple[int, ...]:
-    """Find all positions of a byte string in a file."""
     places: list[int] = []
     with path.open("rb") as file:
         before = b""
@@ -92,7 +90,7 @@ def _chunks(path: Path, order: ByteOrder) -> Iterator[tuple[bytes, int, int]]:
 
 
 def chunk(path: Path, name: bytes, order: ByteOrder) -> tuple[int, int] | None:
-    """Return the position of a chunk's content and its stated length, or None if it is not found."""
+    """Return the position of a chunk's content and its stated length."""
     return next(((at, length) for kind, at, length in chunks(path, order) if kind == name), None)
 
 

@@ -77,7 +77,6 @@ class SoundBlock:
 
     @property
     def end(self) -> Fraction:
-        """Time after the last sample, in seconds."""
         return self.begin + Fraction(self.samples.shape[1], self.rate)
 
 
@@ -173,13 +172,8 @@ def _resampled(stream: soxr.ResampleStream, samples: np.ndarray, last: bool = Fa
 def choose_track(path: Path, wanted: int = 0) -> int | None:
     """Choose a sound track: the wanted one, otherwise the default if it is audible, otherwise the first audible one.
 
-    Tracks are only decoded if there are several and none is wanted.
-
-    Args:
-        wanted: number of the track, from 1; 0 to choose one.
-
-    Returns:
-        The index of the track, from 0, or None if the file has no sound.
+    ``wanted`` counts from 1, and is 0 to choose. The result counts from 0, and is None if the file has no sound. Tracks are only
+    decoded if there are several and none is wanted.
     """
     tracks = contents_of(path).default_tracks
     if wanted > len(tracks):
@@ -289,7 +283,6 @@ def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
 
 
 def _placed(container: InputContainer, stream: AudioStream, path: Path) -> Iterator[SoundBlock]:
-    """Decode an open file and give each block its time."""
     begin = None if find_video(container) is None else picture_start(path)
     clock = _Clock(path, begin, container.format.name in _TIMED)
     if container.format.name in _SERIAL:
@@ -341,7 +334,6 @@ class _Clock:
 
     @property
     def moved(self) -> bool:
-        """Whether the clock has started again."""
         return self._shift != 0
 
     def skip_restarts(self, position: int) -> None:

@@ -32,11 +32,7 @@ _DEEP = "gbrp16le"
 
 
 class SdrConverter:
-    """Converts the decoded frames of one video by a table of :func:`sdr_from_hdr`.
-
-    Args:
-        tags: the colours of the file.
-    """
+    """Converts the decoded frames of one video with these colour tags by a lookup table of :func:`sdr_from_hdr`."""
 
     def __init__(self, tags: ColorTags) -> None:
         self._tags = tags

@@ -145,7 +145,6 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
 
 
 def _is_ours(path: Path) -> bool:
-    """Return whether a file is a picture of a layer that soundini wrote."""
     return bool(_PICTURE.fullmatch(path.name)) and path.is_file() and _MARK in read_at(path, 0, 100)
 
 
@@ -176,13 +175,12 @@ def writing_layer(
     start: Fraction = Fraction(0),
     token: str = "",
 ) -> Iterator[Write]:
-    """Write the layer of an edit: ProRes 4444 (``.mov``), VP9 (``.webm``) or a folder of PNGs.
+    """Write the layer of an edit: ProRes 4444 (``.mov``), VP9 (``.webm``) or a folder of PNGs, see :func:`check_layer`.
 
     The layer appears whole when the ``with`` block ends without an error, and not otherwise. Where nothing changed, alpha is
     exactly 0. PNGs have no times, so those of unevenly spaced frames are repeated, see :func:`layer_notes`.
 
     Args:
-        path: see :func:`check_layer`.
         first: number of the first frame in the source; the first PNG has this number.
         start: time of the first frame in the source, in seconds; the timecode is counted from it.
         token: names the layer while it grows, and replaces what a killed process left under that name. Default: a random one.

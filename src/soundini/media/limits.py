@@ -27,7 +27,6 @@ class Limit:
 
     @property
     def value(self) -> float:
-        """The current limit, from the environment or the default."""
         text = os.environ.get(self.variable, "")
         try:
             value = float(text) if text else self.default
@@ -89,11 +88,9 @@ class IdleTimeout:
         self._since = time.monotonic()
 
     def renew(self) -> None:
-        """Restart the time because something was decoded."""
         self._since = time.monotonic()
 
     def check(self) -> None:
-        """Refuse the file if nothing was decoded for too long."""
         if time.monotonic() - self._since > self._most:
             what = Message("nothing could be decoded from it for too long")
             raise IDLE_SECONDS.exceeded(self._path, what)

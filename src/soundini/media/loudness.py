@@ -76,13 +76,11 @@ class LevelMeter:
         self._rest = samples[:, whole:]
 
     def hops(self) -> HopStatistics:
-        """Return the statistics of all samples so far."""
         last = [] if self._rest is None else [_statistics(self._rest[:, None])]
         parts = [np.zeros((4, 0, 2)), *self._parts, *last]
         return HopStatistics(np.concatenate(parts, 1), self.sample_rate)
 
     def level(self) -> Level:
-        """Return the level of all samples so far."""
         hops = self.hops()
         levels = hops.rms(MOMENT)
         if not len(levels):

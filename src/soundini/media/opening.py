@@ -84,7 +84,6 @@ class Contents:
         format: FFmpeg's names for the container.
         seconds: length, or None if it is not stated.
         films: number of moving pictures, of which players show one; 0 in a file without pictures.
-        has_subtitles: whether there is a stream of subtitles.
         has_cover: whether there is a picture that programs show in place of the film.
         has_attachments: whether there are files of other kinds in it.
         default_tracks: for each sound track, whether it is marked as the one to play.
@@ -160,7 +159,6 @@ def packets_of(container: InputContainer, stream: VideoStream | AudioStream) -> 
 
 
 def frames_of(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
-    """Yield the decoded frames of a video. Errors are FFmpeg's."""
     for packet in packets_of(container, stream):
         for frame in packet.decode():
             yield cast("VideoFrame", frame)
@@ -176,7 +174,6 @@ def find_video(container: InputContainer) -> VideoStream | None:
 
 
 def moving_pictures(container: InputContainer) -> list[VideoStream]:
-    """Return the video streams that are neither covers nor still pictures."""
     return [s for s in _without_covers(container) if not is_still(container, s)]
 
 
@@ -185,7 +182,6 @@ def _without_covers(container: InputContainer) -> list[VideoStream]:
 
 
 def is_default(stream: VideoStream | AudioStream) -> bool:
-    """Return whether a stream is marked as the one to play."""
     return bool(int(stream.disposition) & _DEFAULT)
 
 

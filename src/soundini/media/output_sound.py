@@ -41,14 +41,9 @@ _MILLISECOND = Fraction(1, 1000)
 
 
 class OutputSound:
-    """Adds sound tracks to an output, and yields their packets as the pictures advance.
+    """Adds sound tracks to an output before its first packet, and yields their packets as the pictures advance.
 
-    Args:
-        output: the container to write to, before its first packet.
-        mode: see :class:`soundini.media.writer.VideoWriter`, also for the other arguments.
-
-    Attributes:
-        warnings: differences from what was requested, in one line each.
+    The arguments and ``warnings`` are those of :class:`soundini.media.writer.VideoWriter`.
     """
 
     def __init__(
@@ -102,7 +97,6 @@ class OutputSound:
             yield from feed.finish(end)
 
     def close(self) -> None:
-        """Close the source files."""
         for feed in self._feeds:
             feed.close()
 
@@ -275,7 +269,6 @@ class _CopyFeed:
         self._next: Packet | None = None
 
     def until(self, time: Fraction | None) -> Iterator[Packet]:
-        """Yield the packets that start before ``time``, in seconds of the output, or all if it is None."""
         while (packet := self._next or next(self._packets, None)) is not None:
             self._next = None
             if time is not None and (packet.pts or 0) * self._time_base >= time:
@@ -350,7 +343,6 @@ class _EncodeFeed:
         self._stream.codec_context.bit_rate = min(_BIT_RATE, 5 * rate * channels)
 
     def until(self, time: Fraction) -> Iterator[Packet]:
-        """Yield packets until the samples reach ``time``, in seconds of the output."""
         while self._written < time * self._rate:
             block = next(self._blocks, None)
             if block is None:

@@ -28,12 +28,7 @@ _START_CODE = re.compile(rb"\x00\x00\x01(.)", re.DOTALL)
 
 
 class Entry(NamedTuple):
-    """A keyframe at which decoding can start.
-
-    Attributes:
-        pts: timestamp in ticks of the stream.
-        index: number of the frame.
-    """
+    """A keyframe at which decoding can start: its timestamp in ticks of the stream, and its frame number."""
 
     pts: int
     index: int

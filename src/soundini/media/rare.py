@@ -81,21 +81,17 @@ class PatchedFile(io.RawIOBase):
         self._at = 0
 
     def readable(self) -> bool:
-        """See :class:`io.RawIOBase`."""
         return True
 
     def seekable(self) -> bool:
-        """See :class:`io.RawIOBase`."""
         return True
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
-        """See :class:`io.RawIOBase`."""
         origin = {io.SEEK_SET: 0, io.SEEK_CUR: self._at, io.SEEK_END: self._begins[-1]}
         self._at = offset + origin[whence]
         return self._at
 
     def read(self, size: int = -1) -> bytes:
-        """See :class:`io.RawIOBase`."""
         end = self._begins[-1] if size < 0 else min(self._at + size, self._begins[-1])
         data = bytearray()
         number = bisect_right(self._begins, self._at) - 1
@@ -117,7 +113,6 @@ class PatchedFile(io.RawIOBase):
         return bytes(data)
 
     def close(self) -> None:
-        """See :class:`io.RawIOBase`."""
         self._file.close()
         super().close()
 
@@ -266,14 +261,7 @@ def _flv_pieces(path: Path) -> list[Piece]:
 
 
 class _Asf(NamedTuple):
-    """A film in ASF.
-
-    Attributes:
-        begin: its first byte.
-        data: where its data object begins.
-        end: where its data object ends.
-        streams: descriptions of its streams, and the size of its packets.
-    """
+    """A film in ASF: its first byte, the range of its data object, and its streams' descriptions and packet size."""
 
     begin: int
     data: int

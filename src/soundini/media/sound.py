@@ -91,12 +91,9 @@ class Sound:
         return Sound(samples, self.sample_rate, called=self.called)
 
     def mono(self) -> Sound:
-        """Return the mean of the channels, or the loudest channel while they cancel each other in the mean.
+        """Return the mean of the channels, ``[1, N]``, or the loudest channel while they cancel each other in the mean.
 
         This is decided every quarter of a second, with a crossfade in between.
-
-        Shape:
-            - samples: ``[1, N]``
         """
         if self.samples.shape[0] == 1 or not self.samples.size:
             return self
@@ -254,11 +251,7 @@ class _Loading:
 
 
 def require_audible(sound: Sound, name: str | Path | Message = "the sound") -> None:
-    """Refuse a silent sound, with a peak under -80 dBFS.
-
-    Args:
-        name: what the message calls the sound.
-    """
+    """Refuse a silent sound, with a peak under -80 dBFS. The message calls it ``name``."""
     peak = sound.stretch.level.peak if sound.stretch is not None else sound.centred().peak
     if peak < AUDIBLE_PEAK:
         raise MediaError(
@@ -275,7 +268,6 @@ def resample(sound: Sound, rate: int) -> Sound:
 
 
 def _check_complete(path: Path, seconds: Fraction) -> None:
-    """Refuse a sound file whose end is missing."""
     contents = contents_of(path)
     claimed = None
     if contents.format == "wav":

@@ -427,7 +427,6 @@ def _decoder_threads(info: VideoInfo) -> int:
 
 
 def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    """Return a function that crops hidden margins from decoded frames."""
     if info.hidden is None:
         return lambda frame: frame
     left, top, right, bottom = info.hidden
@@ -435,7 +434,6 @@ def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
 
 
 def _sdr_converter(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    """Return a function that converts decoded frames of HDR video and returns other frames unchanged."""
     return SdrConverter(info.hdr) if info.hdr is not None else lambda frame: frame
 
 

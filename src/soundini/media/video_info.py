@@ -167,7 +167,6 @@ def read_info(path: Path) -> VideoInfo:
 
 
 def video_stream(container: InputContainer, path: Path) -> VideoStream:
-    """Return the video stream of an open file."""
     stream = find_video(container)
     if stream is None:
         if container.streams.audio:
@@ -179,7 +178,6 @@ def video_stream(container: InputContainer, path: Path) -> VideoStream:
 
 
 def _check_stream(container: InputContainer, stream: VideoStream, path: Path, head: bytes) -> None:
-    """Refuse a video that cannot be edited."""
     names = container.format.name
     if names == "mjpeg" and (unsupported := unsupported_kind(path)):
         raise unsupported  # a document with a picture in it
@@ -404,8 +402,7 @@ class Filters:
 def kept_format(info: VideoInfo, choice: str) -> str | None:
     """Return the pixel format in which the source's samples are written, or None for the common one, made from RGB.
 
-    Args:
-        choice: a value of ``output.pixel_format``.
+    ``choice`` is a value of ``output.pixel_format``.
     """
     name = _nearest_format(info)
     even = info.width % 2 == info.height % 2 == 0

@@ -235,7 +235,6 @@ class VideoWriter:
             self._abandon()
 
     def _abandon(self) -> None:
-        """Close and remove an unfinished file."""
         self._encoder.shutdown(cancel_futures=True)
         if self._sound is not None:
             self._sound.close()
@@ -273,7 +272,6 @@ class VideoWriter:
 def prepare(
     context: VideoCodecContext, like: PictureFormat, pixel_format: str, tags: ColorTags
 ) -> None:
-    """Set the size, times and colours of an encoder."""
     context.width = like.width
     context.height = like.height
     context.pix_fmt = pixel_format

@@ -94,7 +94,6 @@ class EfficientNetFeatures(nn.Module):
         self.blocks = nn.Sequential(*stages)
 
     def scales(self, x: Tensor) -> list[Tensor]:
-        """Compute the feature maps."""
         x = F.relu6(self.bn1(self.conv_stem(x)))
         maps = []
         for stage in self.blocks:
@@ -118,7 +117,6 @@ class EfficientNetLite0(EfficientNetFeatures):
         return F.relu6(self.bn2(self.conv_head(coarsest))).mean((2, 3))
 
     def forward(self, x: Tensor) -> Tensor:
-        """Compute the logits."""
         return self.classifier(self.head(self.scales(x)[-1]))
 
 
@@ -146,18 +144,15 @@ class TapDistance(nn.Module):
             self.register_buffer(f"lin{index}", value)
 
     def features(self, x: Tensor) -> list[Tensor]:
-        """See :class:`PerceptualDistance`."""
         raise NotImplementedError
 
     @torch.no_grad()
     def prepare(self, b: Tensor) -> PerceptualTarget:
-        """Prepare fixed images, see :class:`PerceptualDistance`."""
         return PerceptualTarget(tuple(self._unit_taps(b)), _size(b))
 
     def distance_to(
         self, target: PerceptualTarget, a: Tensor, weight: Tensor | None = None
     ) -> Tensor:
-        """See :class:`PerceptualDistance`."""
         if len(target) != a.shape[0] or target.size != _size(a):
             raise ValueError(
                 f"target of {len(target)} images {target.size}, images {tuple(a.shape)}"
@@ -171,7 +166,6 @@ class TapDistance(nn.Module):
         return total.to(a.dtype)
 
     def forward(self, a: Tensor, b: Tensor, weight: Tensor | None = None) -> Tensor:
-        """See :class:`PerceptualDistance`."""
         return self.distance_to(self.prepare(b), a, weight)
 
     def _unit_taps(self, x: Tensor) -> list[Tensor]:
@@ -227,7 +221,6 @@ class LPIPS(TapDistance):
         self.register_buffer("scale", torch.tensor(_SCALE).view(1, 3, 1, 1))
 
     def features(self, x: Tensor) -> list[Tensor]:
-        """Compute relu1_2, relu2_2, relu3_3, relu4_3 and relu5_3."""
         if min(x.shape[-2:]) < _MIN_SIDE:
             raise ValueError(f"LPIPS needs sides of {_MIN_SIDE} px, not {tuple(x.shape[-2:])}")
         hidden = (x - self.get_buffer("shift")) / self.get_buffer("scale")
@@ -282,18 +275,13 @@ class ImageNetDistance(TapDistance):
         self.network = imagenet_classifier()
 
     def features(self, x: Tensor) -> list[Tensor]:
-        """Compute features at strides 2, 4, 8, 16 and 32."""
         return self.network.scales(x)
 
 
 def imagenet_classifier() -> EfficientNetLite0:
-    """Load EfficientNet-Lite0 with its ImageNet weights, frozen.
+    """Load EfficientNet-Lite0 with its ImageNet weights, frozen. The published top-1 accuracy is 75 %.
 
-    Images are in [-1, 1], ideally 224x224. The logits are for the 1000 classes of ILSVRC 2012, in the usual order. The published
-    top-1 accuracy is 75 %.
-
-    Shape:
-        input: ``[B, 3, H, W]``; output: ``[B, 1000]``.
+    Images ``[B, 3, H, W]`` are in [-1, 1], ideally 224x224. Logits are for the 1000 classes of ILSVRC 2012, in the usual order.
     """
     # building on the meta device leaves the global random state unchanged
     with torch.device("meta"):
@@ -338,9 +326,7 @@ _NAMES = ("auto", "lpips", "imagenet", "none")
 
 
 def load_perceptual(name: str = "auto", folder: Path | None = None) -> PerceptualDistance | None:
-    """Load a perceptual distance.
-
-    It moves to the device of its images.
+    """Load a perceptual distance, which moves to the device of its images.
 
     Args:
         name: ``"lpips"``, ``"imagenet"``, ``"none"``, or ``"auto"`` for LPIPS if the folder has its weights, otherwise

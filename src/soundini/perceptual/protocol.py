@@ -8,11 +8,7 @@ from torch import Tensor
 
 @dataclass(frozen=True)
 class PerceptualTarget:
-    """Features of fixed images, normalised for a perceptual distance.
-
-    Shape:
-        ``taps``: ``[B, C_k, H_k, W_k]`` each.
-    """
+    """Features of fixed images, normalised for a perceptual distance, ``[B, C_k, H_k, W_k]`` for each tap."""
 
     taps: tuple[Tensor, ...]
     size: tuple[int, int]

@@ -87,11 +87,7 @@ def _orientation(parts: Mapping[str, float], area: float) -> Orientation:
 
 @dataclass(frozen=True)
 class Plane:
-    """A surface in one frame.
-
-    Args:
-        homography: maps (x, y, 1) in frame heights to tiles, ``[3, 3]``.
-    """
+    """A surface in one frame. Its homography ``[3, 3]`` maps (x, y, 1) in frame heights to tiles."""
 
     orientation: Orientation
     homography: np.ndarray

@@ -121,11 +121,7 @@ def key_of(session: str) -> str:
 
 
 class Sessions:
-    """Makes and checks the cookies of one server.
-
-    Args:
-        folder: contains the secret, which only this user may read. The secret is created if needed.
-    """
+    """Makes and checks the cookies of one server. Its secret is kept in ``folder``, readable only by this user."""
 
     def __init__(self, folder: Path) -> None:
         self._secret = _read_secret(folder / SECRET)
@@ -134,11 +130,9 @@ class Sessions:
         self.admission_name = f"{self.cookie_name}_admitted"
 
     def new(self) -> str:
-        """Create a session id."""
         return secrets.token_hex(16)
 
     def cookie(self, owner: str) -> str:
-        """Return the cookie's value for a session."""
         return f"{owner}.{self._signature(owner)}"
 
     def owner(self, cookies: Mapping[str, str]) -> str | None:
@@ -179,13 +173,7 @@ def _read_secret(path: Path) -> bytes:
 
 
 class TokenBuckets:
-    """A token bucket for each name. It is not thread-safe.
-
-    Args:
-        rate: tokens a second.
-        size: tokens that a full bucket holds.
-        clock: a monotonic clock, in seconds.
-    """
+    """A bucket of ``size`` tokens for each name, refilled by ``rate`` tokens a second. It is not thread-safe."""
 
     def __init__(
         self, rate: float, size: float, clock: Callable[[], float] = time.monotonic
@@ -208,7 +196,6 @@ class TokenBuckets:
         return True
 
     def level(self, name: str) -> float:
-        """Return the number of tokens that a bucket has now."""
         now = self._clock()
         level, updated = self._levels.get(name, (self._size, now))
         return min(self._size, level + (now - updated) * self._rate)
@@ -246,7 +233,6 @@ class Guard:
         self._guesses = TokenBuckets(limits.guesses_a_minute / 60, _GUESSES_AT_ONCE)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Refuse a request or pass it on."""
         if scope["type"] == "websocket":
             await send({"type": "websocket.close", "code": 1008})
             return

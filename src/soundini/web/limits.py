@@ -107,11 +107,7 @@ class TooLargeError(MediaError):
 
 @contextmanager
 def about(field: str) -> Iterator[None]:
-    """Mark errors raised inside as being about a field of :class:`~soundini.web.form.EditForm`.
-
-    Args:
-        field: name of the field. In nested calls, the inner one counts.
-    """
+    """Mark errors raised inside as being about a field of :class:`~soundini.web.form.EditForm`. The innermost call counts."""
     try:
         yield
     except SoundiniError as error:

@@ -85,7 +85,6 @@ def session(request: Request) -> str:
 
 
 def translator(request: Request) -> Translator:
-    """Return the translator for the language of a request."""
     return request_translator(request.scope)
 
 
@@ -107,7 +106,6 @@ def saved_film_reply(path: Path, box: bytes, name: str) -> StreamingResponse:
 
 
 def recipe_reply(recipe: str, name: str) -> Response:
-    """Answer with a recipe in JSON to save."""
     headers = {**_SANDBOX, **_saved_as(name)}
     return Response(recipe, media_type="application/json", headers=headers)
 
@@ -126,11 +124,7 @@ def name_for(label: str) -> str:
 
 
 def picture_reply(picture: np.ndarray | bytes, kind: str = "PNG") -> Response:
-    """Answer with a picture as PNG or JPEG.
-
-    Args:
-        picture: ``uint8 [H, W, 3]``, or ``[H, W]`` in grey, or a file's bytes.
-    """
+    """Answer with a PNG or JPEG of ``uint8 [H, W, 3]``, of grey ``[H, W]``, or with such a file's bytes."""
     if not isinstance(picture, bytes):
         data = io.BytesIO()
         Image.fromarray(picture).save(data, format=kind, compress_level=1, quality=80)

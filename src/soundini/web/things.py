@@ -26,11 +26,7 @@ _FAR = -9.0
 
 
 class Things:
-    """The things of one frame.
-
-    Args:
-        frame: ``uint8 [H, W, 3]``.
-    """
+    """The objects in one frame, ``uint8 [H, W, 3]``."""
 
     def __init__(self, frame: np.ndarray) -> None:
         height, width = frame.shape[:2]

@@ -41,14 +41,9 @@ _LABELS = {"region.track": "mask.track"}
 
 
 def fitting(particle: str, before: str) -> str:
-    """Return the form of a Korean particle that fits the text before it.
+    """Return the form of one of the Korean :data:`PARTICLES` that fits the last letter or digit of the text before it.
 
-    Args:
-        particle: one of :data:`PARTICLES`.
-        before: the text; its last letter or digit decides.
-
-    Returns:
-        One form after a Hangul syllable or a digit, and both after other letters, whose sound is unknown.
+    Both forms are returned after letters other than Hangul, whose sound is unknown.
     """
     last = next((c for c in reversed(before) if c.isalnum()), "")
     if last and _FIRST <= ord(last) <= _LAST:
@@ -64,8 +59,6 @@ def fitting(particle: str, before: str) -> str:
 
 
 class Translator:
-    """Translates messages into one language."""
-
     def __init__(self, language: str) -> None:
         self._page: dict[str, str] = page_texts(language)
         table = page_texts(f"problems/{language}")
@@ -138,13 +131,11 @@ class Translator:
         return f"“{label}”" if label else str(option)
 
     def _label(self, name: str) -> str | None:
-        """Return the page's label for an option."""
         return self._page.get(_LABELS.get(name, f"look.{name}"))
 
 
 @cache
 def translator_for(language: str) -> Translator:
-    """Return the translator for a language. Its tables are read once."""
     return Translator(language)
 
 

@@ -59,7 +59,6 @@ class StoredFile(FileView):
 
 
 def _read(folder: Path) -> StoredFile:
-    """Read the record of a file."""
     try:
         about: dict[str, Any] = read_json(folder / _ABOUT)
         place = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
@@ -69,11 +68,7 @@ def _read(folder: Path) -> StoredFile:
 
 
 def last_used(path: Path) -> float:
-    """Return when an upload or a film was last used, in seconds since 1970, or infinity if it is gone.
-
-    Args:
-        path: the upload's folder, or the film.
-    """
+    """Return when an upload's folder or a film was last used, in seconds since 1970, or infinity if it is gone."""
     about = path / _ABOUT
     try:
         return (about if about.exists() else path).stat().st_mtime
@@ -82,7 +77,6 @@ def last_used(path: Path) -> float:
 
 
 def owner_folder(root: Path, owner: str) -> Path:
-    """Return the folder of a visitor's files and jobs."""
     return root / "owners" / owner
 
 
@@ -139,7 +133,6 @@ class Incoming:
         shutil.rmtree(self._place, ignore_errors=True)
 
     def write(self, block: bytes) -> None:
-        """Write the next bytes."""
         self.expect(self._size + len(block))
         self._size += len(block)
         self._hash.update(block)
@@ -165,7 +158,6 @@ class Incoming:
             )
 
     def finish(self) -> StoredFile:
-        """Check and store the file."""
         self._file.close()
         kept = self._folder / self._place.name
         path = Path(self._file.name)
@@ -189,11 +181,7 @@ class Incoming:
 
 
 class Uploads:
-    """The uploaded files of all visitors.
-
-    Args:
-        needed: returns the ids of files that edits use.
-    """
+    """The uploaded files of all visitors. ``needed`` returns the ids of those that edits use."""
 
     def __init__(self, root: Path, limits: Limits, needed: Callable[[], Collection[str]]) -> None:
         self._root = root
@@ -205,7 +193,6 @@ class Uploads:
         self._incoming.mkdir(parents=True)
 
     def refuse_full(self) -> None:
-        """Raise an error if the server's folder is full."""
         if folder_bytes(self._root) >= self._limits.total_mib * MIB:
             raise TooLargeError("there is no room for more here; delete files or jobs")
 
@@ -243,7 +230,6 @@ class Uploads:
         return Incoming(self._incoming, folder, kind, clean_label(label), limits, round(room))
 
     def add(self, owner: str, kind: FileKind, stream: BinaryIO, label: str) -> StoredFile:
-        """Check and store a file."""
         with self.begin(owner, kind, label) as incoming:
             while block := stream.read(_BLOCK):
                 incoming.write(block)
@@ -255,11 +241,9 @@ class Uploads:
         return file_id or self.add(owner, kind, io.BytesIO(data), label).id
 
     def find(self, owner: str, file_id: str) -> StoredFile:
-        """Return a file of an owner."""
         return _read(self._folder(owner, file_id))
 
     def facts(self, owner: str, file_id: str) -> VideoFacts:
-        """Return the size and length of a video."""
         facts = self.find(owner, file_id).facts
         if facts is None:
             raise ConfigError("this file is not a video; choose one")

@@ -76,12 +76,7 @@ class _RestartError(Exception):
 
 @dataclass(frozen=True)
 class Arrived:
-    """Another part of a file has arrived.
-
-    Args:
-        have: bytes so far.
-        total: bytes of the whole file, or None if the server does not state them.
-    """
+    """A download has ``have`` of ``total`` bytes. The total is None if the server does not state it."""
 
     file: str
     have: int
@@ -125,7 +120,6 @@ def _login(url: str) -> dict[str, str]:
 
 
 def part_file(folder: Path, source: Source, url: str) -> Path:
-    """Return the path for a partial download from an address."""
     name = hashlib.sha256(f"{url} {source.fingerprint}".encode()).hexdigest()[:12]
     return folder / f"{source.file}.{name}.part"
 
@@ -336,7 +330,6 @@ class Need:
 
     @property
     def entry(self) -> Entry:
-        """The preferred checkpoint."""
         return self.candidates[0]
 
     @property
@@ -347,11 +340,7 @@ class Need:
 
 @dataclass(frozen=True)
 class FetchPlan:
-    """The checkpoints to fetch, and the space that they take.
-
-    Args:
-        disk_bytes: size of the published and the converted files.
-    """
+    """The checkpoints to fetch, and the space that they take. ``disk_bytes`` counts published and converted files."""
 
     needs: tuple[Need, ...]
     home: Path
@@ -361,7 +350,6 @@ class FetchPlan:
 
     @property
     def open_needs(self) -> list[Need]:
-        """The checkpoints that are not ready yet."""
         return [need for need in self.needs if need.state != "ready"]
 
 
@@ -428,9 +416,7 @@ def _obtain(
 ) -> Generator[FetchEvent, None, bool]:
     """Fetch and import a checkpoint, or return False.
 
-    Args:
-        client: HTTP client, or None to use only downloaded files.
-        dead_hosts: hosts that did not answer. New ones are added.
+    Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
     """
     kind = (find_format(entry.name),)
     for path, source in downloads(entry):

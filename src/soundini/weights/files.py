@@ -62,7 +62,6 @@ def read_note(path: Path) -> str:
 
 
 def layout_of(state: Mapping[str, Tensor]) -> dict[str, Shape]:
-    """Return the shape of every tensor by its key."""
     return {key: tuple(value.shape) for key, value in state.items()}
 
 
@@ -86,7 +85,7 @@ _INTEGER_TENSORS = ("num_batches_tracked", "relative_position_index")
 
 
 def write_safetensors(path: Path, state: Mapping[str, Tensor], notes: Mapping[str, str]) -> Path:
-    """Write a safetensors file atomically."""
+    """Write a safetensors file atomically, without the copy of all tensors that old versions of the library make."""
     header: dict[str, object] = {"__metadata__": dict(notes)}
     offset = 0
     for key, value in state.items():
@@ -127,7 +126,6 @@ def random_tensors(layout: Layout, seed: int = 0) -> Iterator[tuple[str, Tensor]
 
 
 def write_random(path: Path, layout: Layout, seed: int = 0) -> Path:
-    """Write random weights as safetensors, reproducibly."""
     note = {NOTE: f"random weights, seed {seed}"}
     return write_safetensors(path, dict(random_tensors(layout, seed)), note)
 
@@ -162,7 +160,6 @@ _MAX_DEPTH = 64
 
 
 def is_torchscript(path: Path) -> bool:
-    """Return whether a file is a TorchScript archive."""
     try:
         with zipfile.ZipFile(path) as archive:
             return any(name.endswith("/constants.pkl") for name in archive.namelist())

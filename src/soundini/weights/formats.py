@@ -76,8 +76,6 @@ SCHEDULER: dict[str, Any] = {
 
 @dataclass(frozen=True)
 class Format:
-    """A published checkpoint format."""
-
     name: str
     signs: Layout
     """Published names and shapes that distinguish it from all other formats."""
@@ -131,7 +129,6 @@ class Format:
 
 
 def guided_format(name: str, config: AdmConfig) -> Format:
-    """Describe the format of a guided-diffusion U-Net."""
     signs = {
         "input_blocks.0.0.weight": (config.widths[0], config.in_channels, 3, 3),
         "time_embed.0.weight": (4 * config.model_channels, config.model_channels),
@@ -153,7 +150,6 @@ def guided_format(name: str, config: AdmConfig) -> Format:
 
 
 def guided_to_diffusers(state: Mapping[str, Tensor], config: AdmConfig) -> dict[str, Tensor]:
-    """Convert guided-diffusion's weights for ``UNet2DModel``."""
     modules = {key.rpartition(".")[0] for key in _guided_shapes(config)}
     names = {_guided_name(module, config): module for module in modules}
     out: dict[str, Tensor] = {}
@@ -221,7 +217,6 @@ def _guided_name(module: str, config: AdmConfig) -> str:
 
 
 def clip_format(name: str, config: ClipConfig) -> Format:
-    """Describe the format of a CLIP with a vision transformer."""
     return _joint_format(
         name,
         {"visual.conv1.weight": (config.width, 3, config.patch, config.patch)},
@@ -232,7 +227,6 @@ def clip_format(name: str, config: ClipConfig) -> Format:
 
 
 def vqgan_format(name: str, config: VQGANConfig) -> Format:
-    """Describe the format of taming-transformers' VQGANs."""
     return Format(
         name,
         {
@@ -247,7 +241,6 @@ def vqgan_format(name: str, config: VQGANConfig) -> Format:
 
 
 def vipant_format(width: int = 768, layers: int = 12) -> Format:
-    """Describe the format of VIP-ANT's audio tower."""
     return _joint_format(
         "vipant_audio",
         {"pre_encoder.conv1.weight": (width, 3, 32, 32)},
@@ -390,7 +383,6 @@ FORMATS = (
 
 
 def find_format(name: str) -> Format:
-    """Return the format with a name."""
     for known in FORMATS:
         if known.name == name:
             return known

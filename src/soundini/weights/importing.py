@@ -36,11 +36,7 @@ SOURCE_SUFFIX = ".source.json"
 
 @dataclass(frozen=True)
 class Imported:
-    """A converted checkpoint.
-
-    Args:
-        note: soundini's note in the file, such as "random weights, seed 0".
-    """
+    """A converted checkpoint. ``note`` is soundini's note in the file, such as "random weights, seed 0"."""
 
     format: str
     weights: Path
@@ -79,7 +75,6 @@ def _write_json(path: Path, content: object) -> None:
 
 
 def import_folder(folder: Path, formats: tuple[Format, ...] = FORMATS) -> Iterator[Imported]:
-    """Import every checkpoint in a folder."""
     paths = [p for p in files_in(folder) if p.suffix in SUFFIXES and p.is_file()]
     if not paths:
         raise ModelError(
@@ -111,18 +106,15 @@ _CLIPS = ("clip_vit_b32", "clip_vit_b16")
 
 @dataclass(frozen=True)
 class Status:
-    """State of a checkpoint on this machine."""
-
     entry: Entry
     state: State
-    """``missing``, ``downloaded`` (but not imported), ``ready`` or ``damaged``."""
+    """``downloaded`` means that it is not imported yet."""
     path: Path | None
     detail: str = ""
     """A problem and its remedy, or the note in the weights. Usually empty."""
 
 
 def inventory(*, check: bool = False) -> list[Status]:
-    """Return the state of every checkpoint in the registry."""
     return [status_of(entry, check=check) for entry in entries()]
 
 
@@ -134,11 +126,7 @@ def converted_file(name: str) -> Path:
 
 
 def ready_weights(name: str) -> Path:
-    """Return the path of a converted checkpoint.
-
-    Raises:
-        ModelError: it is not installed. The message says how to get it.
-    """
+    """Return the path of a converted checkpoint, or raise an error that says how to get it."""
     path = converted_file(name)
     if path.is_file():
         return path
@@ -159,11 +147,7 @@ def ready_weights(name: str) -> Path:
 
 
 def status_of(entry: Entry, *, check: bool = False) -> Status:
-    """Return the state of a checkpoint.
-
-    Args:
-        check: verify the hashes of its files.
-    """
+    """Return the state of a checkpoint. With ``check``, the hashes of its files are verified."""
     weights = converted_file(entry.name)
     if weights.is_file():
         try:
@@ -187,7 +171,6 @@ def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
     has only a CLIP and a sound encoder.
 
     Args:
-        name: name of the pack.
         sound: name of the sound encoder, or None for the first that is installed (the light pack: for our own).
     """
     if name == LIGHT_PACK:

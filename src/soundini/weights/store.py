@@ -26,8 +26,6 @@ OWN_SOUND_ENCODER = "soundini_audio"
 
 @dataclass(frozen=True)
 class Source:
-    """A published file."""
-
     file: str
     """Name in the downloads folder. This is the published name, unless that is as vague as "last.ckpt"."""
     urls: tuple[str, ...]
@@ -61,8 +59,6 @@ class Source:
 
 @dataclass(frozen=True)
 class Entry:
-    """A checkpoint in the registry."""
-
     name: str
     """Name of its format, see :mod:`soundini.weights.formats`."""
     sources: tuple[Source, ...]
@@ -77,7 +73,6 @@ class Entry:
 
     @property
     def file(self) -> str:
-        """Name of the preferred file."""
         return self.sources[0].file
 
     @property
@@ -99,13 +94,11 @@ class Entry:
 
 @functools.cache
 def entries() -> tuple[Entry, ...]:
-    """Read the registry."""
     listed = read_yaml(Path(__file__).with_name("registry.yaml"))
     return tuple(Entry(name, **fields) for name, fields in listed.items())
 
 
 def find_entry(name: str) -> Entry:
-    """Return the checkpoint with a name."""
     for entry in entries():
         if entry.name == name:
             return entry

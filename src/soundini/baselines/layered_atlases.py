@@ -206,7 +206,7 @@ class LayeredAtlases(nn.Module):
 
 _WARM_UP_STEPS = 20
 _FINAL_RATE = 0.05
-"""Final learning rate, as a share of the highest one."""
+"""Final learning rate, as a fraction of the highest one."""
 
 
 def fit_layers(
@@ -251,10 +251,10 @@ def fit_terms(layers: LayeredAtlases, batch: PointBatch, step: float) -> dict[st
     middle, right, below = error.chunk(3)
     opacity = alphas[:count].detach()
     rigidity_loss = flow_loss = alphas.new_zeros(())
-    for positions, share in zip(mapped, (opacity, 1 - opacity), strict=True):
+    for positions, weight in zip(mapped, (opacity, 1 - opacity), strict=True):
         at, at_right, at_below, moved = positions.split(count)
         rigidity_loss = rigidity_loss + rigidity(at, at_right, at_below, step)
-        flow_loss = flow_loss + consistency(at, moved, batch.seen * share) / step
+        flow_loss = flow_loss + consistency(at, moved, batch.seen * weight) / step
     return {
         "colour": error.square().sum(1).mean(),  # eq. 2
         # eq. 3: differences between a pixel and its right and lower neighbours
@@ -304,8 +304,8 @@ def sparsity(alpha: Tensor, foreground: Tensor) -> Tensor:
     return ((1 - alpha) * (foreground + 1) / 2).square().sum(1).mean()
 
 
-_MIN_SHARE = 0.1
-"""Share of a masked pixel from which a layer belongs to the region there."""
+_MIN_OPACITY = 0.1
+"""Opacity at a masked pixel from which a layer belongs to the region there."""
 
 _OPAQUE_CHANGE = 0.25
 """Change, in units of [-1, 1], from which an edit hides the original picture completely."""
@@ -313,7 +313,7 @@ _OPAQUE_CHANGE = 0.25
 
 @dataclass(frozen=True)
 class AtlasPositions:
-    """The position of every pixel on both atlases, and its share of the foreground.
+    """The position of every pixel on both atlases, and the foreground's alpha there.
 
     Args:
         pixel: distance between neighbouring pixels of a frame, in the units of the atlases.
@@ -351,10 +351,10 @@ def reconstruct(layers: LayeredAtlases, layout: AtlasPositions) -> Tensor:
     for foreground, background, alpha in zip(
         layout.foreground, layout.background, layout.alpha, strict=True
     ):
-        share = alpha.reshape(-1, 1)
+        weight = alpha.reshape(-1, 1)
         front = foreground.reshape(-1, 2)
         back = background.reshape(-1, 2)
-        colours = share * layers.foreground(front) + (1 - share) * layers.background(back)
+        colours = weight * layers.foreground(front) + (1 - weight) * layers.background(back)
         frames.append(colours.T.view(3, *alpha.shape))
     return torch.stack(frames)
 
@@ -414,10 +414,10 @@ def crop_region(layout: AtlasPositions, mask: Tensor, size: tuple[int, int], pad
 
     Args:
         size: height and width of the crop, in pixels.
-        pad: margin, as a share of the crop's side.
+        pad: margin, as a fraction of the crop's side.
     """
     masked = mask[:, 0] > 0
-    visible = [at[masked & (share >= _MIN_SHARE)] for at, share in layout.layers()]
+    visible = [at[masked & (weight >= _MIN_OPACITY)] for at, weight in layout.layers()]
     positions = torch.cat(visible).clamp(-DOMAIN, DOMAIN)
     low = positions.amin(0)
     high = positions.amax(0)
@@ -434,26 +434,26 @@ def draw_picture(
     """Render both layers in the crop as one picture.
 
     The atlases overlap like the layers in the frames, because both mappings start as the identity. The opacity of the foreground
-    at a position is its mean share in the pixels that map to it.
+    at a position is its mean alpha in the pixels that map to it.
     """
     radius = math.ceil(layout.pixel / crop.pixel)
     window = 2 * radius + 1
-    places = crop.positions()
+    positions = crop.positions()
     size = (1, 3, *crop.size)
     seen = []
     coverage = []
-    for at, share in layout.layers():
+    for at, weight in layout.layers():
         numbers, inside = crop.numbers(at)
-        count = torch.bincount(numbers, share[inside], minlength=len(places))
+        count = torch.bincount(numbers, weight[inside], minlength=len(positions))
         seen.append(F.avg_pool2d(count.view(1, *crop.size), window, 1, radius))
-        masked = torch.where(share >= _MIN_SHARE, mask[:, 0], 0.0)[inside]
-        largest = torch.zeros(len(places)).scatter_reduce(0, numbers, masked, "amax")
+        masked = torch.where(weight >= _MIN_OPACITY, mask[:, 0], 0.0)[inside]
+        largest = torch.zeros(len(positions)).scatter_reduce(0, numbers, masked, "amax")
         coverage.append(F.max_pool2d(largest.view(1, *crop.size), window, 1, radius))
     front, back = seen
-    share = front / (front + back).clamp(min=1e-6)
-    foreground = layers.foreground(places).T.reshape(size)
-    background = layers.background(places).T.reshape(size)
-    picture = share * foreground + (1 - share) * background
+    weight = front / (front + back).clamp(min=1e-6)
+    foreground = layers.foreground(positions).T.reshape(size)
+    background = layers.background(positions).T.reshape(size)
+    picture = weight * foreground + (1 - weight) * background
     return AtlasPicture(crop, picture, torch.maximum(*coverage)[None])
 
 
@@ -473,8 +473,8 @@ def lay_edit(drawn: AtlasPicture, edited: Tensor, frames: Tensor, layout: AtlasP
     maps = torch.cat([change, drawn.picture, (nearby / _OPAQUE_CHANGE).clamp(max=1)], dim=1)
     maps = maps.expand(len(frames), -1, -1, -1)
     sampled = sum(
-        share[:, None] * F.grid_sample(maps, drawn.crop.normalised(at), align_corners=True)
-        for at, share in layout.layers()
+        weight[:, None] * F.grid_sample(maps, drawn.crop.normalised(at), align_corners=True)
+        for at, weight in layout.layers()
     )
     assert isinstance(sampled, Tensor)
     return sampled[:, :3] + sampled[:, 6:] * (sampled[:, 3:6] - frames)

@@ -394,7 +394,7 @@ def optimise_codes(
             strength=frames.strength[on_device],
         )
         before = previous.get(int(rows[0]) - 1)
-        for picture, figures, z in _improve(model, part, before, terms(rows), config, seed):
+        for picture, losses, z in _improve(model, part, before, terms(rows), config, seed):
             edited[on_device] = picture
             previous = {int(rows[-1]): z} if in_sequence else {}
             evaluated += len(rows)
@@ -408,7 +408,7 @@ def optimise_codes(
                     t_next=remaining,
                     x=edited.clone(),
                     pred_xstart=edited.clone(),
-                    diagnostics=figures,
+                    diagnostics=losses,
                 )
 
 
@@ -448,14 +448,14 @@ def _improve(
             context = GuidanceContext(
                 picture, picture, picture, t=0, num_timesteps=1, generator=generator
             )
-            loss, figures = total_loss(guidance, context)
+            loss, losses = total_loss(guidance, context)
             (z.grad,) = torch.autograd.grad(loss, z)
         start = z.detach().clone()
         adam.step()
         with torch.no_grad():
             z.copy_(quantize.confine(start.lerp(z, strength)))
             picture = render() if iteration + 1 == config.iterations else picture.detach()
-        yield picture, figures, z.detach()
+        yield picture, losses, z.detach()
 
 
 @dataclass(frozen=True)

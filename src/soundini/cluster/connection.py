@@ -33,7 +33,7 @@ def connected(address: str) -> Iterator[None]:
         import ray
     except ImportError:
         raise ConfigError("clusters need Ray; run: pip install 'soundini[cluster]'") from None
-    _knock(os.environ.get("RAY_ADDRESS", "") if address == AUTO else address)
+    _check_reachable(os.environ.get("RAY_ADDRESS", "") if address == AUTO else address)
     try:
         ray.init(
             None if address == AUTO else address,
@@ -50,7 +50,7 @@ def connected(address: str) -> Iterator[None]:
         ray.shutdown()
 
 
-def _knock(address: str) -> None:
+def _check_reachable(address: str) -> None:
     """Check that an address answers. Ray itself would try for minutes."""
     host, colon, port = address.removeprefix("ray://").rpartition(":")
     if not colon or not port.isdecimal():

@@ -99,7 +99,7 @@ class Worker:
         url: address of the root; empty for a path that all machines share.
         jobs: folder of the jobs on the shared path, or None if each machine has its own.
         version: the version of soundini on the machine that started the batch.
-        uses_gpu: whether Ray reserved a GPU, or a share of one, for this worker.
+        uses_gpu: whether Ray reserved a GPU, or a fraction of one, for this worker.
     """
 
     def __init__(

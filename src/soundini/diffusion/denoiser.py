@@ -70,7 +70,7 @@ class Prediction:
     Args:
         variance_mix: v in [-1, 1] of a learned-range variance (Nichol & Dhariwal 2021), or None.
         score_shift: the guidance that is added to the score grad log p(x_t), or None.
-        diagnostics: figures to report, such as the loss of each guidance term.
+        diagnostics: metrics to report, such as the loss of each guidance term.
         decoded: the frames that ``pred_xstart`` decodes to if it is a latent, otherwise None.
     """
 

@@ -100,7 +100,7 @@ def sample(
         noise: ``noise(stream)`` returns noise shaped like ``x``. Step i uses stream ``2 i + 1``, and noise that is added before
             it stream ``2 i + 2``.
         method: ``ddpm`` (Ho et al. 2020), ``ddim`` (Song et al. 2021) or ``dpmpp_2m`` (Lu et al. 2022, arXiv 2211.01095).
-        eta: share of fresh noise in DDIM, 0 (none) to 1.
+        eta: fraction of fresh noise in DDIM, 0 (none) to 1.
         clip: for DDIM and DPM-Solver++, clamp the guided estimate of the clean frames to [-1, 1] at every step. Otherwise
             guidance accumulates over the steps, colours leave the range of the training, and areas turn flat.
         constrain: ``constrain(x, t)`` is applied after every step and may hold parts of ``x`` fixed.

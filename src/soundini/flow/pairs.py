@@ -184,9 +184,9 @@ def carry_between(
             weight = torch.zeros_like(cover[:1])
             for keyframe, path, visible, closeness in paths:
                 side = slice(keyframe, keyframe + 1)
-                share = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
-                total += share * warp(known[side], path)
-                weight += share
+                contribution = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
+                total += contribution * warp(known[side], path)
+                weight += contribution
             out[i] = (total / weight)[0]
     return out
 
@@ -217,7 +217,7 @@ def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) ->
 
 
 def _next(value: Tensor, flow: Tensor, visible: Tensor) -> Tensor:
-    """Move values to a neighbouring frame. Where their place was hidden, they stay."""
+    """Move values to a neighbouring frame. Where they were occluded, they stay."""
     return torch.lerp(value, warp(value, flow[None]), visible)
 
 
@@ -268,7 +268,7 @@ def warp_error(
 
 
 def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
-    """Compute the share of pixels that :func:`warp_error` uses, ``[T-1]``."""
+    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
     weight_fwd, weight_bwd = _weights(pairs, mask)
     if mask is None:
         return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2

@@ -73,10 +73,10 @@ class AugmentConfig:
 
     Args:
         views: number of views per frame and step. The first one is the region without augmentation.
-        min_scale: smallest side of a view, as a share of the region's side.
-        max_scale: largest side of a view, as a share of the region's side.
+        min_scale: smallest side of a view, as a fraction of the region's side.
+        max_scale: largest side of a view, as a fraction of the region's side.
         rotation: maximum rotation in degrees, in both directions.
-        shift: maximum shift of a full-size view, as a share of the region's side.
+        shift: maximum shift of a full-size view, as a fraction of the region's side.
         local: cut the views by :func:`local_views` instead of :func:`affine_views`.
         size: side of a view in pixels, or 0 for the image encoder's own.
         noise: standard deviation of the noise that is added to a view.
@@ -159,8 +159,8 @@ def local_views(
 ) -> Tensor:
     """Crop random views around points of each frame's region, some of them mirrored.
 
-    Unlike :func:`affine_views`, they show the surroundings too, and each frame has its own. Their scale is a share of the root of
-    the region's area.
+    Unlike :func:`affine_views`, they show the surroundings too, and each frame has its own. Their scale is a fraction of the
+    root of the region's area.
 
     Args:
         generator: a generator on the CPU.

@@ -322,7 +322,7 @@ _FFT_LENGTH = 2048
 _MIN_FREQUENCY = 20.0
 """Lower edge of the first band in Hz. The last band ends at half the sample rate."""
 _PRE_EMPHASIS = 0.97
-"""Share of the previous sample that is subtracted from each sample."""
+"""Fraction of the previous sample that is subtracted from each sample."""
 _CHUNK = 4096
 """Number of frames that are transformed together, to limit the memory for long clips."""
 _VIPANT_MEAN = -4.93839311

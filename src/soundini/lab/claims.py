@@ -18,7 +18,7 @@ STUDENT = (12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26)
 """The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom."""
 PICTURE_SIZE = (320, 136)
 HEADING = "| claim | measured | with | without | difference | holds |"
-FIGURES = {
+METRICS = {
     "shown": "probability of what is heard, by SigLIP",
     "growth": "rank correlation of loudness and likeness to what is heard",
     "turn": "share of the probability that moves to the second sound",
@@ -35,7 +35,7 @@ class Claim:
     """A metric that should be larger (``sign`` 1) or smaller (-1) with one variant than with another."""
 
     words: str
-    figure: str
+    metric: str
     ours: str
     other: str
     sign: int = 1
@@ -51,9 +51,9 @@ CLAIMS = (
     Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
     Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),
     *(
-        Claim(f"it beats {baseline}", figure, "soundini", baseline)
+        Claim(f"it beats {baseline}", metric, "soundini", baseline)
         for baseline in ("Neural Layered Atlases", "Blended Diffusion", "VQGAN+CLIP")
-        for figure in ("clip", "consistency")
+        for metric in ("clip", "consistency")
     ),
 )
 
@@ -79,14 +79,14 @@ def page(results: Results) -> str:
     lines = [HEADING, "|---|---|---:|---:|---:|---|"]
     for claim in CLAIMS:
         ours, others = (
-            [results[case, name].figures[claim.figure] for case in cases]
+            [results[case, name].figures[claim.metric] for case in cases]
             for name in (claim.ours, claim.other)
         )
         difference, uncertainty = paired_difference(ours, others)
-        digits = 3 if claim.figure in ("clip", "consistency") else 2
+        digits = 3 if claim.metric in ("clip", "consistency") else 2
         cells = (
             claim.words,
-            FIGURES[claim.figure],
+            METRICS[claim.metric],
             f"{statistics.fmean(ours):.{digits}f}",
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",

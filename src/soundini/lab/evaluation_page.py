@@ -27,12 +27,12 @@ MIN_ACCURACY = {"sounds": 0.75, "pictures": 0.65}
 """Required accuracy for held-out sounds, and for pictures of effects."""
 
 MIN_NAMED = 0.87
-"""Required share of edits in which the likeness to the sound's class increases most."""
+"""Required fraction of edits in which the likeness to the sound's class increases most."""
 
 MIN_KEPT = {"fire": 0.25, "thunderstorm": 0.5, "rain": 0.5, "snow_wind": 0.5, "underwater": 0.5}
 """Required correlation of fine luminance in the region before and after the edit. Other effects may replace the scene."""
 
-Figures = Sequence[Mapping[str, Any]]
+Metrics = Sequence[Mapping[str, Any]]
 
 
 class Target(NamedTuple):
@@ -48,12 +48,12 @@ class Target(NamedTuple):
 
 
 def write_page(
-    subject: Subject, parts: Mapping[str, Figures], command: str, page: Path
+    subject: Subject, parts: Mapping[str, Metrics], command: str, page: Path
 ) -> list[Target]:
     """Write the page and its pictures.
 
     Args:
-        parts: the figures of each part, see :mod:`.evaluation`.
+        parts: the metrics of each part, see :mod:`.evaluation`.
         command: the command that runs the evaluation, for the page.
     """
     images = page.parent / IMAGES
@@ -66,8 +66,8 @@ def write_page(
         "loudness": _loudness,
         "coherence": _coherence,
     }
-    for part, figures in parts.items():
-        more, text = write.get(part, _prior)(figures, subject, images)
+    for part, metrics in parts.items():
+        more, text = write.get(part, _prior)(metrics, subject, images)
         targets += more
         sections.append(text)
     rows = [["target", "bound", "result", "met"]]
@@ -92,12 +92,12 @@ from elsewhere may have been trained on it, see their model card. Models {subjec
     return targets
 
 
-def _mean(figures: Figures, key: str) -> float:
-    return float(np.mean([np.mean(item[key]) for item in figures]))
+def _mean(metrics: Metrics, key: str) -> float:
+    return float(np.mean([np.mean(item[key]) for item in metrics]))
 
 
-def _judge(figures: Figures, *_: object) -> tuple[list[Target], str]:
-    counts = figures[0]["counts"]
+def _judge(metrics: Metrics, *_: object) -> tuple[list[Target], str]:
+    counts = metrics[0]["counts"]
     names = list(dict.fromkeys(name for row in counts.values() for name in row))
     rows = [["photographs", *names]]
     rows += [[label, *(str(row.get(name, "")) for name in names)] for label, row in counts.items()]
@@ -112,14 +112,14 @@ held-out photographs of each label for:
     )
 
 
-def _spaces(figures: Figures, *_: object) -> tuple[list[Target], str]:
+def _spaces(metrics: Metrics, *_: object) -> tuple[list[Target], str]:
     descriptions = {
         "sounds": "Windows of held-out sounds that are closest to the prototype of their class's pictures",
         "pictures": "Held-out pictures of effects that are closest to the prototype of their class's sounds",
     }
     targets = []
     parts = []
-    for item in figures:
+    for item in metrics:
         confusion = Confusion(CLASSES, np.array(item["counts"]))
         description = descriptions[item["told"]]
         right = confusion.by_class
@@ -146,7 +146,7 @@ the one with the largest cosine. Pictures are used whole and without noise."""
     return targets, "\n\n".join([legend, *parts])
 
 
-def write_edit_sheets(edits: Figures, subject: Subject, images: Path) -> None:
+def write_edit_sheets(edits: Metrics, subject: Subject, images: Path) -> None:
     """Write sheets with the edits of clips that may be published.
 
     ``all`` has a row for each clip, with its source and the middle frame for each sound. ``sound-NAME`` has frames of every clip
@@ -174,15 +174,15 @@ def write_edit_sheets(edits: Figures, subject: Subject, images: Path) -> None:
         write_sheet(images / f"sound-{sound}.png", rows)
 
 
-def _edits(figures: Figures, subject: Subject, images: Path) -> tuple[list[Target], str]:
-    write_edit_sheets(figures, subject, images)
-    clips, sounds = (list(dict.fromkeys(e[key] for e in figures)) for key in ("clip", "sound"))
+def _edits(metrics: Metrics, subject: Subject, images: Path) -> tuple[list[Target], str]:
+    write_edit_sheets(metrics, subject, images)
+    clips, sounds = (list(dict.fromkeys(e[key] for e in metrics)) for key in ("clip", "sound"))
     judged = subject.judge is not None
     targets = []
     head = ["sound", "before", "after", "rise", "named", "otherwise"] if judged else ["sound"]
     rows = [[*head, "scene kept", "detected"]]
     for sound in sounds:
-        group = [edit for edit in figures if edit["sound"] == sound]
+        group = [edit for edit in metrics if edit["sound"] == sound]
         kept = _mean(group, "kept")
         if sound in MIN_KEPT:
             description = (
@@ -207,10 +207,10 @@ Each clip is edited with another held-out recording of the class, from its loude
 
 {markdown_table(rows)}"""
     if judged:
-        named = float(np.mean([edit["taken_for"] == edit["sound"] for edit in figures]))
+        named = float(np.mean([edit["taken_for"] == edit["sound"] for edit in metrics]))
         targets.insert(0, Target("Edits whose class gains the most likeness", MIN_NAMED, named))
         rises = {
-            (e["clip"], e["sound"]): np.mean(e["after"]) - np.mean(e["before"]) for e in figures
+            (e["clip"], e["sound"]): np.mean(e["after"]) - np.mean(e["before"]) for e in metrics
         }
         pairs = [["clip", *sounds]]
         for clip in clips:
@@ -236,12 +236,12 @@ The same for each sound, with more frames: {links}."""
     return targets, text
 
 
-def _loudness(figures: Figures, subject: Subject, _: object) -> tuple[list[Target], str]:
+def _loudness(metrics: Metrics, subject: Subject, _: object) -> tuple[list[Target], str]:
     curves = {"change": "change", "strength": "strength"}
     if subject.judge is not None:
         curves["probability"] = "judge's probability"
     rhos: dict[str, list[list[float]]] = {}
-    for item in figures:
+    for item in metrics:
         gain = np.array(item["gain"])
         rows_of_sound = rhos.setdefault(item["sound"], [])
         rows_of_sound.append([rank_correlation(gain, np.array(item[key])) for key in curves])
@@ -267,17 +267,17 @@ class, if there is a judge.
     return targets, text
 
 
-def _coherence(figures: Figures, *_: object) -> tuple[list[Target], str]:
+def _coherence(metrics: Metrics, *_: object) -> tuple[list[Target], str]:
     rows = [["sound", "clip", "source", "edited", "border"]]
     borders = []
-    for item in figures:
+    for item in metrics:
         border = ""
         if item["elsewhere"] > 0:
             borders.append(item["border"] / item["elsewhere"])
             border = f"{borders[-1]:.2f}"
         warps = (f"{item['source']:.3f}", f"{item['edited']:.3f}")
         rows.append([item["sound"], item["clip"], *warps, border])
-    ratio = _mean(figures, "edited") / max(_mean(figures, "source"), 1e-9)
+    ratio = _mean(metrics, "edited") / max(_mean(metrics, "source"), 1e-9)
     description = "Warp error of the edit as a multiple of the source's, mean over clips and sounds"
     targets = [Target(description, 1.5, ratio, is_maximum=True)]
     if borders:
@@ -293,15 +293,15 @@ between neighbours across window borders, as a multiple of its change elsewhere.
     return targets, text
 
 
-def _prior(figures: Figures, subject: Subject, images: Path) -> tuple[list[Target], str]:
+def _prior(metrics: Metrics, subject: Subject, images: Path) -> tuple[list[Target], str]:
     # if only some clips may be published, the sheet only has samples without a source
     photographs = not subject.settings.shown
-    saved = [load_file(subject.results.folder / item["shown"]) for item in figures]
+    saved = [load_file(subject.results.folder / item["shown"]) for item in metrics]
     sheet = [("source", list(saved[0]["source"]))] if photographs else []
     parts = [
         "## The diffusion prior\n\nMean squared error of v on composites of held-out photographs, by class and noise level."
     ]
-    for item, pictures in zip(figures, saved, strict=True):
+    for item, pictures in zip(metrics, saved, strict=True):
         label = f"{item['name']}, source {'shown' if item['seen'] else 'withheld'}"
         if photographs or not item["seen"]:
             sheet.append((label.replace(", ", ",\n"), list(pictures["drawn"])))

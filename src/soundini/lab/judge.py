@@ -65,7 +65,7 @@ class Judge(nn.Module):
         network: image tower, ``[B, 3, 224, 224]`` in [-1, 1] -> ``[B, D]``.
         sentences: embedding of each class, ``[classes, D]``, of unit length.
         scale: factor from cosines to logits.
-        name: name of the model, which is stored with figures.
+        name: name of the model, which is stored with metrics.
     """
 
     classes = CLASSES

@@ -206,21 +206,21 @@ class Trainer(Generic[ModuleT]):
         self._board = self._open_log() if workers.first else None
 
     def learn(
-        self, step: int, loss: Tensor, factor: float, figures: Mapping[str, Tensor] | None = None
+        self, step: int, loss: Tensor, factor: float, metrics: Mapping[str, Tensor] | None = None
     ) -> Iterator[TrainStep | CheckpointSaved]:
         """Take an optimiser step, and save a checkpoint if it is due.
 
         Args:
             step: number of finished steps.
             factor: factor on the learning rates.
-            figures: other figures for the log.
+            metrics: other metrics for the log.
         """
         for group, rate in zip(self._optimizer.param_groups, self._rates, strict=True):
             group["lr"] = rate * factor
         self._optimizer.zero_grad(set_to_none=True)
         loss.backward()
         mean = self.workers.average(self.module, loss)
-        logged = {name: float(value.detach()) for name, value in (figures or {}).items()}
+        logged = {name: float(value.detach()) for name, value in (metrics or {}).items()}
         if self._max_norm is not None:
             parameters = self.module.parameters()
             logged["grad_norm"] = float(nn.utils.clip_grad_norm_(parameters, self._max_norm))
@@ -254,10 +254,10 @@ class Trainer(Generic[ModuleT]):
         return SummaryWriter(str(self.folder))
 
     def _log(self, event: TrainStep) -> None:
-        figures = {"loss": event.loss, **event.figures}
-        append_rows(self.folder / LOG_FILE, ["step", *figures], [[event.step, *figures.values()]])
+        metrics = {"loss": event.loss, **event.figures}
+        append_rows(self.folder / LOG_FILE, ["step", *metrics], [[event.step, *metrics.values()]])
         if self._board is not None:
-            for name, value in figures.items():
+            for name, value in metrics.items():
                 self._board.add_scalar(name, value, event.step)
             self._board.flush()
 
@@ -316,7 +316,7 @@ def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
     Args:
         step: finished optimiser steps, 0 to ``steps - 1``.
         warmup: steps of the warm-up, at least 1.
-        decay: share of the steps that belong to the decay, 0 to 1.
+        decay: fraction of the steps that belong to the decay, 0 to 1.
     """
     falling = steps * decay
     tail = (steps - step) / falling if falling > 0 else 1.0

@@ -174,9 +174,9 @@ def kernel_distance(a: Tensor, b: Tensor) -> float:
 def peak_alignment(loudness: np.ndarray, change: np.ndarray) -> float | None:
     """Compute AV-Align of two curves ``[N]``.
 
-    See Yariv et al. 2024, arXiv 2309.16429, section 5. This is the share of peaks in either curve that have a peak in the other
-    one within one frame, or None without peaks. A peak is larger than the previous value, not smaller than the next one, and
-    above the curve's mean. The paper compares onsets with optical flow.
+    See Yariv et al. 2024, arXiv 2309.16429, section 5. This is the fraction of peaks in either curve that have a peak in the
+    other one within one frame, or None without peaks. A peak is larger than the previous value, not smaller than the next one,
+    and above the curve's mean. The paper compares onsets with optical flow.
     """
 
     def peaks(curve: np.ndarray) -> np.ndarray:
@@ -343,7 +343,7 @@ class Confusion:
 
     @property
     def accuracy(self) -> float:
-        """Share of correct answers, or 0 without answers."""
+        """Fraction of correct answers, or 0 without answers."""
         return float(np.trace(self.counts) / max(self.counts.sum(), 1))
 
     @property

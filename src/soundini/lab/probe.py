@@ -27,7 +27,7 @@ class Probe:
 
 
 def fit_probe(
-    features: Tensor, targets: Tensor, share: Tensor, l2: float, *, standardise: bool = True
+    features: Tensor, targets: Tensor, weights: Tensor, l2: float, *, standardise: bool = True
 ) -> Probe:
     """Fit a linear classifier by L-BFGS.
 
@@ -35,7 +35,7 @@ def fit_probe(
 
     Args:
         targets: distributions over the classes, ``[N, classes]``.
-        share: weight of each example, with a mean of 1, see :func:`example_weights`.
+        weights: weight of each example, with a mean of 1, see :func:`example_weights`.
         standardise: standardise the features for the fit. The returned probe takes raw features in any case.
     """
     mean = features.mean(0)
@@ -53,7 +53,7 @@ def fit_probe(
 
     def closure() -> Tensor:
         optimizer.zero_grad()
-        loss = _cross_entropy(x @ weight.T + bias, targets, share)
+        loss = _cross_entropy(x @ weight.T + bias, targets, weights)
         loss = loss + 0.5 * l2 * weight.square().sum()
         loss.backward()
         return loss
@@ -68,8 +68,8 @@ def fit_temperature(logits: Tensor, targets: Tensor, importance: Tensor) -> tupl
 
     ``importance`` is the weight of each class.
     """
-    share = example_weights(targets, importance)
-    losses = torch.stack([_cross_entropy(logits / t, targets, share) for t in _TEMPERATURES])
+    weights = example_weights(targets, importance)
+    losses = torch.stack([_cross_entropy(logits / t, targets, weights) for t in _TEMPERATURES])
     best = int(losses.argmin())
     return float(_TEMPERATURES[best]), float(losses[best])
 
@@ -81,12 +81,12 @@ def class_importance(counts: Mapping[str, float]) -> Tensor:
 
 def example_weights(targets: Tensor, importance: Tensor) -> Tensor:
     """Compute weights ``[N]`` with a mean of 1, so that the total weight of a class is proportional to its importance."""
-    share = (importance / torch.bincount(targets, minlength=len(importance)))[targets]
-    return share / share.mean()
+    weights = (importance / torch.bincount(targets, minlength=len(importance)))[targets]
+    return weights / weights.mean()
 
 
-def _cross_entropy(logits: Tensor, targets: Tensor, share: Tensor) -> Tensor:
-    return (share * F.cross_entropy(logits, targets, reduction="none")).mean()
+def _cross_entropy(logits: Tensor, targets: Tensor, weights: Tensor) -> Tensor:
+    return (weights * F.cross_entropy(logits, targets, reduction="none")).mean()
 
 
 def class_directions(dim: int) -> dict[str, Tensor]:

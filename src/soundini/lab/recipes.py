@@ -48,16 +48,16 @@ class CropRecipe(PictureRecipe):
     warmup: int = Field(default=50, ge=1)
     """Steps over which the learning rate rises."""
     decay: Share = 0.4
-    """Share of the steps, at the end, over which the learning rate falls to zero."""
+    """Fraction of the steps, at the end, over which the learning rate falls to zero."""
 
 
 class PriorRecipe(CropRecipe):
     file: ClassVar[str] = "prior.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
-    """Sides of crops in pixels, with the share of steps for each. Steps with larger crops have fewer of them."""
+    """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
     late: Share = 0.25
-    """Share of the steps, at the end, that use ``late_sizes``."""
+    """Fraction of the steps, at the end, that use ``late_sizes``."""
     late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """``sizes`` for these steps."""
     warmup: int = Field(default=100, ge=1)
@@ -176,7 +176,7 @@ class JointRecipe(PictureRecipe):
     attack: float = Field(default=0.008, ge=0)
     """Maximum root mean square of the adversarial perturbation, for pixels in [-1, 1]."""
     attacked: float = Field(default=0.5, ge=0, le=1)
-    """Share of pictures with an adversarial perturbation."""
+    """Fraction of pictures with an adversarial perturbation."""
     head_batches: int = Field(default=80, ge=0)
     """Batches for a final fit of the image tower's last layer as a linear probe. 0 skips the fit."""
     neutral: float = Field(default=0.5, gt=0)
@@ -188,7 +188,7 @@ class JointRecipe(PictureRecipe):
     round_batches: int = Field(default=12, ge=1)
     """Batches of 16 guided pictures in a round."""
     relearned: float = Field(default=0.25, ge=0, le=1)
-    """Share of guided pictures in a batch."""
+    """Fraction of guided pictures in a batch."""
 
     def round(self, number: int) -> JointRecipe:
         """Return the settings of a round, where 0 is before any attack."""
@@ -227,9 +227,9 @@ class SoundEncoderRecipe(TrainRecipe):
     masks: int = Field(default=2, ge=0)
     """Number of frequency bands, and of time spans, that SpecAugment masks."""
     max_frequency: float = Field(default=0.15, ge=0, le=1)
-    """Maximum width of a masked band, as a share of the mel bands."""
+    """Maximum width of a masked band, as a fraction of the mel bands."""
     max_time: float = Field(default=0.3, ge=0, le=1)
-    """Maximum length of a masked span, as a share of the window."""
+    """Maximum length of a masked span, as a fraction of the window."""
     loaders: int = Field(default=0, ge=0)
     """Processes that read clips, for each training process. With 0 it reads them itself."""
 

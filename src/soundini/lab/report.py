@@ -254,7 +254,7 @@ def write_csv(path: Path, jobs: Sequence[BenchmarkJob]) -> None:
 
 
 def means(jobs: Sequence[BenchmarkJob], key: str) -> dict[str, list[float]]:
-    """Collect the finite values of a figure by variant."""
+    """Collect the finite values of a metric by variant."""
     values: dict[str, list[float]] = {job.variant: [] for job in jobs}
     for job in jobs:
         value = job.row[key]

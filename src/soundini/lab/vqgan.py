@@ -227,7 +227,7 @@ class AdversarialVQGAN(nn.Module):
         return len(dead)
 
     def used(self) -> Tensor:
-        """Compute the share of the codebook that is in use."""
+        """Compute the fraction of the codebook that is in use."""
         return (self.usage >= _MIN_USAGE).float().mean()
 
     def perplexity(self) -> Tensor:
@@ -257,9 +257,9 @@ def train_vqgan(
         rng = np.random.default_rng((recipe.seed, step))
         crops, _ = _crops(images, recipe, recipe.batch, rng)
         with torch.autocast("cpu", torch.bfloat16, enabled=dtype is not None):
-            loss, figures = adversarial_loss(networks, perceptual, crops, recipe, step, rng)
+            loss, metrics = adversarial_loss(networks, perceptual, crops, recipe, step, rng)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=recipe.decay)
-        for event in trainer.learn(step, loss, factor, figures):
+        for event in trainer.learn(step, loss, factor, metrics):
             yield event
             if isinstance(event, CheckpointSaved):
                 yield SamplesReady(step + 1, _samples(trainer.average.vqgan, images, recipe))
@@ -281,7 +281,7 @@ def adversarial_loss(
     weights, and the hinge loss has none in the VQGAN.
 
     Returns:
-        The loss, and its parts and other figures by name.
+        The loss, and its parts and other metrics by name.
     """
     vqgan = networks.vqgan
     discriminator = networks.discriminator
@@ -301,8 +301,8 @@ def adversarial_loss(
     reconstruction = loss = l1 + recipe.perceptual * perceptual_loss + recipe.colour * colour
     if is_quantised:
         loss = loss + recipe.codebook * (codebook + recipe.commitment * commitment)
-    figures = {"l1": l1, "colour": colour, "perceptual": perceptual_loss, "codebook": codebook}
-    figures |= {"used": networks.used(), "perplexity": networks.perplexity()}
+    metrics = {"l1": l1, "colour": colour, "perceptual": perceptual_loss, "codebook": codebook}
+    metrics |= {"used": networks.used(), "perplexity": networks.perplexity()}
     fooled = weight = discriminator_loss = torch.zeros(())
     if step >= recipe.discriminator_from:
         fixed = {name: value.detach() for name, value in discriminator.named_parameters()}
@@ -314,7 +314,7 @@ def adversarial_loss(
         discriminator_loss = hinge(discriminator(crops), discriminator(decoded.detach()))
         loss = loss + weight * fooled + discriminator_loss
     return loss, {
-        **figures,
+        **metrics,
         "fooled": fooled,
         "discriminator": discriminator_loss,
         "lambda": weight,

@@ -264,12 +264,12 @@ def _by_time(files: Sequence[Path], video: Video) -> dict[int, Path]:
     rate = video.even_rate
     if rate is None:
         return {}
-    places = [round(time * rate) for time in video.times()]
-    last = places[-1]
+    indices = [round(time * rate) for time in video.times()]
+    last = indices[-1]
     most = max(last + math.ceil(rate), math.ceil(video.end * rate))
-    if len(files) <= len(places) or not last < len(files) <= most:
+    if len(files) <= len(indices) or not last < len(files) <= most:
         return {}
-    return {frame: files[place] for frame, place in enumerate(places)}
+    return {frame: files[index] for frame, index in enumerate(indices)}
 
 
 def _without_images(folder: Path) -> MaskError:
@@ -352,8 +352,8 @@ def _clashing(files: Sequence[Path]) -> str | None:
         return odd[0]
     if len(set(map(tuple, groups))) == 1:  # names that differ in letters have numbers as a part
         return None
-    places = [[int(text) for text in texts] for texts in zip(*groups, strict=True)]
-    frames = max(places, key=lambda numbers: len(set(numbers)))
+    columns = [[int(text) for text in texts] for texts in zip(*groups, strict=True)]
+    frames = max(columns, key=lambda numbers: len(set(numbers)))
     return next(
         (path.name for path, number in zip(files, frames, strict=True) if frames.count(number) > 1),
         files[0].name,
@@ -366,8 +366,8 @@ def _numbers(files: Sequence[Path]) -> list[int] | None:
     groups = [re.findall(r"\d+", path.stem) for path in files]
     if len({len(group) for group in groups}) > 1:
         return None
-    for place in reversed(range(len(groups[0]))):
-        texts = [group[place] for group in groups]
+    for column in reversed(range(len(groups[0]))):
+        texts = [group[column] for group in groups]
         numbers = [int(text) for text in texts if len(text) <= _MAX_DIGITS]
         if len(numbers) == len(files) == len(set(numbers)) and numbers == sorted(numbers):
             return numbers

@@ -339,7 +339,7 @@ def _coco_shape(path: Path, shape: object, frame_size: tuple[int, int]) -> np.nd
     assert isinstance(shape, dict)
     height, width = (int(side) for side in shape["size"])
     counts = shape["counts"]
-    runs = _letters(counts) if isinstance(counts, str) else [int(run) for run in counts]
+    runs = _decode_rle(counts) if isinstance(counts, str) else [int(run) for run in counts]
     check_size(path, (height, width), frame_size)
     if min(runs, default=0) < 0 or sum(runs) != height * width:
         raise ValueError("runs that do not fill the picture")
@@ -347,7 +347,7 @@ def _coco_shape(path: Path, shape: object, frame_size: tuple[int, int]) -> np.nd
     return (flat.reshape(width, height).T * 255).astype(np.uint8)
 
 
-def _letters(text: str) -> list[int]:
+def _decode_rle(text: str) -> list[int]:
     """Decode COCO's compressed run lengths.
 
     A letter holds five bits, the lowest first. From the third run on, differences are stored.

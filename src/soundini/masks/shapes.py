@@ -54,15 +54,15 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
 
 
 def _box(pairs: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
-    """Draw a box. Each pixel is covered by its exact share in it."""
+    """Draw a box, with the exact coverage of each pixel."""
     (x, y), (w, h) = pairs
 
-    def share(begin: float, end: float, count: int) -> np.ndarray:
+    def coverage(begin: float, end: float, count: int) -> np.ndarray:
         pixel = np.arange(count)
         return np.clip(np.minimum(pixel + 1, end) - np.maximum(pixel, begin), 0, 1)
 
-    shares = np.outer(share(y, y + h, frame_size[0]), share(x, x + w, frame_size[1]))
-    return shares.astype(np.float32)
+    covered = np.outer(coverage(y, y + h, frame_size[0]), coverage(x, x + w, frame_size[1]))
+    return covered.astype(np.float32)
 
 
 def _filled(points: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
@@ -85,8 +85,8 @@ def _numbers(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.ndar
         values = [parse_number(p) for p in parts]
     except ValueError:
         values = []
-    shares = text.count("%")
-    if shares and any(v for p, v in zip(parts, values, strict=False) if "%" not in p):
+    percentages = text.count("%")
+    if percentages and any(v for p, v in zip(parts, values, strict=False) if "%" not in p):
         values = []
     enough = len(values) >= 6 and len(values) % 2 == 0 if kind == "polygon" else len(values) == 4
     if not enough or not all(abs(v) <= _MAX_COORDINATE for v in values):
@@ -97,7 +97,9 @@ def _numbers(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.ndar
             form=_FORM[kind],
         )
     pairs = np.array(values, float).reshape(-1, 2)
-    if max(abs(v) for v in values) <= 1 and (shares or any(re.search("[.,]", p) for p in parts)):
+    if max(abs(v) for v in values) <= 1 and (
+        percentages or any(re.search("[.,]", p) for p in parts)
+    ):
         pairs = np.round(pairs * (frame_size[1], frame_size[0]), _DECIMALS)
     if kind != "polygon" and (pairs[1] <= 0).any():
         raise MaskError(

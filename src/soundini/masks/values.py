@@ -31,7 +31,7 @@ _BLACK = 32
 _COLOUR_STEP = 32
 _MAX_NAMED = 8
 _NEARLY = 0.9
-"""Share of white from which a compressed pixel counts as white."""
+"""Fraction of white from which a compressed pixel counts as white."""
 _MAX_DRAWN_COLOURS = 64
 """Colours at most of a picture that was drawn and not compressed with loss."""
 
@@ -135,11 +135,11 @@ class Meaning:
     def notes(self) -> Iterator[Message]:
         """Yield the assumptions about ambiguous values, in one line each."""
         if self._opaque and not self._label:
-            share = float(np.mean(self._opaque))
+            fraction = float(np.mean(self._opaque))
             yield Message(
                 "the mask {file} is a picture with an alpha channel: its opaque part, "
                 "{share:.0%} of the frame, is edited; {option} inverts it",
-                {"file": self._name, "share": share, "option": Option("region.invert")},
+                {"file": self._name, "share": fraction, "option": Option("region.invert")},
             )
         if self._label or self._uses_alpha:
             return

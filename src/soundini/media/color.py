@@ -233,7 +233,7 @@ class Layout:
     Attributes:
         across: luma columns to a chroma sample.
         down: luma rows to a chroma sample.
-        bits: of a sample.
+        bits: bit depth.
     """
 
     across: int

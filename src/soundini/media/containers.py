@@ -10,7 +10,7 @@ from soundini.media.file_cache import once_per_file
 ByteOrder = Literal["little", "big"]
 
 MAX_PARTS = 100_000
-"""Parts of a container that are examined at most."""
+"""Boxes or chunks of a container that are examined at most."""
 UNKNOWN = 0x7F000000
 """32-bit lengths from here on are placeholders, written by programs that write to a pipe."""
 BLOCK = 1 << 20
@@ -52,7 +52,7 @@ def read_at(path: Path, at: int, count: int) -> bytes:
 
 @once_per_file(_LISTS)
 def marks(path: Path, mark: bytes) -> tuple[int, ...]:
-    places: list[int] = []
+    offsets: list[int] = []
     with path.open("rb") as file:
         before = b""
         at = 0
@@ -60,11 +60,11 @@ def marks(path: Path, mark: bytes) -> tuple[int, ...]:
             data = before + block
             found = data.find(mark)
             while found >= 0:
-                places.append(at - len(before) + found)
+                offsets.append(at - len(before) + found)
                 found = data.find(mark, found + 1)
             before = data[1 - len(mark) :]
             at += len(block)
-    return tuple(places)
+    return tuple(offsets)
 
 
 @once_per_file(_LISTS)
@@ -147,8 +147,8 @@ def is_cut_off(path: Path) -> bool:
     return head[:4] == _EBML and _matroska_end(path) > size
 
 
-def riff_share(path: Path) -> float:
-    """Return the share of the stated samples that a WAV file holds, or 1 if it states no number.
+def riff_fraction(path: Path) -> float:
+    """Return the fraction of the stated samples that a WAV file holds, or 1 if it states no number.
 
     FFmpeg does not notice missing samples.
     """
@@ -206,9 +206,9 @@ def table_before(path: Path, position: int) -> int:
     data = read_at(path, first, position - first + 3)
     last = max(0, len(data) - 3)
     for size in _SIZES:
-        places = range(last, -1, -size)
-        if all(data[at] == SYNC for at in places[:_SYNCS]):
-            table = (at for at in places if data[at] == SYNC and _stream(data, at) == 0)
+        offsets = range(last, -1, -size)
+        if all(data[at] == SYNC for at in offsets[:_SYNCS]):
+            table = (at for at in offsets if data[at] == SYNC and _stream(data, at) == 0)
             return first + next(table, last)
     return position
 

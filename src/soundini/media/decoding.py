@@ -43,7 +43,7 @@ _MIN_FRAME = Fraction(1, 100)
 """Seconds. A shorter frame that is missing cannot be distinguished from rounding."""
 _SERIAL = {"mpegts", "mpeg", "flv"}
 """Containers whose streams may begin midway, for example if a film without sound was joined with one that has it."""
-_EARLY_SHARE = 8
+_EARLY_DIVISOR = 8
 """Sound begins with the file if it begins within the first eighth of its bytes."""
 _TIMED = {
     *("matroska,webm", "mov,mp4,m4a,3gp,3g2,mj2", "mpegts", "mpeg", "ogg", "asf", "flv", "nut"),
@@ -200,7 +200,8 @@ def _no_track(path: Path, wanted: int) -> MediaError:
 def describe_tracks(container: InputContainer) -> str:
     """Describe the sound tracks of a file, such as ``1 (aac, stereo, eng), 2 (aac, mono, default)``."""
     return ", ".join(
-        f"{i} ({', '.join(_words(track))})" for i, track in enumerate(container.streams.audio, 1)
+        f"{i} ({', '.join(_track_details(track))})"
+        for i, track in enumerate(container.streams.audio, 1)
     )
 
 
@@ -209,7 +210,7 @@ def track_title(track: AudioStream) -> str:
     return track.metadata.get("title") or track.metadata.get("name", "")
 
 
-def _words(track: AudioStream) -> list[str]:
+def _track_details(track: AudioStream) -> list[str]:
     context = track.codec_context
     language = track.metadata.get("language", "und")
     words = [context.name, context.layout.name] if context is not None else ["unknown codec"]
@@ -226,14 +227,14 @@ def _is_audible(path: Path, index: int) -> bool:
             return False
         try:
             for packet in packets_of(container, track):
-                if any(_swing(frame.to_ndarray()) >= AUDIBLE_PEAK for frame in packet.decode()):
+                if any(_amplitude(frame.to_ndarray()) >= AUDIBLE_PEAK for frame in packet.decode()):
                     return True
         except (av.error.FFmpegError, ValueError):
             return False  # reading the track reports the damage
     return False
 
 
-def _swing(samples: np.ndarray) -> float:
+def _amplitude(samples: np.ndarray) -> float:
     """Return half the distance from the lowest sample to the highest. Full scale is 1."""
     if samples.size == 0:
         return 0.0
@@ -259,7 +260,7 @@ def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
             )
         parts = sound_parts(path) if find_video(container) is None else []
         if len(parts) < 2:
-            yield from _placed(container, stream, path)
+            yield from _timed_blocks(container, stream, path)
             return
     shift = Fraction(0)
     before = None
@@ -269,20 +270,22 @@ def _decoded(path: Path, track: int) -> Iterator[SoundBlock]:
                 container = open_part(path, part)
             except (av.error.FFmpegError, ValueError) as error:
                 raise MediaError(
-                    "{file}: is joined of {count} files, and one of them cannot be read ({why}); copy or export it again",
+                    "{file}: consists of {count} joined files, and one of them cannot be read ({why}); copy or export it again",
                     file=path,
                     count=len(parts),
                     why=reason(error),
                 ) from None
             with container:
-                for found in _placed(container, container.streams.audio[0], path):
+                for found in _timed_blocks(container, container.streams.audio[0], path):
                     block = replace(found, begin=found.begin + shift)
                     yield replace(block, follows=before is not None and _continues(before, block))
                     before = block
         shift = shift if before is None else before.end
 
 
-def _placed(container: InputContainer, stream: AudioStream, path: Path) -> Iterator[SoundBlock]:
+def _timed_blocks(
+    container: InputContainer, stream: AudioStream, path: Path
+) -> Iterator[SoundBlock]:
     begin = None if find_video(container) is None else picture_start(path)
     clock = _Clock(path, begin, container.format.name in _TIMED)
     if container.format.name in _SERIAL:
@@ -300,15 +303,15 @@ def _placed(container: InputContainer, stream: AudioStream, path: Path) -> Itera
                 most=MAX_SAMPLE_RATE,
             )
         samples = mixer.mix(frame, path)
-        begin = clock.place(frame, None if before is None else before.end, copy(frames))
+        begin = clock.start_of(frame, None if before is None else before.end, copy(frames))
         if before is not None and begin < before.end:
             samples = samples[:, round((before.end - begin) * frame.sample_rate) :]
             begin = before.end
         if samples.shape[1] == 0:
             continue
         block = SoundBlock(samples, frame.sample_rate, begin, False, clock.moved)
-        goes_on = before is not None and _continues(before, block) and name == codec
-        before = replace(block, follows=goes_on)
+        follows = before is not None and _continues(before, block) and name == codec
+        before = replace(block, follows=follows)
         codec = name
         yield before
 
@@ -338,12 +341,12 @@ class _Clock:
 
     def skip_restarts(self, position: int) -> None:
         """Count the restarts of the clock before the sound, if it begins at a position far into the file."""
-        if position * _EARLY_SHARE > self._path.stat().st_size:
+        if position * _EARLY_DIVISOR > self._path.stat().st_size:
             passed = [r for r in clock_restarts(self._path) if r.position < position]
             self._restarts = len(passed)
             self._shift = passed[-1].shift if passed else self._shift
 
-    def place(
+    def start_of(
         self, frame: AudioFrame, due: Fraction | None, after: Iterator[tuple[AudioFrame, str]]
     ) -> Fraction:
         """Return the time at which a frame begins.
@@ -355,9 +358,9 @@ class _Clock:
         stamp = frame.pts * Fraction(frame.time_base or 1) if frame.pts is not None else None
         if self._origin is None:
             self._origin = Fraction(0) if stamp is None else stamp
-        stands = stamp == self._stamp
+        is_repeated = stamp == self._stamp
         self._stamp = stamp
-        if stamp is None or (stands and due is not None):
+        if stamp is None or (is_repeated and due is not None):
             return due or Fraction(0)
         begin = stamp - self._origin + self._shift
         if due is None or not self._timed:

@@ -22,7 +22,7 @@ _OFFICE = Message("a document of an office program")
 _EXPORT = Message("export the video, sound or picture in it")
 _ATTACHMENT = Message("save what is attached to it")
 _PICKLES = (b"\x80\x03", b"\x80\x04", b"\x80\x05")
-_BY_MARK = (
+_BY_SIGNATURE = (
     (b"version https://git-lfs", Message("a pointer of Git LFS"), _LFS),
     (b"\xd0\xcf\x11\xe0", _OFFICE, _EXPORT),
     (b"PK\x03\x04", Message("a ZIP archive, as .npz and .zip are"), _UNPACK_ARRAYS),
@@ -85,7 +85,9 @@ def unsupported_kind(path: Path, *, opened: bool = False) -> MediaError | None:
         opened: whether FFmpeg found sound or pictures in it. Then only its first bytes count.
     """
     head = read_at(path, 0, _HEAD)
-    known = _by_mark(head) if opened else _BY_SUFFIX.get(path.suffix.lower()) or _what_it_is(head)
+    known = (
+        _by_signature(head) if opened else _BY_SUFFIX.get(path.suffix.lower()) or _by_content(head)
+    )
     if known is None:
         return None
     return MediaError(
@@ -96,14 +98,16 @@ def unsupported_kind(path: Path, *, opened: bool = False) -> MediaError | None:
     )
 
 
-def _by_mark(head: bytes) -> tuple[Message, Message] | None:
+def _by_signature(head: bytes) -> tuple[Message, Message] | None:
     if head.startswith(b"PK\x03\x04") and any(part in head for part in _OFFICE_PARTS):
         return _OFFICE, _EXPORT
-    return next(((name, remedy) for mark, name, remedy in _BY_MARK if head.startswith(mark)), None)
+    return next(
+        ((name, remedy) for mark, name, remedy in _BY_SIGNATURE if head.startswith(mark)), None
+    )
 
 
-def _what_it_is(head: bytes) -> tuple[Message, Message] | None:
-    if known := _by_mark(head):
+def _by_content(head: bytes) -> tuple[Message, Message] | None:
+    if known := _by_signature(head):
         return known
     text = head.removeprefix(b"\xef\xbb\xbf").lstrip().lower()
     if text.startswith(_HTML):

@@ -99,17 +99,17 @@ def sdr_from_hdr(signal: np.ndarray, transfer: int, primaries: int) -> np.ndarra
         transfer: code point of H.273: HLG, PQ, or another one for ordinary video in wide colours.
         primaries: code point of H.273.
     """
-    light = _light(signal, transfer)
+    light = _display_light(signal, transfer)
     to_xyz = _matrix_to_xyz(_PRIMARIES.get(primaries, _PRIMARIES[BT2020]))
     narrow = np.linalg.inv(_matrix_to_xyz(_PRIMARIES[BT709])) @ to_xyz
     light = (light @ narrow.T).clip(0)
     if transfer in (HLG, PQ):
         brightest = light.max(-1, keepdims=True).clip(1e-6)
-        light = light * (_compressed(brightest) / brightest)
+        light = light * (_tone_mapped(brightest) / brightest)
     return (light / REFERENCE_WHITE).clip(0, 1) ** (1 / _DISPLAY_GAMMA)
 
 
-def _light(signal: np.ndarray, transfer: int) -> np.ndarray:
+def _display_light(signal: np.ndarray, transfer: int) -> np.ndarray:
     """Return the light of a display that shows a signal, in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
     if transfer == PQ:
         return _from_pq(signal)
@@ -141,7 +141,7 @@ def _to_pq(light: np.ndarray | float) -> np.ndarray:
     return ((c1 + c2 * power) / (1 + c3 * power)) ** m
 
 
-def _compressed(light: np.ndarray) -> np.ndarray:
+def _tone_mapped(light: np.ndarray) -> np.ndarray:
     """Map light up to :data:`PEAK` to light up to :data:`REFERENCE_WHITE` by a Hermite spline (ITU-R BT.2390, 5.4.1)."""
     peak = _to_pq(PEAK)
     white = _to_pq(REFERENCE_WHITE) / peak

@@ -68,14 +68,14 @@ _FILMS = {
 """For each suffix: container, encoder, pixel format of the colours, and options."""
 
 
-def _alphas() -> np.ndarray:
+def _alpha_table() -> np.ndarray:
     """Return the least alpha, 0 to 255, by which a colour over ``source`` can give ``edit``, at ``256 * source + edit``."""
     source, edit = np.ogrid[:256, :256]
     room = np.where(edit < source, source, 255 - source)
     return (-(-255 * np.abs(edit - source) // np.maximum(room, 1))).astype(np.uint8).ravel()
 
 
-_ALPHAS = _alphas()
+_ALPHAS = _alpha_table()
 _INVERSE = (255 / np.arange(256).clip(1)).astype(np.float32)
 """``255 / alpha`` for each alpha."""
 
@@ -187,10 +187,12 @@ def writing_layer(
     """
     token = token or secrets.token_hex(4)
     is_film = path.suffix.lower() in _FILMS
-    kind = _film(path, like, start, token) if is_film else _pictures(path, like, first, token)
+    kind = (
+        _video_file(path, like, start, token) if is_film else _png_folder(path, like, first, token)
+    )
     try:
         with kind as write:
-            yield lambda source, edit, time, stays: write(layer(source, edit), time, stays)
+            yield lambda source, edit, time, duration: write(layer(source, edit), time, duration)
     except (av.error.FFmpegError, OSError) as error:
         raise write_error(path, error) from None
     finally:
@@ -202,7 +204,7 @@ _WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
 
 def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
-    notes = () if path.suffix.lower() in _FILMS else tuple(_picture_notes(path, like))
+    notes = () if path.suffix.lower() in _FILMS else tuple(_png_folder_notes(path, like))
     if not isinstance(like, VideoInfo) or like.hdr is None:
         return notes
     converted = Message(
@@ -213,7 +215,7 @@ def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     return (*notes, converted)
 
 
-def _picture_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
+def _png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
     if like.sample_aspect_ratio != 1:
         yield Message(
             "{folder}: the video's pixels are not square; set the pixel aspect {ratio:.6g} for the folder too, "
@@ -238,7 +240,7 @@ def _even_rate(like: PictureFormat) -> Fraction | None:
 
 
 @contextmanager
-def _pictures(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
+def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
     partial = partial_path(path, token)
     rate = _even_rate(like)
     about = PngInfo()
@@ -247,9 +249,9 @@ def _pictures(path: Path, like: PictureFormat, first: int, token: str) -> Iterat
     partial.mkdir()
     count = 0
 
-    def write(rgba: np.ndarray, time: Fraction, stays: Fraction) -> None:
+    def write(rgba: np.ndarray, time: Fraction, duration: Fraction) -> None:
         nonlocal count
-        until = count + 1 if rate is None else round((time + stays) * rate)
+        until = count + 1 if rate is None else round((time + duration) * rate)
         if until <= count:  # another frame follows within the time of one picture
             return
         png = io.BytesIO()
@@ -264,16 +266,18 @@ def _pictures(path: Path, like: PictureFormat, first: int, token: str) -> Iterat
 
 
 @contextmanager
-def _film(path: Path, like: PictureFormat, start: Fraction, token: str) -> Iterator[_WriteRgba]:
+def _video_file(
+    path: Path, like: PictureFormat, start: Fraction, token: str
+) -> Iterator[_WriteRgba]:
     kind, codec, pixels, options = _FILMS[path.suffix.lower()]
     rate = Fraction(like.frame_rate)
     time_base = Fraction(like.time_base)
     durations: dict[int, int] = {}
 
-    def write(rgba: np.ndarray, time: Fraction, stays: Fraction) -> None:
+    def write(rgba: np.ndarray, time: Fraction, duration: Fraction) -> None:
         pts = round(time / time_base)
-        durations[pts] = max(1, round(stays / time_base))
-        colours = AvFrame.from_ndarray(_with_neighbours(rgba), "rgba").reformat(
+        durations[pts] = max(1, round(duration / time_base))
+        colours = AvFrame.from_ndarray(_bleed_colours(rgba), "rgba").reformat(
             format=pixels,
             dst_colorspace=Colorspace.ITU709,
             dst_color_range=ColorRange.MPEG,
@@ -329,7 +333,7 @@ def _add_alpha(packet: Packet, alpha: bytes) -> None:
     packet.set_sidedata(side_data)
 
 
-def _with_neighbours(rgba: np.ndarray) -> np.ndarray:
+def _bleed_colours(rgba: np.ndarray) -> np.ndarray:
     """Fill transparent pixels with the colours around them, which codecs mix into their neighbours."""
     height, width, _ = rgba.shape
     clear = rgba[..., 3] == 0

@@ -24,7 +24,7 @@ _OFFSET_SECONDS = 1.0
 """Seconds over which the DC offset is measured. It follows a step at once, and no sound above 20 Hz changes it."""
 _CHUNK = 4096
 _OFFSET_MATTERS = 4e-3
-"""Offsets below this share of the peak are not removed."""
+"""Offsets below this fraction of the peak are not removed."""
 
 _MAX_LEAD = 1.25
 """The loudness around a moment counts as at most this factor above the loudest sound just before it."""
@@ -128,8 +128,8 @@ class HopStatistics:
         if len(power) == 0:
             return power
         kernel = np.ones(min(len(power), max(1, round(seconds / self._hop_seconds))))
-        share = np.convolve(np.ones_like(power), kernel, "same")
-        return np.sqrt(np.maximum(np.convolve(power, kernel, "same"), 0) / share)
+        counts = np.convolve(np.ones_like(power), kernel, "same")
+        return np.sqrt(np.maximum(np.convolve(power, kernel, "same"), 0) / counts)
 
 
 def without_offset(samples: np.ndarray, sample_rate: int) -> np.ndarray:
@@ -227,7 +227,7 @@ def envelope(
     rise = np.maximum(np.diff(strength, prepend=0.0), 0)
     strength = strength**curve if kind == "loudness" else rise
     hop_seconds = HOP / sound.sample_rate
-    strength = _follow(strength, hop_seconds, attack, release)
+    strength = _attack_release(strength, hop_seconds, attack, release)
     if kind == "onset":  # a sudden rise lasts for a single hop, which the follower reduces
         strength = strength / max(strength.max(), 1e-9)
     strength = np.where(audible, np.maximum(strength, floor), strength)
@@ -239,7 +239,7 @@ def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
     return 20 * np.log10(np.maximum(levels, 1e-9) / reference)
 
 
-def _follow(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
+def _attack_release(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
     """Smooth values with a one-pole filter that has one time up and another one down."""
     up = np.exp(-step / attack) if attack > 0 else 0.0
     down = np.exp(-step / release) if release > 0 else 0.0

@@ -13,7 +13,7 @@ from soundini.media.rare import has_unread_rest
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, read_info
 
-_RECORDED = (b"gpmd", b"camm", b"djmd", b"rtmd")
+_TELEMETRY = (b"gpmd", b"camm", b"djmd", b"rtmd")
 """Marks of the data that cameras of GoPro, Google, DJI and Sony record."""
 
 
@@ -37,7 +37,7 @@ def input_notes(path: Path, *, pictures: bool = True) -> tuple[Message, ...]:
     Args:
         pictures: False if only the sound of the file is used.
     """
-    notes = _picture_notes(path) if pictures else ()
+    notes = _video_notes(path) if pictures else ()
     rest = Message(
         "{file}: holds another film or sound after its end, which players do not play, and which is left out; "
         "join files with an editor, not by their bytes",
@@ -46,7 +46,7 @@ def input_notes(path: Path, *, pictures: bool = True) -> tuple[Message, ...]:
     return (*((rest,) if has_unread_rest(path) else ()), *notes)
 
 
-def _picture_notes(path: Path) -> Iterator[Message]:
+def _video_notes(path: Path) -> Iterator[Message]:
     contents = contents_of(path)
     if contents.films > 1:
         yield Message(
@@ -62,7 +62,7 @@ def _picture_notes(path: Path) -> Iterator[Message]:
         yield Message("{file}: its cover picture is not in the output", {"file": path})
     if contents.has_attachments:
         yield Message("{file}: the files attached to it are not in the output", {"file": path})
-    if any(mark in header(path) for mark in _RECORDED):
+    if any(mark in header(path) for mark in _TELEMETRY):
         yield Message(
             "{file}: what the camera recorded beside the film, such as places and movements, is not in the output",
             {"file": path},

@@ -219,7 +219,7 @@ def _find_sound(
         context = stream.codec_context
         if context is None or context.codec is None:
             return None
-        about = _about(stream)
+        about = _track_metadata(stream)
         codec = context.name
         rate = context.sample_rate
         stored_channels = context.channels
@@ -234,9 +234,9 @@ def _find_sound(
     return _SourceSound(index, codec, rate, channels, stored_channels, steady, about)
 
 
-def _about(stream: AudioStream) -> dict[str, str]:
+def _track_metadata(stream: AudioStream) -> dict[str, str]:
     """Return the language and the names of a track, by FFmpeg's names."""
-    about = {name: said for name, said in stream.metadata.items() if name in _TRACK_TAGS}
+    about = {name: value for name, value in stream.metadata.items() if name in _TRACK_TAGS}
     title = track_title(stream)
     return {**about, "title": title} if title else about
 
@@ -258,7 +258,7 @@ class _CopyFeed:
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
-            self._stream.metadata.update(_about(source))
+            self._stream.metadata.update(_track_metadata(source))
         except BaseException:
             self._container.close()
             raise
@@ -315,10 +315,10 @@ class _CopyFeed:
     def _length(self, packet: Packet) -> Fraction:
         """Return how many ticks a packet plays, without a following gap, which MP4 includes in its duration."""
         context = self._source.codec_context
-        said = Fraction(packet.duration or 0)
+        stated = Fraction(packet.duration or 0)
         if not context.frame_size:
-            return said
-        return min(said, Fraction(2 * context.frame_size, context.sample_rate) / self._time_base)
+            return stated
+        return min(stated, Fraction(2 * context.frame_size, context.sample_rate) / self._time_base)
 
 
 class _EncodeFeed:

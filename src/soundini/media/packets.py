@@ -15,9 +15,20 @@ from soundini.media.limits import FRAMES
 from soundini.media.opening import find_video, open_input, packets_of
 from soundini.media.video_info import VideoInfo, read_info, video_stream
 
-_ONE_EACH = {"h264", "hevc", "mpeg4", "mjpeg", "prores", "ffv1", "png", "av1", "vp9", "gif"}
+_ONE_FRAME_PER_PACKET = {
+    "h264",
+    "hevc",
+    "mpeg4",
+    "mjpeg",
+    "prores",
+    "ffv1",
+    "png",
+    "av1",
+    "vp9",
+    "gif",
+}
 """Codecs whose packets are one shown frame each. VP8, for example, also has frames that are never shown."""
-_ENTERED = _ONE_EACH - {"gif"}
+_SEEKABLE = _ONE_FRAME_PER_PACKET - {"gif"}
 """Codecs of these whose keyframes do not depend on earlier frames."""
 _REORDERED = 64
 """Packets by which a frame may be stored late. H.264 and HEVC allow 16."""
@@ -35,11 +46,11 @@ class Entry(NamedTuple):
 
 
 class Restart(NamedTuple):
-    """A place where the timestamps of a video start again.
+    """A point where the timestamps of a video start again.
 
     Attributes:
         shift: seconds to add to all later timestamps, so that the pictures continue without a gap.
-        position: of the last picture before it, in bytes.
+        position: offset of the last picture before it, in bytes.
     """
 
     shift: Fraction
@@ -65,7 +76,7 @@ def find_entry(info: VideoInfo, index: int) -> Entry | None:
 
     The result is None if that is the first frame, or if the packets do not show the frames exactly.
     """
-    if info.codec not in _ENTERED:
+    if info.codec not in _SEEKABLE:
         return None
     ticks: list[int] = []
     keys: list[int] = []
@@ -129,7 +140,7 @@ def _packets(info: VideoInfo) -> Iterator[tuple[Packet, VideoStream]]:
     Raises:
         _InexactError: packets and frames differ, there are too many, or the clock starts again.
     """
-    if info.codec not in _ONE_EACH:
+    if info.codec not in _ONE_FRAME_PER_PACKET:
         raise _InexactError
     count = 0
     most = FRAMES.value

@@ -410,9 +410,9 @@ def _with_true_lengths(path: Path, head: bytes) -> list[Piece]:
         lengths = _aiff_lengths(path, size)
     pieces: list[Piece] = []
     at = 0
-    for place, new in sorted(lengths.items()):
-        pieces += [(at, place), new]
-        at = place + len(new)
+    for offset, new in sorted(lengths.items()):
+        pieces += [(at, offset), new]
+        at = offset + len(new)
     return [*pieces, (at, size)] if pieces else []
 
 

@@ -11,7 +11,7 @@ import numpy as np
 import soxr
 
 from soundini.errors import MediaError, Message, Option
-from soundini.media.containers import is_cut_off, riff_share
+from soundini.media.containers import is_cut_off, riff_fraction
 from soundini.media.decoding import AUDIBLE_PEAK, SoundBlock, decode, join_blocks, missing_at_end
 from soundini.media.limits import SOUND_SECONDS, VIDEO_SECONDS
 from soundini.media.loudness import Level, LevelMeter, without_offset
@@ -22,7 +22,7 @@ _EXACT_LENGTH = {"w64"}
 _NAMING_TAGS = ("title", "genre", "comment", "description", "keywords")
 """Tags that may name a sound."""
 _CANCELLED = 0.25
-"""Channels cancel each other if their mean has less than this share of their power."""
+"""Channels cancel each other if their mean has less than this fraction of their power."""
 _CANCEL_CHECK = 0.25
 """Seconds between two checks whether the channels cancel each other."""
 _CROSSFADE = 0.02
@@ -108,9 +108,9 @@ class Sound:
         loudest = self.samples[int((powers * lengths * cancelled).sum(1).argmax())]
         sounding = powers.sum(0) > 0  # in silence the neighbours decide
         centres = (starts + lengths / 2)[sounding]
-        shares = cancelled[sounding].astype(float)
-        share = np.interp(np.arange(len(mean)), centres, shares)
-        mixed = mean + share * (loudest - mean)
+        weights = cancelled[sounding].astype(float)
+        weight = np.interp(np.arange(len(mean)), centres, weights)
+        mixed = mean + weight * (loudest - mean)
         return Sound(mixed[None].astype(np.float32), self.sample_rate)
 
     def centred(self) -> Sound:
@@ -271,7 +271,7 @@ def _check_complete(path: Path, seconds: Fraction) -> None:
     contents = contents_of(path)
     claimed = None
     if contents.format == "wav":
-        claimed = float(seconds) / max(riff_share(path), 1e-6)
+        claimed = float(seconds) / max(riff_fraction(path), 1e-6)
     elif contents.format in _EXACT_LENGTH or is_cut_off(path):
         claimed = contents.seconds
     if claimed is not None and seconds < 0.98 * claimed - 0.1:
@@ -298,7 +298,7 @@ def fit_sound(
     """Cut, pad or repeat a sound so that it is as long as a video.
 
     Output time t plays sound time ``t - offset_s``. So with a positive offset the sound starts later, after silence, and with a
-    negative one its beginning is skipped. With ``loop``, the sound repeats without end before and after that place, and each
+    negative one its beginning is skipped. With ``loop``, the sound repeats without end before and after that time, and each
     round fades into the next one over 20 ms. The gain is applied last. Nothing is clipped here, but by the encoder.
     """
     if duration_s < 0:

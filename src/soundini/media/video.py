@@ -46,7 +46,7 @@ _USUAL_RATES = (
 )
 """Frames a second that editing programs support."""
 _SAME_RATE = 0.01
-"""Share by which a measured rate may differ from one of these."""
+"""Fraction by which a measured rate may differ from one of these."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -304,8 +304,8 @@ class Video:
 
     def _own_duration(self, frame: AvFrame) -> Fraction:
         """Return a frame's duration in seconds, as the file states it or by the frame rate."""
-        said = frame.duration * Fraction(frame.time_base or self.info.time_base)
-        return said or 1 / self.info.frame_rate
+        stated = frame.duration * Fraction(frame.time_base or self.info.time_base)
+        return stated or 1 / self.info.frame_rate
 
     def _decoded(
         self, container: InputContainer, stream: VideoStream, entry: Entry | None
@@ -422,7 +422,7 @@ def _nearest_rate(step: Fraction) -> Fraction:
 
 def _decoder_threads(info: VideoInfo) -> int:
     """Return the number of threads that decode. Each of them holds pictures, which have 12 MB or more in 4K."""
-    # OpenCV's number respects a container's quota, and the share of a cluster's worker.
+    # OpenCV's number respects a container's quota, and the cores of a cluster's worker.
     return max(1, min(cv2.getNumThreads(), _MAX_DECODED_PIXELS // (info.width * info.height)))
 
 

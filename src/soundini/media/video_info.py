@@ -48,7 +48,7 @@ _KEPT = (
     *("date", "creation_time", "location"),
 )
 """Metadata that MP4 can hold, by FFmpeg's names."""
-_PLACE = "com.apple.quicktime.location.ISO6709"
+_LOCATION = "com.apple.quicktime.location.ISO6709"
 _PIXEL_CROP = re.compile(rb"\x54([\xaa\xbb\xcc\xdd])(\x81.|\x82..)", re.DOTALL)
 """Elements of Matroska (RFC 9559, 5.1.4.1.28.8) for the hidden rows and columns on each side."""
 _TRACKS = b"\x16\x54\xae\x6b"
@@ -304,7 +304,7 @@ def _describe(
         fields=_field_order(frame),
         hidden=hidden,
         is_spherical=frame.side_data.get("SPHERICAL") is not None,
-        about=_about(container, stream),
+        about=_kept_metadata(container, stream),
     )
 
 
@@ -315,11 +315,11 @@ def _frame_rate(stream: VideoStream) -> Fraction:
     return next(possible, _FALLBACK_RATE)
 
 
-def _about(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
-    said = container.metadata
-    about = {"location": said[_PLACE]} if _PLACE in said else {}
-    about |= {name: said[name] for name in _KEPT if name in said}
-    timecode = said.get("timecode") or stream.metadata.get("timecode")
+def _kept_metadata(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
+    metadata = container.metadata
+    about = {"location": metadata[_LOCATION]} if _LOCATION in metadata else {}
+    about |= {name: metadata[name] for name in _KEPT if name in metadata}
+    timecode = metadata.get("timecode") or stream.metadata.get("timecode")
     return tuple((about | ({"timecode": timecode} if timecode else {})).items())
 
 

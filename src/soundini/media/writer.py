@@ -131,7 +131,7 @@ class VideoWriter:
                 format="mp4",
                 options={"movflags": "+faststart", "fflags": "+bitexact"},
             )
-            about = {name: said for name, said in like.about if name != "timecode"}
+            about = {name: value for name, value in like.about if name != "timecode"}
             self._container.metadata.update(about | timecode_of(like, start))
             self._stream = self._add_video(crf, preset)
             source = None if audio_source is None else Path(audio_source)

@@ -180,10 +180,10 @@ class TapDistance(nn.Module):
 def _mean(distances: Tensor, weight: Tensor | None) -> Tensor:
     if weight is None:
         return distances.mean(dim=(1, 2, 3))
-    share = F.interpolate(weight.to(distances.dtype), size=distances.shape[-2:], mode="area")
-    share = share.expand_as(distances)
-    total = share.sum(dim=(1, 2, 3))
-    weighted = (distances * share).sum(dim=(1, 2, 3))
+    weights = F.interpolate(weight.to(distances.dtype), size=distances.shape[-2:], mode="area")
+    weights = weights.expand_as(distances)
+    total = weights.sum(dim=(1, 2, 3))
+    weighted = (distances * weights).sum(dim=(1, 2, 3))
     return weighted / torch.where(total > 0, total, torch.ones_like(total))
 
 

@@ -16,7 +16,7 @@ from soundini.surfaces.prior import Material
 COARSE_SIDE = 96
 """Longer side in pixels of the grid on which smooth fields are computed."""
 NEAREST_TO_HORIZON = 0.15
-"""Smallest scale of a plane, as a share of its largest. Beyond it the material no longer shrinks."""
+"""Smallest scale of a plane, as a fraction of its largest. Beyond it the material no longer shrinks."""
 PATCHES = ((0.9, 0.37, 0.13), (0.8, -0.11, 0.43), (0.5, 0.61, -0.47), (0.4, 0.59, 0.73))
 """Waves whose sum divides a surface into patches, so that the tiles do not repeat: amplitude, and two frequencies in tiles."""
 PATCH_SHIFT = (0.755, 0.57)
@@ -27,9 +27,9 @@ DETAIL = 0.45
 RIPPLES = ((1.0, 1.3, 3.1, 1.0), (0.3, -4.3, 6.7, 1.7), (1.0, 2.3, -1.9, 0.8), (0.3, 5.9, 4.7, 1.3))
 """Waves that stir a moving material: amplitude, two frequencies in tiles, and one in time. Half of them act on each axis."""
 SOFTNESS = 0.6
-"""Share of the strength's range over which one place goes from bare to covered."""
+"""Fraction of the strength's range over which one texel goes from bare to covered."""
 SPILL = 0.22
-"""Distance over which light spills from a region, as a share of the frame's longer side."""
+"""Distance over which light spills from a region, as a fraction of the frame's longer side."""
 LIGHT_RANGE = (0.4, 1.5)
 """Least and largest factor by which a material changes the light around it."""
 DARK = 0.3
@@ -58,21 +58,21 @@ class Canvas:
     Args:
         source: in [0, 1].
         mask: 1 = paint.
-        places: position of each pixel on the material, in tiles.
+        uv: position of each pixel on the material, in tiles.
         patches: number of each pixel's patch, which changes smoothly; or None for plain tiles.
         footprint: tiles that a pixel spans.
         shade: factor on the material's colours.
-        brightness: of the region before it is painted, ``[T, 1, 1, 1]``.
-        spill: share of the material's light that reaches each pixel, or None.
+        brightness: mean brightness of the region before it is painted, ``[T, 1, 1, 1]``.
+        spill: fraction of the material's light that reaches each pixel, or None.
         cover: opacity of the material.
 
     Shape:
-        ``source``: ``[T, 3, H, W]``; ``places``: ``[T, 2, H, W]``; the others ``[T, 1, H, W]``.
+        ``source``: ``[T, 3, H, W]``; ``uv``: ``[T, 2, H, W]``; the others ``[T, 1, H, W]``.
     """
 
     source: Tensor
     mask: Tensor
-    places: Tensor
+    uv: Tensor
     patches: Tensor | None
     footprint: Tensor
     shade: Tensor
@@ -103,7 +103,7 @@ class Canvas:
         height, width = size = source.shape[-2:]
         step = max(1, max(size) // COARSE_SIDE)
         coarse = (max(2, height // step), max(2, width // step))
-        exact = _places(homography, (height, width), coarse, flowing or Flowing())
+        exact = _texture_coordinates(homography, (height, width), coarse, flowing or Flowing())
         patches = torch.stack([_wave(exact, *wave, 0) for wave in PATCHES]).sum(0)[:, None]
         down, right = torch.gradient(exact, dim=(2, 3))
         footprint = (
@@ -113,7 +113,7 @@ class Canvas:
         near = exact - exact.mean((2, 3), keepdim=True).floor()
         fields = torch.cat([near, patches, footprint], 1).float().to(source.device)
         fields = F.interpolate(fields, size, mode="bilinear", align_corners=True)
-        places, patches, footprint = fields.expand(len(source), -1, -1, -1).split((2, 1, 1), 1)
+        uv, patches, footprint = fields.expand(len(source), -1, -1, -1).split((2, 1, 1), 1)
         spill = None
         if spills:
             spill = _spill(F.adaptive_avg_pool2d(mask, coarse))
@@ -122,7 +122,7 @@ class Canvas:
         return cls(
             source,
             mask,
-            places,
+            uv,
             patches if varied else None,
             footprint,
             shade,
@@ -135,20 +135,20 @@ class Canvas:
         """Lay a material over the whole frames. Differentiable in the material.
 
         Args:
-            shift: of the material in tiles, ``[2]``.
+            shift: offset of the material in tiles, ``[2]``.
 
         Returns:
-            Its colours, and the order in which places are covered, ``[T, 4, H, W]``.
+            Its colours, and the order in which texels are covered, ``[T, 4, H, W]``.
         """
-        places = self.places if shift is None else self.places + shift.view(1, 2, 1, 1)
+        uv = self.uv if shift is None else self.uv + shift.view(1, 2, 1, 1)
         footprint = material.tiles.shape[-1] * self.footprint
         # One more row and column, so that the last texel is interpolated with the first.
         tiles = F.pad(material.tiles, (0, 1, 0, 1), mode="circular")
         if self.patches is None:
-            sharp, blurred, order = _look_up(tiles, places).split(3, 1)
+            sharp, blurred, order = _look_up(tiles, uv).split(3, 1)
         else:
-            sharp, blurred, order = _patched(tiles, places, self.patches).split(3, 1)
-            sharp = sharp * _detail(tiles, places, footprint)
+            sharp, blurred, order = _patched(tiles, uv, self.patches).split(3, 1)
+            sharp = sharp * _detail(tiles, uv, footprint)
         colours = torch.lerp(sharp, blurred, (footprint / 3 - 0.6).clamp(0, 1))
         return torch.cat([colours, order.detach()], 1)
 
@@ -156,7 +156,7 @@ class Canvas:
         """Return the frames with the :meth:`texels` of a material inside the mask, and its light outside, in [0, 1].
 
         Args:
-            strength: 0 to 1. A weaker material covers less of the region, beginning with its bright places.
+            strength: 0 to 1. A weaker material covers less of the region, beginning with its bright texels.
         """
         colours, order = texels.split(3, 1)
         reach = self.mask * (strength * (1 + SOFTNESS))
@@ -168,29 +168,29 @@ class Canvas:
         return torch.lerp(lit, colours * self.shade, alpha).clamp(0, 1)
 
 
-def _look_up(tiles: Tensor, places: Tensor) -> Tensor:
-    grid = (2 * (places - places.floor()) - 1).permute(0, 2, 3, 1)
+def _look_up(tiles: Tensor, uv: Tensor) -> Tensor:
+    grid = (2 * (uv - uv.floor()) - 1).permute(0, 2, 3, 1)
     return F.grid_sample(tiles, grid, align_corners=True)
 
 
-def _patched(tiles: Tensor, places: Tensor, patches: Tensor) -> Tensor:
+def _patched(tiles: Tensor, uv: Tensor, patches: Tensor) -> Tensor:
     """Look up tiles with another shift in each patch. Where two patches meet, the brighter texel lies on top."""
     number = patches.floor()
-    shift = places.new_tensor(PATCH_SHIFT).view(1, 2, 1, 1)
-    this = _look_up(tiles, places + number * shift)
-    following = _look_up(tiles, places + (number + 1) * shift)
+    shift = uv.new_tensor(PATCH_SHIFT).view(1, 2, 1, 1)
+    this = _look_up(tiles, uv + number * shift)
+    following = _look_up(tiles, uv + (number + 1) * shift)
     lead = patches - number - 0.5 + 0.35 * (following[:, -1:] - this[:, -1:])
     return torch.lerp(this, following, (0.5 + 8 * lead).clamp(0, 1))
 
 
-def _detail(tiles: Tensor, places: Tensor, footprint: Tensor) -> Tensor:
+def _detail(tiles: Tensor, uv: Tensor, footprint: Tensor) -> Tensor:
     """Return a factor that adds the material's own fine structure at a smaller scale, where its texels would show."""
     fine = (tiles[:, :3].mean(1, keepdim=True) + 0.1) / (tiles[:, 3:6].mean(1, keepdim=True) + 0.1)
     weight = (1.5 - DETAIL_SCALE * footprint).clamp(0, DETAIL)
-    return 1 + weight * (_look_up(fine, DETAIL_SCALE * places) - 1)
+    return 1 + weight * (_look_up(fine, DETAIL_SCALE * uv) - 1)
 
 
-def _places(
+def _texture_coordinates(
     homography: np.ndarray,
     size: tuple[int, int],
     grid: tuple[int, int],
@@ -207,16 +207,16 @@ def _places(
     depth = projected[:, 2:]
     least = NEAREST_TO_HORIZON * depth.abs().amax((2, 3), keepdim=True)
     fixed = projected[:, :2] / torch.maximum(depth, least)
-    places = fixed - fixed.new_tensor(flowing.travel).view(1, 2, 1, 1)
+    uv = fixed - fixed.new_tensor(flowing.travel).view(1, 2, 1, 1)
     ripples = [
         _wave(fixed, flowing.ripple * amplitude, along, across, speed * flowing.phase)
         for amplitude, along, across, speed in RIPPLES
     ]
-    return places + torch.stack([ripples[0] + ripples[1], ripples[2] + ripples[3]], 1)
+    return uv + torch.stack([ripples[0] + ripples[1], ripples[2] + ripples[3]], 1)
 
 
-def _wave(places: Tensor, amplitude: float, along: float, across: float, phase: float) -> Tensor:
-    return amplitude * torch.sin(math.tau * (along * places[:, 0] + across * places[:, 1] + phase))
+def _wave(uv: Tensor, amplitude: float, along: float, across: float, phase: float) -> Tensor:
+    return amplitude * torch.sin(math.tau * (along * uv[:, 0] + across * uv[:, 1] + phase))
 
 
 def _shade(source: Tensor, mask: Tensor, shading: float) -> tuple[Tensor, Tensor]:

@@ -30,7 +30,7 @@ class Look:
         regions: parts of the scene that suit it, the best first. Without any of them it takes the background.
         velocity: its own motion (right, down), in tiles a second.
         ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
-        rises: how far it reaches above a region that lets it spread, as a share of the region's size.
+        rises: how far it reaches above a region that lets it spread, as a fraction of the region's size.
     """
 
     phrases: tuple[str, ...]
@@ -98,7 +98,7 @@ ARTWORKS = (
 MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
 """What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
 CAPTION = 0.8
-"""Share that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
+"""Fraction that is removed from a target of what all phrases have in common. It says "a caption", and no picture can show it."""
 PHOTOGRAPH = 0.42
 """Least cosine between a target and the mean photograph. Words have half of that."""
 REALISM = 0.5
@@ -155,7 +155,7 @@ class Looks:
         return float((distinct @ distinct.T).min())
 
     def shares(self, embeds: Tensor) -> Tensor:
-        """Return the share of each of :data:`LOOKS` in embeddings ``[T, D]``, ``[T, looks]``."""
+        """Return the probability of each of :data:`LOOKS` for embeddings ``[T, D]``, ``[T, looks]``."""
         likeness = self._distinct(embeds) @ self._phrases.T
         return torch.softmax(SHARPNESS * likeness, -1) @ self._members
 
@@ -167,7 +167,7 @@ class Looks:
         """Return the motion of the material in each frame.
 
         Args:
-            times: of the frames, seconds.
+            times: time of each frame in seconds.
             speed: factor on all motion.
         """
         # Squared, so that a trace of another look does not set a still one adrift.

@@ -20,9 +20,9 @@ SIZES = (0.15, 0.65)
 MAX_SLOPE = 3.0
 """Limit of the change of scale over one frame height, for thin strips of ground."""
 FREE_DISTORTION = 0.3
-"""Distortion up to which a plane follows its surface exactly, as a share of the region's size."""
+"""Distortion up to which a plane follows its surface exactly, as a fraction of the region's size."""
 RELAXATION = 0.1
-"""Share by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
+"""Fraction by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
 
 
 @dataclass(frozen=True)
@@ -32,11 +32,11 @@ class Orientation:
     Args:
         far: scale at the far edge of the region, where that at the near edge is 1.
         below: whether the near edge is the lower one.
-        tile: side of a tile at the near edge, as a share of the region's size (the root of its area).
+        tile: side of a tile at the near edge, as a fraction of the region's size (the root of its area).
         grain: factor on the material's finest levels.
         shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
         cover: opacity of the material.
-        ambient: share of the material's light that reaches the whole scene.
+        ambient: fraction of the material's light that reaches the whole scene.
     """
 
     far: float
@@ -63,17 +63,19 @@ VEIL = Orientation(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=
 
 
 def survey(frame: np.ndarray, mask: np.ndarray) -> tuple[Orientation, bool]:
-    """Tell ground, sky, a thing and a whole scene apart by what a mask mostly covers.
+    """Tell ground, sky, an object and a whole scene apart by what a mask mostly covers.
 
     Returns:
         Its orientation, and whether it takes in people who are not what it is about.
     """
-    shares = embedded_parser()(frame)
-    weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
-    inside = (shares * weights).sum((1, 2))
+    probabilities = embedded_parser()(frame)
+    weights = cv2.resize(mask, probabilities.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    inside = (probabilities * weights).sum((1, 2))
     parts: dict[str, float] = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
     people = PARTS.index("person")
-    has_bystanders = inside[people] > 0.5 * shares[people].sum() and 0.005 < parts["person"] < 0.6
+    has_bystanders = (
+        inside[people] > 0.5 * probabilities[people].sum() and 0.005 < parts["person"] < 0.6
+    )
     return _orientation(parts, float(weights.mean())), bool(has_bystanders)
 
 
@@ -133,12 +135,12 @@ class Plane:
         """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
         points = _points(mask)
         middle = points.mean(0)
-        ours, place = _centred(self.homography, middle)
+        ours, position = _centred(self.homography, middle)
         fresh, _ = _centred(Plane.of(mask, self.orientation).homography, middle)
         wanted = _project(fresh, points)
         apart = np.abs(_project(ours, points) - wanted).mean() / (np.abs(wanted).mean() + 1e-6)
-        share = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
-        return replace(self, homography=_shift(place) @ (ours + share * (fresh - ours)))
+        blend = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
+        return replace(self, homography=_shift(position) @ (ours + blend * (fresh - ours)))
 
 
 def region_size(mask: np.ndarray) -> float:
@@ -165,8 +167,8 @@ def _shift(by: np.ndarray) -> np.ndarray:
 def _centred(homography: np.ndarray, point: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Scale and shift a homography so that it maps a point to (0, 0, 1). Also return where the point was."""
     scaled = homography / max(homography[2] @ point, 1e-3)
-    place = scaled[:2] @ point
-    return _shift(-place) @ scaled, place
+    position = scaled[:2] @ point
+    return _shift(-position) @ scaled, position
 
 
 def _motion(

@@ -18,7 +18,7 @@ DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
 """Standard deviation of the brightness in each level of the pyramid, the finest first."""
 FINE_LEVELS = 3
 CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
-"""Standard deviation of the colour in each level, as a share of that of the brightness."""
+"""Standard deviation of the colour in each level, as a fraction of that of the brightness."""
 COLOUR_AXES = ((0.56, 0.31, 0.05), (0.58, 0.0, -0.17), (0.58, -0.31, 0.10))
 """Red, green and blue of the principal axes of colours in photographs: brightness, blue to red, and green to magenta."""
 TINT = (0.04, 0.12, 0.09)
@@ -28,7 +28,7 @@ TONING = 0.04
 MAX_CHROMA = 2.5
 """Limit of the colour along its two axes, which is approached smoothly."""
 GREEN = 0.3
-"""Share by which green is stronger than the axis says, and magenta weaker, as in nature."""
+"""Fraction by which green is stronger than the axis says, and magenta weaker, as in nature."""
 MEAN_BRIGHTNESS = -0.15
 SHADOW = 0.5
 """Brightness below which colours fade to grey. CLIP would otherwise make every shadow violet."""
@@ -49,9 +49,9 @@ class Material:
     """What a surface looks like at some moments. All tiles repeat without a seam.
 
     Args:
-        tiles: red, green and blue in [0, 1]; the same, blurred; and the order in which places are covered, 1 first and 0 last.
+        tiles: red, green and blue in [0, 1]; the same, blurred; and the order in which texels are covered, 1 first and 0 last.
         field: the tiles along the colour axes, before their range is limited. L_flow on colours would favour black and white.
-        light: the colour of the light that it gives off, in which its bright places count most.
+        light: the colour of the light that it gives off, in which its bright texels count most.
         radiance: how much that light changes the surroundings, 0 to 1.
 
     Shape:
@@ -63,11 +63,11 @@ class Material:
     light: Tensor
     radiance: Tensor
 
-    def between(self, first: int, share: float) -> Material:
+    def between(self, first: int, fraction: float) -> Material:
         """Interpolate from one moment towards the next."""
         second = min(first + 1, len(self.tiles) - 1)
         fields = (self.tiles, self.field, self.light, self.radiance)
-        return Material(*(torch.lerp(x[first], x[second], share)[None] for x in fields))
+        return Material(*(torch.lerp(x[first], x[second], fraction)[None] for x in fields))
 
 
 class _UnitGaussian(nn.Module):
@@ -97,10 +97,10 @@ class MaterialDecoder:
     """Decodes unit Gaussian latents to materials. It has no trained weights.
 
     A latent is a pyramid, packed like a mipmap: the finest level on the left, the others below each other on the right. Three
-    places after the last level hold the mean colour, the toning, and the radiance.
+    cells after the last level hold the mean colour, the toning, and the radiance.
 
     Args:
-        side: of a tile in texels, a multiple of 64.
+        side: side of a tile in texels, a multiple of 64.
 
     Shape:
         latents are ``[T, 3, side, 1.5 side]``.
@@ -200,7 +200,7 @@ def _doubled(tiles: Tensor) -> Tensor:
 
 
 def _order(colours: Tensor) -> Tensor:
-    """Rank places by their brightness, about evenly from 0 to 1."""
+    """Rank texels by their brightness, about evenly from 0 to 1."""
     brightness = colours.detach().mean(1, keepdim=True)
     deviation, mean = torch.std_mean(brightness, (2, 3), keepdim=True)
     return torch.sigmoid(1.7 * (brightness - mean) / (deviation + 1e-4))

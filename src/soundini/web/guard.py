@@ -335,7 +335,7 @@ class Guard:
 
 def _too_large(most: int) -> Message:
     return Message(
-        "this is larger than {amount:g} MiB, the most that is taken here; make it smaller, or cut it shorter",
+        "this is larger than {amount:g} MiB, the upload limit; make it smaller, or cut it shorter",
         {"amount": most / MIB},
     )
 

@@ -47,7 +47,7 @@ def choose_language(asked: str | None, accepted: str) -> str:
     if asked in LANGUAGES:
         return asked
     ranked: list[tuple[float, int, str]] = []
-    for place, part in enumerate(accepted.split(",")):
+    for order, part in enumerate(accepted.split(",")):
         name, _, quality = part.strip().partition(";q=")
         try:
             weight = float(quality or 1)
@@ -55,7 +55,7 @@ def choose_language(asked: str | None, accepted: str) -> str:
             continue
         language = name.split("-")[0].lower()
         if language in LANGUAGES and weight > 0:
-            ranked.append((-weight, place, language))
+            ranked.append((-weight, order, language))
     return min(ranked)[2] if ranked else LANGUAGES[0]
 
 

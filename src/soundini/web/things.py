@@ -1,4 +1,4 @@
-"""Finds the one connected thing under a point of a frame: an animal, a person, a car."""
+"""Finds the one connected object under a point of a frame: an animal, a person, a car."""
 
 import cv2
 import numpy as np
@@ -7,22 +7,22 @@ from soundini.parsing.layers import PARTS, Layers
 from soundini.parsing.parser import embedded_parser
 
 _SIDE = 320
-"""Pixels of the longer side of the picture in which a thing is searched."""
-_IN_FRONT = ("person", "animal", "vehicle")
-"""Parts that the parser often takes for each other."""
+"""Pixels of the longer side of the picture in which an object is searched."""
+_FOREGROUND = ("person", "animal", "vehicle")
+"""Classes that the parser often confuses."""
 _ROUNDS = 3
 _BINS = 16
 """Bins of a colour histogram, on each of three axes."""
-_RING_SHARE = 0.6
-"""Width of a thing's surroundings, as a share of the thing's size."""
+_RING_WIDTH = 0.6
+"""Width of an object's surroundings, as a fraction of its size."""
 _MOST_EVIDENCE = 4.0
 """Limit of the evidence from a pixel's colour, as a log-likelihood ratio."""
-_SURE = 0.02
-"""The parser's shares count as at least this, and at most as one minus this."""
+_MIN_PROBABILITY = 0.02
+"""The parser's probabilities are clipped to this distance from 0 and 1."""
 _EDGE_RADIUS = 1
 _EDGE_VARIANCE = 1e-3
-_FEW = 1e-5
-_FAR = -9.0
+_EPSILON = 1e-5
+_FAR_LOGIT = -9.0
 
 
 class Things:
@@ -34,7 +34,7 @@ class Things:
         size = max(1, round(width * scale)), max(1, round(height * scale))
         picture = cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
         layers = Layers(embedded_parser()(frame), picture.astype(np.float32) / 255)
-        self._shares = {name: layers.of(name) for name in PARTS}
+        self._probabilities = {name: layers.of(name) for name in PARTS}
         lab = cv2.cvtColor(picture, cv2.COLOR_RGB2LAB)
         self._lightness = lab[..., 0].astype(np.float32) / 255
         # most colours are near grey, so the bins of the two colour axes are half as wide
@@ -42,24 +42,24 @@ class Things:
         self._bins = lab[..., 0].astype(int) // 16, around_grey[..., 0], around_grey[..., 1]
 
     def at(self, x: float, y: float) -> np.ndarray:
-        """Return the mask of the thing at a point, ``uint8 [h, w]``, 255 inside.
+        """Return the mask of the object at a point, ``uint8 [h, w]``, 255 inside.
 
         The parser says roughly where it is. Its colours, compared with those around it, move the edge to where the picture has
         one.
 
         Args:
-            x: share of the frame's width, 0 to 1.
-            y: share of its height.
+            x: fraction of the frame's width, 0 to 1.
+            y: fraction of its height.
         """
         height, width = self._lightness.shape
         column = min(width - 1, int(x * width))
         row = min(height - 1, int(y * height))
-        name = max(PARTS, key=lambda part: self._shares[part][row, column])
-        names = _IN_FRONT if name in _IN_FRONT else (name,)
-        share = np.sum([self._shares[part] for part in names], axis=0)
-        likely = np.clip(share, _SURE, 1 - _SURE)
+        name = max(PARTS, key=lambda part: self._probabilities[part][row, column])
+        names = _FOREGROUND if name in _FOREGROUND else (name,)
+        probability = np.sum([self._probabilities[part] for part in names], axis=0)
+        likely = np.clip(probability, _MIN_PROBABILITY, 1 - _MIN_PROBABILITY)
         prior = np.log(likely / (1 - likely))
-        thing = _connected(share >= min(0.5, share[row, column]), row, column)
+        thing = _connected(probability >= min(0.5, probability[row, column]), row, column)
         for _ in range(_ROUNDS):
             better = self._refined(thing, prior, row, column)
             if not better.any():
@@ -68,18 +68,18 @@ class Things:
         return thing.astype(np.uint8) * 255
 
     def _refined(self, thing: np.ndarray, prior: np.ndarray, row: int, column: int) -> np.ndarray:
-        reach = max(3, round(_RING_SHARE * np.sqrt(thing.sum())))
+        reach = max(3, round(_RING_WIDTH * np.sqrt(thing.sum())))
         disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * reach + 1, 2 * reach + 1))
         near = cv2.dilate(thing.astype(np.uint8), disc) > 0
         inside = self._histogram(thing)
         outside = self._histogram(near & ~thing)
-        ratio = np.log((inside + _FEW) / (outside + _FEW))[self._bins]
+        ratio = np.log((inside + _EPSILON) / (outside + _EPSILON))[self._bins]
         evidence = prior + np.clip(ratio, -_MOST_EVIDENCE, _MOST_EVIDENCE)
-        fitted = _fitted(self._lightness, evidence.astype(np.float32))
-        return _connected(np.where(near, fitted, _FAR) > 0, row, column)
+        fitted = _guided_filter(self._lightness, evidence.astype(np.float32))
+        return _connected(np.where(near, fitted, _FAR_LOGIT) > 0, row, column)
 
     def _histogram(self, mask: np.ndarray) -> np.ndarray:
-        """Return the share of each colour in a mask, smoothed over neighbouring colours."""
+        """Return the fraction of each colour in a mask, smoothed over neighbouring colours."""
         counts = np.zeros((_BINS,) * 3, np.float32)
         np.add.at(counts, tuple(axis[mask] for axis in self._bins), 1)
         for axis in range(3):
@@ -97,7 +97,7 @@ def _connected(mask: np.ndarray, row: int, column: int) -> np.ndarray:
     return (areas == areas[row, column]) & mask[row, column]
 
 
-def _fitted(guide: np.ndarray, values: np.ndarray) -> np.ndarray:
+def _guided_filter(guide: np.ndarray, values: np.ndarray) -> np.ndarray:
     """Smooth values along a picture's edges, by a guided filter (He et al., 2010)."""
     size = (2 * _EDGE_RADIUS + 1,) * 2
 

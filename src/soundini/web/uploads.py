@@ -61,8 +61,8 @@ class StoredFile(FileView):
 def _read(folder: Path) -> StoredFile:
     try:
         about: dict[str, Any] = read_json(folder / _ABOUT)
-        place = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
-        return StoredFile.model_validate(about | place)
+        location = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
+        return StoredFile.model_validate(about | location)
     except (OSError, ValueError, KeyError, TypeError):
         raise ConfigError("this file is damaged here; upload it again") from None
 
@@ -103,13 +103,13 @@ class Incoming:
     """An upload, used as a context manager. It is deleted unless :meth:`finish` was called.
 
     Args:
-        place: folder of unfinished uploads.
+        staging: folder of unfinished uploads.
         folder: folder of the owner's files.
         room: free bytes.
     """
 
     def __init__(
-        self, place: Path, folder: Path, kind: FileKind, label: str, limits: Limits, room: int
+        self, staging: Path, folder: Path, kind: FileKind, label: str, limits: Limits, room: int
     ) -> None:
         self._limits = limits
         self._folder = folder
@@ -118,19 +118,19 @@ class Incoming:
         self._room = room
         self._size = 0
         self._hash = hashlib.sha256()
-        self._place = place / secrets.token_hex(16)
+        self._staging = staging / secrets.token_hex(16)
         try:
-            self._place.mkdir()
-            self._file = (self._place / CONTENTS[kind]).open("xb")
+            self._staging.mkdir()
+            self._file = (self._staging / CONTENTS[kind]).open("xb")
         except OSError as error:
-            raise write_error(self._place, error) from None
+            raise write_error(self._staging, error) from None
 
     def __enter__(self) -> Incoming:
         return self
 
     def __exit__(self, *_: object) -> None:
         self._file.close()
-        shutil.rmtree(self._place, ignore_errors=True)
+        shutil.rmtree(self._staging, ignore_errors=True)
 
     def write(self, block: bytes) -> None:
         self.expect(self._size + len(block))
@@ -159,7 +159,7 @@ class Incoming:
 
     def finish(self) -> StoredFile:
         self._file.close()
-        kept = self._folder / self._place.name
+        kept = self._folder / self._staging.name
         path = Path(self._file.name)
         with in_labels({path: self._label}):
             facts = _CHECKS[self._kind](path, self._limits)
@@ -171,10 +171,10 @@ class Incoming:
             sha256=self._hash.hexdigest(),
             facts=facts,
         )
-        write_durably(self._place / _ABOUT, stored.model_dump_json().encode())
+        write_durably(self._staging / _ABOUT, stored.model_dump_json().encode())
         self._folder.mkdir(parents=True, exist_ok=True)
         try:
-            rename_over(self._place, kept)
+            rename_over(self._staging, kept)
         except OSError as error:
             raise write_error(Path(self._label), error) from None
         return stored
@@ -291,10 +291,10 @@ def recipe_inside(path: Path) -> bytes | None:
     """Read the recipe in an MP4, or return None if there is none."""
     end = path.stat().st_size
     with path.open("rb") as file:
-        for _, place, size in islice(boxes(path), _MAX_BOXES):
-            if place + size > end:
+        for _, offset, size in islice(boxes(path), _MAX_BOXES):
+            if offset + size > end:
                 return None
-            file.seek(place + 4)
+            file.seek(offset + 4)
             if file.read(len(_BOX)) == _BOX and size - 4 - len(_BOX) <= MAX_JSON:
                 return file.read(size - 4 - len(_BOX))
     return None

@@ -20,7 +20,7 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
         ours = {"shown": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        figures = dict.fromkeys(claims.FIGURES, 0.0) | (ours if name == "soundini" else {})
+        figures = dict.fromkeys(claims.METRICS, 0.0) | (ours if name == "soundini" else {})
         return Result(figures, np.zeros((3, 8, 8, 3), np.uint8))
 
     lines = claims.page(
@@ -43,7 +43,7 @@ def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
         SoundEditor.from_pretrained("paper-cpu"), small_judge.small_judge(), tmp_path
     )
     first = examiner.result(CASES[0], "turning")
-    assert first.figures.keys() == claims.FIGURES.keys()
+    assert first.figures.keys() == claims.METRICS.keys()
     assert first.figures["outside"] > 0
     monkeypatch.setattr(SoundEditor, "__call__", None)
     assert examiner.result(CASES[0], "turning").figures == first.figures

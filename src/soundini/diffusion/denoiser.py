@@ -60,7 +60,6 @@ class ConditionEmbedding(nn.Module):
         return embedding
 
     def forward(self, condition: Tensor) -> Tensor:
-        """Embed a batch of conditions."""
         return self.outer(nn.functional.silu(self.inner(condition)))
 
 
@@ -71,7 +70,7 @@ class Prediction:
     Args:
         variance_mix: v in [-1, 1] of a learned-range variance (Nichol & Dhariwal 2021), or None.
         score_shift: the guidance that is added to the score grad log p(x_t), or None.
-        diagnostics: figures to report, such as the loss of each guidance term.
+        diagnostics: metrics to report, such as the loss of each guidance term.
         decoded: the frames that ``pred_xstart`` decodes to if it is a latent, otherwise None.
     """
 
@@ -312,5 +311,4 @@ class UNetDenoiser(nn.Module):
         return Prediction(eps=eps, pred_xstart=xstart, variance_mix=mix)
 
     def forward(self, x: Tensor, t: int) -> Prediction:
-        """Predict for frames at timestep ``t``."""
         return self.interpret(x, t, self.output(x, t))

@@ -25,7 +25,7 @@ from torch.distributed.nn.functional import all_gather
 from soundini.diffusion.adm import WEIGHTS_FILE as UNET_FILE
 from soundini.diffusion.denoiser import CONDITION_FILE
 from soundini.errors import ConfigError
-from soundini.files import PartialFile, write_whole
+from soundini.files import PartialFile, make_folder_of, write_whole
 from soundini.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.lab.recipes import TrainRecipe
 from soundini.packs.config import PACK_FILE
@@ -75,10 +75,7 @@ class Workers:
             )
 
     def part(self, batch: Tensor) -> Tensor:
-        """Return this process's rows of a batch.
-
-        The length of the batch must be a multiple of ``count``.
-        """
+        """Return this process's rows of a batch, whose length must be a multiple of ``count``."""
         rows = len(batch) // self.count
         return batch[self.rank * rows : (self.rank + 1) * rows]
 
@@ -91,7 +88,6 @@ class Workers:
         return torch.cat(all_gather(part)) if self.count > 1 else part
 
     def wait(self) -> None:
-        """Wait for the other processes."""
         if self.count > 1:
             dist.barrier()
 
@@ -108,18 +104,13 @@ class Workers:
         return float(loss)
 
     def leave(self) -> None:
-        """Leave the process group."""
         if self.count > 1:
             dist.destroy_process_group()
 
 
 @dataclass(frozen=True)
 class TrainStep:
-    """An optimiser step is done.
-
-    Args:
-        figures: other figures for the log.
-    """
+    """An optimiser step is done. ``figures`` are further metrics for the log."""
 
     step: int
     total: int
@@ -215,21 +206,21 @@ class Trainer(Generic[ModuleT]):
         self._board = self._open_log() if workers.first else None
 
     def learn(
-        self, step: int, loss: Tensor, factor: float, figures: Mapping[str, Tensor] | None = None
+        self, step: int, loss: Tensor, factor: float, metrics: Mapping[str, Tensor] | None = None
     ) -> Iterator[TrainStep | CheckpointSaved]:
         """Take an optimiser step, and save a checkpoint if it is due.
 
         Args:
             step: number of finished steps.
             factor: factor on the learning rates.
-            figures: other figures for the log.
+            metrics: other metrics for the log.
         """
         for group, rate in zip(self._optimizer.param_groups, self._rates, strict=True):
             group["lr"] = rate * factor
         self._optimizer.zero_grad(set_to_none=True)
         loss.backward()
         mean = self.workers.average(self.module, loss)
-        logged = {name: float(value.detach()) for name, value in (figures or {}).items()}
+        logged = {name: float(value.detach()) for name, value in (metrics or {}).items()}
         if self._max_norm is not None:
             parameters = self.module.parameters()
             logged["grad_norm"] = float(nn.utils.clip_grad_norm_(parameters, self._max_norm))
@@ -263,16 +254,15 @@ class Trainer(Generic[ModuleT]):
         return SummaryWriter(str(self.folder))
 
     def _log(self, event: TrainStep) -> None:
-        figures = {"loss": event.loss, **event.figures}
-        append_rows(self.folder / LOG_FILE, ["step", *figures], [[event.step, *figures.values()]])
+        metrics = {"loss": event.loss, **event.figures}
+        append_rows(self.folder / LOG_FILE, ["step", *metrics], [[event.step, *metrics.values()]])
         if self._board is not None:
-            for name, value in figures.items():
+            for name, value in metrics.items():
                 self._board.add_scalar(name, value, event.step)
             self._board.flush()
 
     @torch.no_grad()
     def _update_average(self) -> None:
-        """Move the running average towards the current weights."""
         self._updates += 1
         decay = min(self.recipe.ema, (1 + self._updates) / (10 + self._updates))
         for old, new in zip(
@@ -284,7 +274,6 @@ class Trainer(Generic[ModuleT]):
                 old.copy_(new)
 
     def _save(self, step: int) -> None:
-        """Save the weights, their average, and the optimiser's state."""
         tensors = {f"model.{k}": v for k, v in self.module.state_dict().items()}
         tensors |= {f"ema.{k}": v for k, v in self.average.state_dict().items()}
         for index, state in self._optimizer.state_dict()["state"].items():
@@ -294,7 +283,6 @@ class Trainer(Generic[ModuleT]):
         write_tensors(tensors, self.folder / CHECKPOINT_FILE, meta)
 
     def _load(self) -> None:
-        """Restore the state from the checkpoint."""
         parts: dict[str, dict[str, Tensor]] = {"model": {}, "ema": {}, "optimizer": {}}
         with safe_open(self.folder / CHECKPOINT_FILE, "pt") as file:
             meta = file.metadata()
@@ -323,14 +311,12 @@ def _widened(kernel: Tensor, like: Tensor) -> Tensor:
 
 
 def lr_factor(step: int, steps: int, *, warmup: int, decay: float) -> float:
-    """Compute the factor on the learning rate.
-
-    It has a linear warm-up, a plateau, and a cosine decay to 0.
+    """Compute the factor on the learning rate: a linear warm-up, a plateau, and a cosine decay to 0.
 
     Args:
         step: finished optimiser steps, 0 to ``steps - 1``.
         warmup: steps of the warm-up, at least 1.
-        decay: share of the steps that belong to the decay, 0 to 1.
+        decay: fraction of the steps that belong to the decay, 0 to 1.
     """
     falling = steps * decay
     tail = (steps - step) / falling if falling > 0 else 1.0
@@ -370,7 +356,6 @@ def _change_json(path: Path, changed: Mapping[str, object]) -> None:
 
 
 def write_half(state: Mapping[str, Tensor], path: Path) -> None:
-    """Write weights in half precision."""
     write_tensors({k: v.half() if v.is_floating_point() else v for k, v in state.items()}, path)
 
 
@@ -378,7 +363,7 @@ def write_tensors(
     state: Mapping[str, Tensor], path: Path, meta: dict[str, str] | None = None
 ) -> None:
     """Write tensors and metadata atomically, and create the folder."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    make_folder_of(path)
     # with a fixed token, killed runs leave at most one partial file
     with PartialFile(path, "train") as file:
         save_file({k: v.contiguous() for k, v in state.items()}, file.partial, metadata=meta)

@@ -14,8 +14,6 @@ from soundini.settings_files import read_yaml
 
 
 class TrainRecipe(Section):
-    """Common settings of all trainings."""
-
     file: ClassVar[str]
     """File in ``recipes/`` with the settings of the shipped weights."""
 
@@ -50,18 +48,16 @@ class CropRecipe(PictureRecipe):
     warmup: int = Field(default=50, ge=1)
     """Steps over which the learning rate rises."""
     decay: Share = 0.4
-    """Share of the steps, at the end, over which the learning rate falls to zero."""
+    """Fraction of the steps, at the end, over which the learning rate falls to zero."""
 
 
 class PriorRecipe(CropRecipe):
-    """Settings of the diffusion prior's training."""
-
     file: ClassVar[str] = "prior.yaml"
 
     sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
-    """Sides of crops in pixels, with the share of steps for each. Steps with larger crops have fewer of them."""
+    """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
     late: Share = 0.25
-    """Share of the steps, at the end, that use ``late_sizes``."""
+    """Fraction of the steps, at the end, that use ``late_sizes``."""
     late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
     """``sizes`` for these steps."""
     warmup: int = Field(default=100, ge=1)
@@ -140,8 +136,6 @@ class VqganRecipe(CropRecipe):
 
 
 class SceneRecipe(TrainRecipe):
-    """Settings of the scene parser's training."""
-
     file: ClassVar[str] = "scene-parser.yaml"
 
     steps: int = Field(default=1500, ge=1)
@@ -182,7 +176,7 @@ class JointRecipe(PictureRecipe):
     attack: float = Field(default=0.008, ge=0)
     """Maximum root mean square of the adversarial perturbation, for pixels in [-1, 1]."""
     attacked: float = Field(default=0.5, ge=0, le=1)
-    """Share of pictures with an adversarial perturbation."""
+    """Fraction of pictures with an adversarial perturbation."""
     head_batches: int = Field(default=80, ge=0)
     """Batches for a final fit of the image tower's last layer as a linear probe. 0 skips the fit."""
     neutral: float = Field(default=0.5, gt=0)
@@ -194,7 +188,7 @@ class JointRecipe(PictureRecipe):
     round_batches: int = Field(default=12, ge=1)
     """Batches of 16 guided pictures in a round."""
     relearned: float = Field(default=0.25, ge=0, le=1)
-    """Share of guided pictures in a batch."""
+    """Fraction of guided pictures in a batch."""
 
     def round(self, number: int) -> JointRecipe:
         """Return the settings of a round, where 0 is before any attack."""
@@ -233,9 +227,9 @@ class SoundEncoderRecipe(TrainRecipe):
     masks: int = Field(default=2, ge=0)
     """Number of frequency bands, and of time spans, that SpecAugment masks."""
     max_frequency: float = Field(default=0.15, ge=0, le=1)
-    """Maximum width of a masked band, as a share of the mel bands."""
+    """Maximum width of a masked band, as a fraction of the mel bands."""
     max_time: float = Field(default=0.3, ge=0, le=1)
-    """Maximum length of a masked span, as a share of the window."""
+    """Maximum length of a masked span, as a fraction of the window."""
     loaders: int = Field(default=0, ge=0)
     """Processes that read clips, for each training process. With 0 it reads them itself."""
 
@@ -250,11 +244,7 @@ def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT
 
 
 def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:
-    """Read settings from a YAML file.
-
-    Args:
-        key: name of a single setting whose value is the whole file, or empty.
-    """
+    """Read settings from a YAML file. With ``key``, the whole file is the value of that one setting."""
     try:
         content = read_yaml(path)
         return settings_from({key: content} if key else content, model)

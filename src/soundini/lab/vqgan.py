@@ -89,10 +89,7 @@ def begin_as_averages(vqgan: VQGAN, crops: Tensor, seed: int = 0) -> None:
 
 
 def _latents_as_components(vqgan: VQGAN, crops: Tensor) -> None:
-    """Set the last layer of the encoder by principal components.
-
-    Latents are then centred and scaled components.
-    """
+    """Set the encoder's last layer so that latents are centred and scaled principal components."""
     outputs = vqgan.encoder(crops).movedim(1, -1).flatten(0, -2)
     mean = outputs.mean(0)
     _, singular_values, components = torch.linalg.svd(outputs - mean, full_matrices=False)
@@ -128,7 +125,6 @@ def _rotation(conv: nn.Conv2d, generator: torch.Generator) -> Tensor:
 
 
 def _set(conv: nn.Conv2d, weight: Tensor, bias: Tensor | None = None) -> None:
-    """Set the weights and the bias of a convolution."""
     assert conv.bias is not None
     conv.weight.copy_(weight)
     conv.bias.copy_(torch.zeros(()) if bias is None else bias)
@@ -214,7 +210,6 @@ class AdversarialVQGAN(nn.Module):
 
     @torch.no_grad()
     def count(self, indices: Tensor) -> None:
-        """Update the usage with the indices of a step's codes."""
         uses = torch.bincount(indices.flatten(), minlength=len(self.usage))
         self.usage.lerp_(uses.to(self.usage), 1 - _USAGE_DECAY)
 
@@ -232,11 +227,10 @@ class AdversarialVQGAN(nn.Module):
         return len(dead)
 
     def used(self) -> Tensor:
-        """Compute the share of the codebook that is in use."""
+        """Compute the fraction of the codebook that is in use."""
         return (self.usage >= _MIN_USAGE).float().mean()
 
     def perplexity(self) -> Tensor:
-        """Compute the perplexity of the codes' frequencies."""
         return torch.special.entr(self.usage / self.usage.sum().clamp_min(1)).sum().exp()
 
 
@@ -263,9 +257,9 @@ def train_vqgan(
         rng = np.random.default_rng((recipe.seed, step))
         crops, _ = _crops(images, recipe, recipe.batch, rng)
         with torch.autocast("cpu", torch.bfloat16, enabled=dtype is not None):
-            loss, figures = adversarial_loss(networks, perceptual, crops, recipe, step, rng)
+            loss, metrics = adversarial_loss(networks, perceptual, crops, recipe, step, rng)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=recipe.decay)
-        for event in trainer.learn(step, loss, factor, figures):
+        for event in trainer.learn(step, loss, factor, metrics):
             yield event
             if isinstance(event, CheckpointSaved):
                 yield SamplesReady(step + 1, _samples(trainer.average.vqgan, images, recipe))
@@ -287,7 +281,7 @@ def adversarial_loss(
     weights, and the hinge loss has none in the VQGAN.
 
     Returns:
-        The loss, and its parts and other figures by name.
+        The loss, and its parts and other metrics by name.
     """
     vqgan = networks.vqgan
     discriminator = networks.discriminator
@@ -307,8 +301,8 @@ def adversarial_loss(
     reconstruction = loss = l1 + recipe.perceptual * perceptual_loss + recipe.colour * colour
     if is_quantised:
         loss = loss + recipe.codebook * (codebook + recipe.commitment * commitment)
-    figures = {"l1": l1, "colour": colour, "perceptual": perceptual_loss, "codebook": codebook}
-    figures |= {"used": networks.used(), "perplexity": networks.perplexity()}
+    metrics = {"l1": l1, "colour": colour, "perceptual": perceptual_loss, "codebook": codebook}
+    metrics |= {"used": networks.used(), "perplexity": networks.perplexity()}
     fooled = weight = discriminator_loss = torch.zeros(())
     if step >= recipe.discriminator_from:
         fixed = {name: value.detach() for name, value in discriminator.named_parameters()}
@@ -320,7 +314,7 @@ def adversarial_loss(
         discriminator_loss = hinge(discriminator(crops), discriminator(decoded.detach()))
         loss = loss + weight * fooled + discriminator_loss
     return loss, {
-        **figures,
+        **metrics,
         "fooled": fooled,
         "discriminator": discriminator_loss,
         "lambda": weight,
@@ -338,10 +332,7 @@ def colour_distance(a: Tensor, b: Tensor) -> Tensor:
 
 
 def balance(reconstruction: Tensor, fooled: Tensor, last: Tensor) -> Tensor:
-    """Compute the ratio of two losses' gradients in a layer.
-
-    This is the weight for the second loss.
-    """
+    """Compute the weight of the second loss: the ratio of the two losses' gradients in a layer."""
     norms = [
         torch.autograd.grad(loss, last, retain_graph=True)[0].norm()
         for loss in (reconstruction, fooled)
@@ -383,5 +374,4 @@ class PatchDiscriminator(nn.Module):
 
 
 def hinge(real: Tensor, fake: Tensor) -> Tensor:
-    """Compute the discriminator's hinge loss."""
     return 0.5 * (F.relu(1 - real).mean() + F.relu(1 + fake).mean())

@@ -96,7 +96,6 @@ class ColorTags:
         return ColorTags(LIMITED, BT709, primaries, transfer)
 
     def for_rgb(self) -> ColorTags:
-        """Return these tags for an RGB file."""
         return ColorTags(FULL, 0, self.primaries, self.transfer)
 
 
@@ -234,7 +233,7 @@ class Layout:
     Attributes:
         across: luma columns to a chroma sample.
         down: luma rows to a chroma sample.
-        bits: of a sample.
+        bits: bit depth.
     """
 
     across: int
@@ -243,13 +242,11 @@ class Layout:
 
     @classmethod
     def of(cls, pixel_format: str) -> Layout:
-        """Return the layout of a format that is written."""
         bits = 10 if pixel_format.endswith("10le") else 8
         return cls(1 if "444" in pixel_format else 2, 2 if "420" in pixel_format else 1, bits)
 
     @property
     def dtype(self) -> type[np.uint8] | type[np.uint16]:
-        """Type of the samples."""
         return np.uint8 if self.bits == 8 else np.uint16
 
 
@@ -260,11 +257,7 @@ def planes_of(frame: AvFrame, pixel_format: str) -> tuple[np.ndarray, ...] | Non
         return None
     if name.startswith(("nv", "p0", "yuyv", "uyvy")):
         frame = frame.reformat(format=pixel_format)
-    dtype = Layout.of(pixel_format).dtype
-    return tuple(
-        np.frombuffer(cast("bytes", plane), dtype).reshape(plane.height, -1)[:, : plane.width]
-        for plane in list(frame.planes)[:3]
-    )
+    return _samples_of(frame, Layout.of(pixel_format))
 
 
 def frame_of(planes: tuple[np.ndarray, ...], pixel_format: str) -> AvFrame:
@@ -277,12 +270,11 @@ def frame_of(planes: tuple[np.ndarray, ...], pixel_format: str) -> AvFrame:
 
 
 def _samples_of(frame: AvFrame, layout: Layout) -> tuple[np.ndarray, ...]:
-    """Return the planes of a frame as writable arrays."""
+    """Return writable views of a frame's luma and chroma planes."""
+    dtype = layout.dtype
     return tuple(
-        np.frombuffer(cast("bytes", plane), layout.dtype).reshape(plane.height, -1)[
-            :, : plane.width
-        ]
-        for plane in frame.planes
+        np.frombuffer(cast("bytes", plane), dtype).reshape(plane.height, -1)[:, : plane.width]
+        for plane in frame.planes[:3]
     )
 
 

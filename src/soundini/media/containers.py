@@ -10,7 +10,7 @@ from soundini.media.file_cache import once_per_file
 ByteOrder = Literal["little", "big"]
 
 MAX_PARTS = 100_000
-"""Parts of a container that are examined at most."""
+"""Boxes or chunks of a container that are examined at most."""
 UNKNOWN = 0x7F000000
 """32-bit lengths from here on are placeholders, written by programs that write to a pipe."""
 BLOCK = 1 << 20
@@ -22,7 +22,7 @@ BROADCAST = "mpegts"
 _LARGE = 0x3B000000
 _FEW = 8
 """A length of at least ``_LARGE`` is a placeholder too if the file has less than one in ``_FEW`` of its bytes."""
-_ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"moof", b"sidx")
+ISO_BOXES = (b"ftyp", b"moov", b"mdat", b"free", b"skip", b"wide", b"styp", b"moof", b"sidx")
 _EBML = b"\x1a\x45\xdf\xa3"
 _SEGMENT = 0x18538067
 _MAX_HEADER_BYTES = 1 << 26
@@ -45,7 +45,6 @@ _PICTURES = range(0xE0, 0xF0)
 
 
 def read_at(path: Path, at: int, count: int) -> bytes:
-    """Read some bytes of a file from a position. There are fewer at its end."""
     with path.open("rb") as file:
         file.seek(at)
         return file.read(count)
@@ -53,8 +52,7 @@ def read_at(path: Path, at: int, count: int) -> bytes:
 
 @once_per_file(_LISTS)
 def marks(path: Path, mark: bytes) -> tuple[int, ...]:
-    """Find all positions of a byte string in a file."""
-    places: list[int] = []
+    offsets: list[int] = []
     with path.open("rb") as file:
         before = b""
         at = 0
@@ -62,11 +60,11 @@ def marks(path: Path, mark: bytes) -> tuple[int, ...]:
             data = before + block
             found = data.find(mark)
             while found >= 0:
-                places.append(at - len(before) + found)
+                offsets.append(at - len(before) + found)
                 found = data.find(mark, found + 1)
             before = data[1 - len(mark) :]
             at += len(block)
-    return tuple(places)
+    return tuple(offsets)
 
 
 @once_per_file(_LISTS)
@@ -92,7 +90,7 @@ def _chunks(path: Path, order: ByteOrder) -> Iterator[tuple[bytes, int, int]]:
 
 
 def chunk(path: Path, name: bytes, order: ByteOrder) -> tuple[int, int] | None:
-    """Return the position of a chunk's content and its stated length, or None if it is not found."""
+    """Return the position of a chunk's content and its stated length."""
     return next(((at, length) for kind, at, length in chunks(path, order) if kind == name), None)
 
 
@@ -141,7 +139,7 @@ def is_cut_off(path: Path) -> bool:
     """
     size = path.stat().st_size
     head = read_at(path, 0, 12)
-    if head[4:8] in _ISO_BOXES:
+    if head[4:8] in ISO_BOXES:
         named = takewhile(lambda box: box[0].isalnum(), boxes(path))  # what follows is not a box
         return any(at + length > size for _, at, length in named)
     if head[:4] in (b"RIFF", b"FORM"):
@@ -149,8 +147,8 @@ def is_cut_off(path: Path) -> bool:
     return head[:4] == _EBML and _matroska_end(path) > size
 
 
-def riff_share(path: Path) -> float:
-    """Return the share of the stated samples that a WAV file holds, or 1 if it states no number.
+def riff_fraction(path: Path) -> float:
+    """Return the fraction of the stated samples that a WAV file holds, or 1 if it states no number.
 
     FFmpeg does not notice missing samples.
     """
@@ -208,9 +206,9 @@ def table_before(path: Path, position: int) -> int:
     data = read_at(path, first, position - first + 3)
     last = max(0, len(data) - 3)
     for size in _SIZES:
-        places = range(last, -1, -size)
-        if all(data[at] == SYNC for at in places[:_SYNCS]):
-            table = (at for at in places if data[at] == SYNC and _stream(data, at) == 0)
+        offsets = range(last, -1, -size)
+        if all(data[at] == SYNC for at in offsets[:_SYNCS]):
+            table = (at for at in offsets if data[at] == SYNC and _stream(data, at) == 0)
             return first + next(table, last)
     return position
 

@@ -27,7 +27,6 @@ class Limit:
 
     @property
     def value(self) -> float:
-        """The current limit, from the environment or the default."""
         text = os.environ.get(self.variable, "")
         try:
             value = float(text) if text else self.default
@@ -65,6 +64,21 @@ IDLE_SECONDS = Limit("SOUNDINI_MAX_IDLE_SECONDS", 60, "seconds")
 """Seconds of reading a file without decoding a picture or a sound."""
 
 
+def check_frame_number(path: Path, number: int) -> None:
+    if number >= FRAMES.value:
+        raise FRAMES.exceeded(path, Message("has a frame number {frame}", {"frame": number}))
+
+
+def check_largest_size(path: Path, width: int, height: int) -> None:
+    if max(width, height) > MAX_SIDE or width * height > MAX_PIXELS:
+        raise MediaError(
+            "{file}: is {width}x{height} pixels; the largest size is 8192x4320, so scale it down first",
+            file=path,
+            width=width,
+            height=height,
+        )
+
+
 class IdleTimeout:
     """Stops reading a file if nothing was decoded for too long, for example in gigabytes without a picture."""
 
@@ -74,11 +88,9 @@ class IdleTimeout:
         self._since = time.monotonic()
 
     def renew(self) -> None:
-        """Restart the time because something was decoded."""
         self._since = time.monotonic()
 
     def check(self) -> None:
-        """Refuse the file if nothing was decoded for too long."""
         if time.monotonic() - self._since > self._most:
             what = Message("nothing could be decoded from it for too long")
             raise IDLE_SECONDS.exceeded(self._path, what)

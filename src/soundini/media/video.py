@@ -25,16 +25,10 @@ from soundini.errors import MediaError, Message
 from soundini.media.color import ColorConverter, planes_of
 from soundini.media.containers import is_cut_off
 from soundini.media.hdr import SdrConverter
-from soundini.media.limits import FRAMES, VIDEO_SECONDS, IdleTimeout
+from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
 from soundini.media.opening import frames_of, open_input, packets_of, reason
 from soundini.media.packets import RESTART, Entry, find_entry, frame_ticks
-from soundini.media.video_info import (
-    Filters,
-    VideoInfo,
-    read_info,
-    stream_duration,
-    video_stream,
-)
+from soundini.media.video_info import Filters, VideoInfo, read_info, stream_duration, video_stream
 
 _MIN_SKIPPED_FRAMES = 24
 """Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
@@ -52,7 +46,7 @@ _USUAL_RATES = (
 )
 """Frames a second that editing programs support."""
 _SAME_RATE = 0.01
-"""Share by which a measured rate may differ from one of these."""
+"""Fraction by which a measured rate may differ from one of these."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -310,8 +304,8 @@ class Video:
 
     def _own_duration(self, frame: AvFrame) -> Fraction:
         """Return a frame's duration in seconds, as the file states it or by the frame rate."""
-        said = frame.duration * Fraction(frame.time_base or self.info.time_base)
-        return said or 1 / self.info.frame_rate
+        stated = frame.duration * Fraction(frame.time_base or self.info.time_base)
+        return stated or 1 / self.info.frame_rate
 
     def _decoded(
         self, container: InputContainer, stream: VideoStream, entry: Entry | None
@@ -381,9 +375,7 @@ class Video:
                 down=frame.height,
                 frame=number,
             )
-        if number >= FRAMES.value:
-            what = Message("has a frame number {frame}", {"frame": number})
-            raise FRAMES.exceeded(info.path, what)
+        check_frame_number(info.path, number)
         seconds = float((self._time(frame) or info.start_time) - info.start_time)
         if seconds > VIDEO_SECONDS.value:
             what = Message(
@@ -430,12 +422,11 @@ def _nearest_rate(step: Fraction) -> Fraction:
 
 def _decoder_threads(info: VideoInfo) -> int:
     """Return the number of threads that decode. Each of them holds pictures, which have 12 MB or more in 4K."""
-    # OpenCV's number respects a container's quota, and the share of a cluster's worker.
+    # OpenCV's number respects a container's quota, and the cores of a cluster's worker.
     return max(1, min(cv2.getNumThreads(), _MAX_DECODED_PIXELS // (info.width * info.height)))
 
 
 def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    """Return a function that crops hidden margins from decoded frames."""
     if info.hidden is None:
         return lambda frame: frame
     left, top, right, bottom = info.hidden
@@ -443,7 +434,6 @@ def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
 
 
 def _sdr_converter(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:
-    """Return a function that converts decoded frames of HDR video and returns other frames unchanged."""
     return SdrConverter(info.hdr) if info.hdr is not None else lambda frame: frame
 
 

@@ -131,7 +131,7 @@ class VideoWriter:
                 format="mp4",
                 options={"movflags": "+faststart", "fflags": "+bitexact"},
             )
-            about = {name: said for name, said in like.about if name != "timecode"}
+            about = {name: value for name, value in like.about if name != "timecode"}
             self._container.metadata.update(about | timecode_of(like, start))
             self._stream = self._add_video(crf, preset)
             source = None if audio_source is None else Path(audio_source)
@@ -235,7 +235,6 @@ class VideoWriter:
             self._abandon()
 
     def _abandon(self) -> None:
-        """Close and remove an unfinished file."""
         self._encoder.shutdown(cancel_futures=True)
         if self._sound is not None:
             self._sound.close()
@@ -273,7 +272,6 @@ class VideoWriter:
 def prepare(
     context: VideoCodecContext, like: PictureFormat, pixel_format: str, tags: ColorTags
 ) -> None:
-    """Set the size, times and colours of an encoder."""
     context.width = like.width
     context.height = like.height
     context.pix_fmt = pixel_format

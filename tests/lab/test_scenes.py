@@ -5,12 +5,14 @@ from importlib import resources
 import cv2
 import numpy as np
 import pytest
+import torch
+import torch.nn.functional as F
 
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.lab.scenes import UNKNOWN, LabelledScenes
+from soundini.lab.scenes import UNKNOWN, LabelledScenes, SceneNetwork
 from soundini.parsing.layers import PARTS
-from soundini.parsing.parser import SceneNetwork, SceneParser
+from soundini.parsing.parser import CERTAINTY, SceneParser, embedded_parser
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
 
@@ -73,3 +75,14 @@ def test_training_can_start_from_a_parser(data, tmp_path):
     command = ["train", "scene-parser", str(data), "--run", str(tmp_path / "run"), *settings]
     assert main([*command, "--start", str(shipped), "-o", str(tmp_path)]) == 0
     assert SceneNetwork.load(tmp_path).last.weight.equal(SceneNetwork.load(shipped).last.weight)
+
+
+@torch.no_grad()
+def test_the_parser_computes_what_the_trained_network_does():
+    network = SceneNetwork.load(resources.files("soundini.packs") / "embedded" / "scene").eval()
+    rng = np.random.default_rng(0)
+    for size in ((384, 224), (64, 1280), (1280, 64), (288, 288)):
+        picture = cv2.resize(rng.integers(0, 256, (9, 9, 3), np.uint8), size)
+        logits = network(torch.from_numpy(picture).permute(2, 0, 1)[None] / 127.5 - 1)
+        expected = F.interpolate(CERTAINTY * logits, scale_factor=2.0, mode="bilinear").softmax(1)
+        np.testing.assert_allclose(embedded_parser().parse_resized(picture), expected[0], atol=1e-4)

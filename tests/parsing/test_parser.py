@@ -1,10 +1,12 @@
 """The scene parser on pictures of any size and along a clip."""
 
+from concurrent.futures import ThreadPoolExecutor
+from importlib import resources
+
 import cv2
 import numpy as np
 import pytest
-import torch
-from safetensors.torch import save_file
+from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
 from soundini.parsing.layers import PARTS, Layers
@@ -22,10 +24,45 @@ def test_shares_of_a_place_sum_to_one_and_layers_have_the_pictures_size(size):
     assert sky.min() >= 0
 
 
-def test_weights_of_another_network_are_refused(tmp_path):
-    save_file({"weight": torch.zeros(1)}, tmp_path / WEIGHTS_FILE)
-    with pytest.raises(ModelError, match="the weights of this version's scene parser"):
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"last.weight": None},
+        {"last.weight": np.zeros((3, 64, 1, 1)), "last.bias": np.zeros(3)},
+        {"last.bias": np.full(10, np.nan)},
+        {"skips.0.weight": np.zeros((64, 25, 1, 1))},
+        {"skips.0.weight": np.zeros((8, 24, 1, 1)), "skips.0.bias": np.zeros(8)},
+        {"backbone.conv_stem.weight": np.zeros(())},
+    ],
+)
+def test_weights_of_another_network_are_refused(tmp_path, change):
+    shipped = resources.files("soundini.packs") / "embedded" / "scene" / WEIGHTS_FILE
+    weights = {name: v for name, v in (load_file(shipped) | change).items() if v is not None}
+    save_file(weights, tmp_path / WEIGHTS_FILE)
+    with pytest.raises(ModelError, match="the scene parser") as caught:
         SceneParser.load(tmp_path)
+    assert "\n" not in str(caught.value)
+
+
+def test_threads_share_a_parser():
+    rng = np.random.default_rng(0)
+    pictures = [rng.integers(0, 256, (40 + 20 * n, 90, 3), np.uint8) for n in range(4)]
+    parser = embedded_parser()
+    with ThreadPoolExecutor(4) as pool:
+        results = list(pool.map(parser, pictures))
+    assert all(map(np.array_equal, results, map(parser, pictures)))
+
+
+def test_the_number_of_opencv_threads_changes_no_bit():
+    before = cv2.getNumThreads()
+    results = []
+    try:
+        for threads in (1, 2, 5):
+            cv2.setNumThreads(threads)
+            results.append(embedded_parser()(meadow(120)).tobytes())
+    finally:
+        cv2.setNumThreads(before)
+    assert len(set(results)) == 1
 
 
 def meadow(horizon):

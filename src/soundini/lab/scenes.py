@@ -8,17 +8,20 @@ import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor
+from torch import Tensor, nn
 
 from soundini.errors import MediaError
 from soundini.lab.loop import Trainer, TrainEvent, adamw, lr_factor
 from soundini.lab.recipes import SceneRecipe
 from soundini.parsing.layers import PARTS
-from soundini.parsing.parser import SceneNetwork
-from soundini.perceptual.distances import imagenet_classifier
+from soundini.parsing.parser import WEIGHTS_FILE
+from soundini.perceptual.distances import SCALE_CHANNELS, EfficientNetFeatures, imagenet_classifier
+from soundini.state_files import load_weights, naming, read_state
 
 UNKNOWN = 255
 """Label of pixels with unknown content."""
+
+DECODER_CHANNELS = 64
 
 _LABELS_SUFFIX = "_labels.png"
 _FROZEN_STAGES = 3
@@ -29,6 +32,62 @@ _FIGURE_PARTS = [PARTS.index(part) for part in ("person", "animal", "vehicle")]
 _MIN_FIGURE_PIXELS = 4000
 _PASTED_SIDE = (0.15, 0.8)
 """Range of the longer side of a pasted figure, as a share of the crop's."""
+
+
+class SceneNetwork(nn.Module):
+    """The network of :class:`soundini.parsing.parser.SceneParser`, for training.
+
+    The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
+    each pixel the context of the scene.
+
+    Args:
+        parts: number of classes.
+
+    Shape:
+        - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
+        - output: ``[B, parts, H/4, W/4]``
+    """
+
+    def __init__(self, parts: int) -> None:
+        super().__init__()
+        self.backbone = EfficientNetFeatures()
+        _, *skips, deepest = SCALE_CHANNELS
+        self.top = _normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
+        self.context = nn.Conv2d(deepest, DECODER_CHANNELS, 1)
+        self.skips = nn.ModuleList(nn.Conv2d(skip, DECODER_CHANNELS, 1) for skip in skips)
+        self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS) for _ in skips)
+        self.last = nn.Conv2d(DECODER_CHANNELS, parts, 1)
+
+    @classmethod
+    def load(cls, folder: Path) -> "SceneNetwork":
+        """Load the weights in a folder with ``scene.safetensors``."""
+        path = folder / WEIGHTS_FILE
+        state = {name: value.float() for name, value in read_state(path).items()}
+        with torch.device("meta"):  # leaves the global random state unchanged
+            network = cls(len(PARTS))
+        with naming(path):
+            load_weights(network, state, "this version's scene parser")
+        return network
+
+    def forward(self, frames: Tensor) -> Tensor:
+        """Compute the logits."""
+        _, *features, deepest = self.backbone(frames)
+        x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
+        for level in reversed(range(len(features))):
+            x = F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
+            x = self.mixes[level](x + self.skips[level](features[level]))
+        return self.last(x)
+
+
+def _separable(width: int) -> nn.Module:
+    depthwise = nn.Conv2d(width, width, 5, padding=2, groups=width, bias=False)
+    return nn.Sequential(_normed(depthwise), _normed(nn.Conv2d(width, width, 1, bias=False)))
+
+
+def _normed(convolution: nn.Conv2d) -> nn.Module:
+    return nn.Sequential(
+        convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
+    )
 
 
 class LabelledScenes:

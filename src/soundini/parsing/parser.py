@@ -9,15 +9,10 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-import torch
-import torch.nn.functional as F
-from torch import Tensor, nn
-from torch.nn.utils.fusion import fuse_conv_bn_eval
 
+from soundini.dnn import Graph, Network, Value, reading_weights, softmax
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
-from soundini.perceptual.distances import SCALE_CHANNELS, EfficientNetFeatures
-from soundini.state_files import load_weights, naming, read_state
 from soundini.threads import one_thread
 
 WEIGHTS_FILE = "scene.safetensors"
@@ -28,85 +23,36 @@ INPUT_PIXELS = 384 * 224
 CERTAINTY = 1.1
 """Factor on the logits that calibrates the probabilities. It was measured on street scenes outside the training data."""
 
-DECODER_CHANNELS = 64
-
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
 
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 
+_STAGES = ((1, 1), (2, 2), (2, 2), (3, 2), (3, 1), (4, 2), (1, 1))
+"""For each stage of EfficientNet-Lite0: its number of blocks, and the stride of the first."""
 
-class SceneNetwork(nn.Module):
-    """A segmentation network.
+_SKIP_STAGES = (1, 2, 4)
+"""The stages whose output the decoder adds, at strides 4, 8 and 16."""
 
-    The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
-    each pixel the context of the scene.
-
-    Args:
-        parts: number of classes.
-
-    Shape:
-        - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
-        - output: ``[B, parts, H/4, W/4]``
-    """
-
-    def __init__(self, parts: int) -> None:
-        super().__init__()
-        self.backbone = EfficientNetFeatures()
-        _, *skips, deepest = SCALE_CHANNELS
-        self.top = _normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
-        self.context = nn.Conv2d(deepest, DECODER_CHANNELS, 1)
-        self.skips = nn.ModuleList(nn.Conv2d(skip, DECODER_CHANNELS, 1) for skip in skips)
-        self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS) for _ in skips)
-        self.last = nn.Conv2d(DECODER_CHANNELS, parts, 1)
-
-    @classmethod
-    def load(cls, folder: Path) -> "SceneNetwork":
-        """Load the weights in a folder with ``scene.safetensors``."""
-        path = folder / WEIGHTS_FILE
-        state = {name: value.float() for name, value in read_state(path).items()}
-        with torch.device("meta"):  # leaves the global random state unchanged
-            network = cls(len(PARTS))
-        with naming(path):
-            load_weights(network, state, "this version's scene parser")
-        return network
-
-    def forward(self, frames: Tensor) -> Tensor:
-        """Compute the logits."""
-        _, *features, deepest = self.backbone(frames)
-        x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
-        for level in reversed(range(len(features))):
-            x = F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
-            x = self.mixes[level](x + self.skips[level](features[level]))
-        return self.last(x)
-
-
-def _separable(width: int) -> nn.Module:
-    depthwise = nn.Conv2d(width, width, 5, padding=2, groups=width, bias=False)
-    return nn.Sequential(_normed(depthwise), _normed(nn.Conv2d(width, width, 1, bias=False)))
-
-
-def _normed(convolution: nn.Conv2d) -> nn.Module:
-    return nn.Sequential(
-        convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
-    )
+_BACKBONE_EPS = 1e-3
 
 
 class SceneParser:
-    """Segments single frames."""
+    """Segments single frames. Its network is trained as :class:`soundini.lab.scenes.SceneNetwork`."""
 
-    def __init__(self, network: SceneNetwork) -> None:
-        # convolutions take half the time in this memory format
-        network = network.eval().requires_grad_(False)
-        self._network = network.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
+    def __init__(self, network: Network) -> None:
+        self._network = network
 
     @classmethod
     def load(cls, folder: Path) -> "SceneParser":
         """Load a parser from a folder with ``scene.safetensors``."""
-        network = SceneNetwork.load(folder)
-        _fold_norms(network.eval())
-        return cls(network)
+        with reading_weights(folder / WEIGHTS_FILE, "the scene parser") as weights:
+            graph = Graph(weights, channels=3)
+            logits = _decoder(graph, _backbone(graph))
+            if logits.channels != len(PARTS):
+                raise ValueError(f"it does not have {len(PARTS)} classes")
+        return cls(Network(graph, graph.upsample(logits)))
 
     def __call__(self, picture: np.ndarray) -> np.ndarray:
         """Return the probability of each part at each place.
@@ -118,33 +64,68 @@ class SceneParser:
         """
         return self.parse_resized(shrink(picture, _input_size(picture)))
 
-    @torch.no_grad()
     def parse_resized(self, picture: np.ndarray) -> np.ndarray:
         """Parse a picture that has the size of the network's input."""
-        frame = torch.from_numpy(picture).permute(2, 0, 1)[None]
-        frame = (frame.float() / 127.5 - 1).contiguous(memory_format=torch.channels_last)
-        logits = F.interpolate(CERTAINTY * self._network(frame), scale_factor=2.0, mode="bilinear")
-        return logits[0].softmax(0).contiguous().numpy()
+        frame = picture.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
+        return softmax(CERTAINTY * self._network(frame), 0)
+
+
+def _backbone(graph: Graph) -> list[Value]:
+    """Add EfficientNet-Lite0, and return the output of each stage."""
+    stem = _normed(graph, graph.input, "backbone.conv_stem", "backbone.bn1", stride=2)
+    x = graph.relu6(stem)
+    outputs = []
+    for stage, (blocks, stride) in enumerate(_STAGES):
+        for block in range(blocks):
+            name = f"backbone.blocks.{stage}.{block}"
+            layers = ("conv_pw", "conv_dw", "conv_pwl") if stage else ("conv_dw", "conv_pw")
+            y = x
+            for number, layer in enumerate(layers, 1):
+                step = stride if layer == "conv_dw" and block == 0 else 1
+                y = _normed(graph, y, f"{name}.{layer}", f"{name}.bn{number}", stride=step)
+                if number < len(layers):
+                    y = graph.relu6(y)
+            x = graph.add(y, x) if block else y
+        outputs.append(x)
+    return outputs
+
+
+def _normed(graph: Graph, x: Value, name: str, norm: str, stride: int) -> Value:
+    """Add a convolution of the backbone, with TensorFlow's ``SAME`` padding for even sides."""
+    *_, side = graph.weights[f"{name}.weight"].shape
+    before = (side - stride) // 2
+    after = side - stride - before
+    return graph.conv(
+        x,
+        name,
+        stride=(stride, stride),
+        pads=(before, before, after, after),
+        depthwise=name.endswith("conv_dw"),
+        norm=norm,
+        eps=_BACKBONE_EPS,
+    )
+
+
+def _decoder(graph: Graph, stages: list[Value]) -> Value:
+    """Add up the stages from coarse to fine, and return logits at stride 4."""
+    top = graph.relu(graph.conv(stages[-1], "top.0", norm="top.1"))
+    x = graph.add(top, graph.conv(graph.mean(stages[-1]), "context"))
+    for level, stage in reversed(list(enumerate(_SKIP_STAGES))):
+        x = graph.add(graph.upsample(x), graph.conv(stages[stage], f"skips.{level}"))
+        mix = f"mixes.{level}"
+        x = graph.relu(graph.conv(x, f"{mix}.0.0", norm=f"{mix}.0.1", depthwise=True))
+        x = graph.relu(graph.conv(x, f"{mix}.1.0", norm=f"{mix}.1.1"))
+    return graph.conv(x, "last")
 
 
 def _input_size(picture: np.ndarray) -> tuple[int, int]:
-    """Return the width and height of the network's input."""
+    """Return the width and height of the network's input, which are multiples of its coarsest stride.
+
+    Each is at least two strides, because OpenCV 4 miscalculates feature maps with a side of one pixel.
+    """
     height, width = picture.shape[:2]
     scale = sqrt(INPUT_PIXELS / (height * width)) / 32
-    return max(1, round(width * scale)) * 32, max(1, round(height * scale)) * 32
-
-
-def _fold_norms(module: nn.Module) -> None:
-    """Fuse batch norms with convolutions, which saves a sixth of the time."""
-    previous = None
-    previous_name = ""
-    for name, child in list(module.named_children()):
-        if isinstance(previous, nn.Conv2d) and isinstance(child, nn.BatchNorm2d):
-            setattr(module, previous_name, fuse_conv_bn_eval(previous, child))
-            setattr(module, name, nn.Identity())
-        _fold_norms(child)
-        previous = child
-        previous_name = name
+    return max(2, round(width * scale)) * 32, max(2, round(height * scale)) * 32
 
 
 @lru_cache(maxsize=1)
@@ -178,7 +159,7 @@ class _Frame:
 def _parse_once(pixels: bytes, shape: tuple[int, ...]) -> np.ndarray:
     """Parse a picture and remember the result, because the next window starts from the same keyframe."""
     picture = np.frombuffer(pixels, np.uint8).reshape(shape)
-    shares = embedded_parser().parse_resized(picture.copy())
+    shares = embedded_parser().parse_resized(picture)
     shares.setflags(write=False)
     return shares
 

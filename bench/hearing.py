@@ -18,15 +18,14 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.pooling import STRIDE
 from soundini.joint.embedded import EmbeddedJointSpace
-from soundini.joint.listening import STRIDE
 from soundini.joint.spectrogram import mel_power
-from soundini.kinds import NO_EFFECT
 from soundini.lab.data import CLASSES
 from soundini.lab.metrics import Confusion
 from soundini.lab.recordings import Recording, coloured_noise, load_recordings
 from soundini.lab.report import markdown_table
-from soundini.lab.sound_tower import listen_to
 from soundini.media.sound import load_sound, resample
 from soundini.packs.pack import embedded_folder
 
@@ -96,8 +95,7 @@ def hear_held_out(
     Args:
         speech: mel power of recordings of speech, ``[n_mels, columns]`` each.
     """
-    steps = listen_to(joint, recordings)
-    shares = torch.stack([joint.step_shares(each).mean(0)[ORDER] for each in steps])
+    shares = torch.stack([shares_of(joint, recording.power) for recording in recordings])
     rng = np.random.default_rng(0)
     turns = {
         pair: [turn_of(joint, one, two, pair) for one, two in pairs(recordings, pair, rng)]
@@ -126,10 +124,14 @@ def hear_held_out(
     return Heard(kinds, also, shares, turns, mixtures, noises, alone, through)
 
 
+def step_shares(joint: EmbeddedJointSpace, power: Tensor) -> Tensor:
+    """Compute the probability of each class at every step, in the order of ``CLASSES``."""
+    return torch.from_numpy(joint.listener.step_shares(joint.listen(power))[:, ORDER])
+
+
 def shares_of(joint: EmbeddedJointSpace, power: Tensor) -> Tensor:
     """Compute the probability of each class for a whole sound, in the order of ``CLASSES``."""
-    with torch.no_grad():
-        return joint.step_shares(joint.listen(power)).mean(0)[ORDER]
+    return step_shares(joint, power).mean(0)
 
 
 def talked_over(power: Tensor, speech: Tensor) -> Tensor:
@@ -170,34 +172,29 @@ def pairs(
     return found
 
 
-@torch.no_grad()
 def turn_of(joint: EmbeddedJointSpace, one: Tensor, two: Tensor, names: tuple[str, str]) -> float:
     """Seconds by which the turn is heard late; NaN where either half is heard as more of the other class, or turns twice."""
-    steps = joint.listen(torch.cat([one, two], 1))
-    first, second = (sorted(CLASSES).index(name) for name in names)
-    shares = joint.step_shares(steps)
+    first, second = (CLASSES.index(name) for name in names)
+    shares = step_shares(joint, torch.cat([one, two], 1))
     later = shares[:, second] > shares[:, first]
     changes = [i for i, (a, b) in enumerate(pairwise(later.tolist()), 1) if a != b]
     if later[0] or not later[-1] or len(changes) != 1:
         return float("nan")
-    return (changes[0] - COLUMNS // STRIDE) * joint.step_seconds
+    return (changes[0] - COLUMNS // STRIDE) * joint.listener.step_seconds
 
 
-@torch.no_grad()
 def both(joint: EmbeddedJointSpace, one: Tensor, two: Tensor, names: tuple[str, str]) -> bool:
     """Whether the two classes of a mixture at one level are the likeliest."""
-    steps = joint.listen((one + two) / 2)
-    shares = joint.step_shares(steps).mean(0)
-    return set(shares.topk(2).indices.tolist()) == {sorted(CLASSES).index(name) for name in names}
+    shares = shares_of(joint, (one + two) / 2)
+    return set(shares.topk(2).indices.tolist()) == {CLASSES.index(name) for name in names}
 
 
-@torch.no_grad()
 def none_of_noise(joint: EmbeddedJointSpace, fall_db: float, rng: np.random.Generator) -> float:
     """Probability of "none" in five seconds of steady noise."""
     rate = joint.sample_rate
     samples = torch.from_numpy(coloured_noise(5 * rate, rate, fall_db, rng)).float()
-    shares = joint.step_shares(joint.listen(mel_power(samples, joint.mel))).mean(0)
-    return float(shares[joint.sound_classes.index(NO_EFFECT)])
+    shares = shares_of(joint, mel_power(samples, joint.mel))
+    return float(shares[CLASSES.index(NO_EFFECT)])
 
 
 def report(heard: Heard, groups: int) -> str:

@@ -26,11 +26,11 @@ import torch.nn.functional as F
 from PIL import Image, ImageOps
 from torch import Tensor
 
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.pooling import pool_steps
 from soundini.joint.embedded import EmbeddedJointSpace
-from soundini.joint.listening import pool_steps
 from soundini.joint.own_encoder import OwnSoundEncoder
 from soundini.joint.paper import ClipTowers
-from soundini.kinds import NO_EFFECT
 from soundini.lab.data import CLASSES, read_manifest
 from soundini.lab.evaluation import joint_of
 from soundini.lab.loop import write_tensors
@@ -197,8 +197,8 @@ def parts_of(
 ) -> Parts:
     """Compute the features of recordings whose scene is known."""
     rng = np.random.default_rng(0)
-    shortest = round(SHORTEST_SECONDS / joint.step_seconds)
-    longest = round(joint.window_seconds / joint.step_seconds)
+    shortest = round(SHORTEST_SECONDS / joint.listener.step_seconds)
+    longest = round(joint.window_seconds / joint.listener.step_seconds)
     members = Counter((recording.kind, recording.group) for recording in recordings)
     features, scenes, numbers, weights = [], [], [], []
     for number, recording in enumerate(recordings):
@@ -212,7 +212,7 @@ def parts_of(
         firsts = [(len(steps) - most) // 2]
         firsts += [int(rng.integers(len(steps) - length + 1)) for length in lengths[1:]]
         for first, length in zip(firsts, lengths, strict=True):
-            features.append(pool_steps(steps.part(first, first + length)))
+            features.append(torch.from_numpy(pool_steps(steps.part(first, first + length))))
             scenes.append(scene)
             numbers.append(number)
             weights.append(members[recording.kind, recording.group] ** -0.5)

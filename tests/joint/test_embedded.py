@@ -8,21 +8,22 @@ from safetensors.torch import save_file
 
 from soundini.demo.sounds import bubbles, crackle
 from soundini.errors import ModelError
+from soundini.hearing.listener import embedded_listener
+from soundini.hearing.pooling import Steps, pool_steps
 from soundini.joint.embedded import (
     EmbeddedJointSpace,
     ImageTower,
-    ResidualSoundNetwork,
     SoundHead,
     SoundNetwork,
-    log_power,
 )
+from soundini.joint.listening import pool_features
 from soundini.joint.protocol import (
     JointSpace,
     KnowsSoundClasses,
     KnowsTypicalSounds,
     NamesSounds,
 )
-from soundini.joint.spectrogram import mel_power
+from soundini.joint.spectrogram import log_power, mel_power
 from soundini.media.sound import resample
 from soundini.packs.pack import embedded_folder
 
@@ -99,33 +100,31 @@ def test_shares_are_embedded_so_that_they_are_named_again(joint):
     torch.testing.assert_close(named, shares, atol=3e-3, rtol=0)
 
 
-def test_a_turn_is_heard_within_half_a_second(joint):
-    """A crackle, then bubbles: before the turn and after it, each is what it is alone."""
-    seconds = 5.0
-    fire = resample(crackle(seconds), joint.sample_rate).samples[0]
-    water = resample(bubbles(seconds), joint.sample_rate).samples[0]
-    waveform = torch.from_numpy(np.concatenate([fire, water]))
-    times = torch.arange(0.1, 2 * seconds, 0.05)
-    named = [max(row, key=row.get) for row in joint.name_sounds(joint.embed_sound(waveform, times))]
-    first, second = named[10], named[-10]
-    assert (first, second) == ("fire", "underwater")
-    for time, name in zip(times.tolist(), named, strict=True):
-        if abs(time - seconds) > 0.5:
-            assert name == (first if time < seconds else second), (time, name)
+@pytest.mark.parametrize("seconds", [0.001, 0.3, 14.0])
+@pytest.mark.parametrize("window_seconds", [None, 2.0])
+def test_the_listener_without_torch_computes_what_the_sound_tower_does(
+    joint, seconds, window_seconds
+):
+    sounds = [resample(make(14.0), joint.sample_rate).samples[0] for make in (crackle, bubbles)]
+    waveform = np.concatenate([sound[: int(seconds * joint.sample_rate)] for sound in sounds])
+    times = np.linspace(-1, 2 * seconds + 1, 200)
+    assert embedded_listener().classes == joint.sound_classes
+    np.testing.assert_allclose(
+        embedded_listener()(waveform, times, window_seconds),
+        joint.listener(waveform, times, window_seconds),
+        atol=1e-4,
+    )
 
 
-@torch.no_grad()
-def test_a_long_sound_is_processed_in_parts_that_fit_together():
-    """Features at the borders of the parts are those of the whole."""
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(0)
-        network = ResidualSoundNetwork()
-    head = SoundHead(2, network.width)
-    directions = {"a": torch.eye(16)[0], "b": torch.eye(16)[1]}
-    joint = EmbeddedJointSpace(ImageTower(16), network, head, prototypes=directions)
-    power = torch.rand(96, 2096, generator=torch.Generator().manual_seed(0))
-    whole = network(log_power(power).T[None])[0]
-    torch.testing.assert_close(joint.listen(power).features, whole, atol=1e-5, rtol=1e-4)
+def test_training_pools_features_as_inference_does():
+    random = torch.Generator().manual_seed(0)
+    features = torch.rand(3, 5, 13, generator=random, requires_grad=True)
+    power = torch.rand(3, 96, 100, generator=random)
+    pooled = pool_features(features, power)
+    expected = pool_steps(Steps.of(features.detach().numpy(), power.numpy()))
+    np.testing.assert_allclose(pooled.detach(), expected, atol=1e-6)
+    pooled.sum().backward()
+    assert features.grad.abs().min() > 0
 
 
 def test_joint_space_that_release_0_2_trained(tmp_path):

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
 from soundini.lab.data import CLASSES
 from soundini.lab.probe import Probe, fit_probe
 from soundini.lab.recordings import (

@@ -5,8 +5,9 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini.joint.spectrogram import MelConfig, mel_power
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import MelConfig
+from soundini.joint.spectrogram import mel_power
 from soundini.lab.data import CLASSES
 from soundini.lab.recordings import (
     Recording,

@@ -11,8 +11,8 @@ from torch import nn
 
 from soundini.cli import main
 from soundini.errors import ModelError
+from soundini.hearing.listener import NO_EFFECT
 from soundini.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
-from soundini.kinds import NO_EFFECT
 from soundini.lab.data import CLASSES
 from soundini.lab.joint import Attacks, attack, face_directions, fit_image_head
 from soundini.lab.photographs import LabelledImages
@@ -138,7 +138,7 @@ def test_the_sound_head_tells_the_classes_apart(sounds, hearing):
     """A probe of what a network says names the recordings it was fitted on."""
     recordings = load_recordings(sounds, hearing.mel)
     steps = listen_to(hearing, recordings)
-    shares = torch.stack([hearing.step_shares(each).mean(0) for each in steps])
+    shares = np.stack([hearing.listener.step_shares(each).mean(0) for each in steps])
     named = [hearing.sound_classes[number] for number in shares.argmax(1)]
     right = [name == CLASSES[r.kind] for name, r in zip(named, recordings, strict=True)]
     assert np.mean(right) > 0.9

@@ -10,8 +10,8 @@ from pathlib import Path
 import torch
 
 import media_factory as make
+from soundini.hearing.pooling import STRIDE
 from soundini.joint.embedded import SoundHead
-from soundini.joint.listening import STRIDE
 from soundini.lab.composites import CompositeCrops
 from soundini.lab.data import CLASSES
 from soundini.lab.joint import train_image_tower

@@ -7,21 +7,16 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from safetensors.torch import load_file
 from torch import Tensor, nn
 
-from soundini.joint.listening import (
-    STRIDE,
-    Steps,
-    pool_around,
-    pooled_width,
-    segment_steps,
-    sharpen,
-    smooth,
-)
-from soundini.joint.spectrogram import MelConfig, mel_power, sliding_windows
+from soundini.hearing.listener import CONTEXT_SECONDS, NetworkListener
+from soundini.hearing.mel import MelConfig
+from soundini.hearing.pooling import STRIDE, Steps, pooled_width
+from soundini.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.settings_files import read_json
 from soundini.state_files import loading
 
@@ -168,7 +163,7 @@ class SoundHead(nn.Linear):
         scale: inverse standard deviation of each feature, ``[F]``. A new head has zeros, so that d is 0.
 
     Shape:
-        ``x``: ``[B, F]``, see :func:`soundini.joint.listening.pool_steps`; returns ``[B, classes]``.
+        ``x``: ``[B, F]``, see :func:`soundini.hearing.pooling.pool_steps`; returns ``[B, classes]``.
     """
 
     HIDDEN = 84
@@ -197,12 +192,6 @@ class SoundHead(nn.Linear):
         return 1 + ((x - self.centre) * self.scale).square().mean(-1, keepdim=True)
 
 
-LOG_SCALE = 9.457798957824707
-"""Divisor of the log-mel input: the maximum of log10(10000 S + 1) in aiSFX's training set."""
-
-CONTEXT_SECONDS = 10.0
-"""Maximum length of the sound from which the class of a moment is recognised. It ends where the class changes."""
-
 PROTOTYPES_FILE = "prototypes.safetensors"
 
 TEMPERATURE = 0.1
@@ -214,34 +203,10 @@ MIN_SHARE = 1 / 3000
 With it, |z| in :meth:`EmbeddedJointSpace.embed_shares` stays below 1 for nine classes.
 """
 
-_SHORT_WINDOW_STEPS = 12
-"""Length of the windows that detect a change of class, 2.2 s."""
-
-_CHANGE_PENALTY = 1.0
-"""Log likelihood in nats that a change of class must gain. As the short windows overlap, each counts a twelfth."""
-
-_MAX_SHIFT_STEPS = 6
-"""Limit for moving a change of class to the place where the features change."""
-
-_CROSSFADE_STEPS = 3
-"""Length of the crossfade between two classes, 0.56 s."""
-
-_CHUNK_COLUMNS = 1024
-"""Length of the parts in which the sound network processes a spectrogram."""
-
-_CONTEXT_COLUMNS = 56
-"""Receptive field of a feature on either side, rounded up to whole steps."""
-
-
 _KEY_OF_0_1 = "convs.1.narrow.weight"
 """A weight that only the sound networks of release 0.1.0 have."""
 _KEY_UP_TO_0_2 = "convs.0.weight"
 """A weight that only the sound networks of releases up to 0.2.0 have."""
-
-
-def log_power(power: Tensor) -> Tensor:
-    """Convert mel power to network input: log10(10000 S + 1) / 9.458."""
-    return torch.log10(1e4 * power + 1) / LOG_SCALE
 
 
 class EmbeddedJointSpace(nn.Module):
@@ -252,7 +217,7 @@ class EmbeddedJointSpace(nn.Module):
     Args:
         image_tower: ``[B, 3, S, S]`` -> ``[B, dim]``.
         sound_network: ``[B, time, mel]`` -> ``[B, D, time // 8]``.
-        sound_head: ``[B, F]`` -> ``[B, classes]``. It maps the output of :func:`soundini.joint.listening.pool_steps` to logits
+        sound_head: ``[B, F]`` -> ``[B, classes]``. It maps the output of :func:`soundini.hearing.pooling.pool_steps` to logits
             of the classes, sorted by name.
         prototypes: the direction of each class by its name, at least one. The directions are orthogonal.
 
@@ -280,7 +245,6 @@ class EmbeddedJointSpace(nn.Module):
         self.image_size = image_size
         self.sample_rate = self.mel.sample_rate
         self.window_seconds = CONTEXT_SECONDS
-        self.step_seconds = STRIDE * self.mel.hop_length / self.sample_rate
 
     @classmethod
     def from_folder(cls, folder: Path) -> EmbeddedJointSpace:
@@ -312,7 +276,6 @@ class EmbeddedJointSpace(nn.Module):
         """See :meth:`soundini.joint.protocol.JointSpace.embed_images`."""
         return F.normalize(self.image_tower(images), dim=-1)
 
-    @torch.no_grad()
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
@@ -320,54 +283,28 @@ class EmbeddedJointSpace(nn.Module):
 
         By default, a window ends where the class changes. Windows of another length are not cut.
         """
-        steps = self.listen(mel_power(waveform.to(self.device), self.mel)).to(waveform.device)
-        uncut_seconds = window_seconds if window_seconds != self.window_seconds else None
-        shares = self.step_shares(steps, uncut_seconds)
-        at = (times.to(shares) / self.step_seconds - 0.5).clamp(0, len(steps) - 1)
-        before = at.floor().long()
-        after = (before + 1).clamp(max=len(steps) - 1)
-        mixed = torch.lerp(shares[before], shares[after], (at - before)[:, None])
-        return self.embed_shares(mixed)
+        shares = self.listener(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
+        return self.embed_shares(torch.from_numpy(shares).to(waveform.device))
+
+    @property
+    def listener(self) -> NetworkListener:
+        """The sound tower as a classifier of arrays. Its networks run on their own device."""
+        return NetworkListener(
+            self.sound_classes, self._features, self._logits, self.mel, self.window_seconds
+        )
 
     def listen(self, power: Tensor) -> Steps:
         """Compute the features of a clip from its mel power ``[n_mels, columns]``."""
-        missing = STRIDE - power.shape[1]
-        if missing > 0:
-            power = F.pad(power, (0, missing))
-        columns = log_power(power).T
-        total = len(columns) // STRIDE * STRIDE
-        parts = []
-        for start in range(0, total, _CHUNK_COLUMNS):
-            first = max(0, start - _CONTEXT_COLUMNS)
-            stop = min(total, start + _CHUNK_COLUMNS)
-            features = self.sound_network(columns[None, first : stop + _CONTEXT_COLUMNS])[0]
-            skipped = (start - first) // STRIDE
-            parts.append(features[:, skipped : skipped + (stop - start) // STRIDE])
-        return Steps.of(torch.cat(parts, 1), power)
+        return self.listener.listen(power.numpy(force=True))
 
-    def step_shares(self, steps: Steps, window_seconds: float | None = None) -> Tensor:
-        """Compute the probability of each class at every step.
+    @torch.no_grad()
+    def _features(self, columns: np.ndarray) -> np.ndarray:
+        batch = torch.from_numpy(columns[None]).to(self.device)
+        return self.sound_network(batch)[0].numpy(force=True)
 
-        Short windows find the changes of class. Then every step is classified by its context between two changes.
-
-        Args:
-            window_seconds: length of windows that are not cut, or None for ten seconds that end where the class changes.
-
-        Shape:
-            returns ``[len(steps), classes]``, in the order of :attr:`sound_classes`.
-        """
-        length = max(1, round((window_seconds or self.window_seconds) / self.step_seconds))
-        segments = [0]
-        if window_seconds is None:
-            local = self._classify(pool_around(steps, _SHORT_WINDOW_STEPS)).log_softmax(-1)
-            segments = segment_steps(local / _SHORT_WINDOW_STEPS, _CHANGE_PENALTY)
-            segments = sharpen(steps.features, segments, _MAX_SHIFT_STEPS)
-        shares = self._classify(pool_around(steps, length, segments)).softmax(-1)
-        return smooth(shares, _CROSSFADE_STEPS)
-
-    def _classify(self, pooled: Tensor) -> Tensor:
-        """Apply the head, and return logits on the device of ``pooled``."""
-        return self.sound_head(pooled.to(self.device)).to(pooled.device)
+    @torch.no_grad()
+    def _logits(self, pooled: np.ndarray) -> np.ndarray:
+        return self.sound_head(torch.from_numpy(pooled).to(self.device)).numpy(force=True)
 
     def embed_features(self, features: Tensor) -> Tensor:
         """Embed pooled features: ``[B, F]`` -> ``[B, dim]``."""

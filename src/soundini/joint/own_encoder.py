@@ -8,9 +8,12 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.joint.embedded import CONTEXT_SECONDS, ResidualSoundNetwork, log_power
-from soundini.joint.listening import STRIDE, Steps, pool_steps, pooled_width
-from soundini.joint.spectrogram import FrontEnd, MelConfig, mel_power
+from soundini.hearing.listener import CONTEXT_SECONDS
+from soundini.hearing.mel import MelConfig
+from soundini.hearing.pooling import STRIDE, pooled_width
+from soundini.joint.embedded import ResidualSoundNetwork
+from soundini.joint.listening import pool_features
+from soundini.joint.spectrogram import FrontEnd, log_power, mel_power
 
 MEL = MelConfig()
 _COLUMNS_PER_SECOND = MEL.sample_rate / MEL.hop_length
@@ -63,8 +66,8 @@ class OwnSoundEncoder(nn.Module):
     def forward(self, windows: Tensor) -> Tensor:
         """Embed windows. See the class for shapes."""
         power = F.pad(windows, (0, max(0, STRIDE - windows.shape[-1])))
-        steps = Steps.of(self.network(log_power(power).transpose(1, 2)), power)
-        return self.head(self.standardise(pool_steps(steps)))
+        features = self.network(log_power(power).transpose(1, 2))
+        return self.head(self.standardise(pool_features(features, power)))
 
     def standardise(self, features: Tensor) -> Tensor:
         """Convert pooled features to standard deviations from their mean in training, ``[B, F]``."""

@@ -1,91 +1,22 @@
-"""Mel spectrograms, and sliding windows of them."""
+"""Spectrograms as tensors, and sliding windows of them."""
 
-import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import lru_cache
-from typing import Literal
 
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
-
-@dataclass(frozen=True)
-class MelConfig:
-    """Settings of a mel spectrogram, with the names of librosa.
-
-    Args:
-        norm: ``slaney`` (filters have unit area in Hz), ``sum`` (the weights of a filter add up to 1) or None.
-    """
-
-    sample_rate: int = 44_100
-    n_fft: int = 2048
-    hop_length: int = 1024
-    n_mels: int = 96
-    f_min: float = 0.0
-    f_max: float = 22_050.0
-    scale: Literal["htk", "slaney"] = "htk"
-    norm: Literal["slaney", "sum"] | None = "sum"
-
-
-def _hz_to_mel(f: Tensor, scale: str) -> Tensor:
-    if scale == "htk":
-        return 2595.0 * torch.log10(1.0 + f / 700.0)
-    linear = f / (200.0 / 3)
-    return torch.where(
-        f >= 1000.0, 15.0 + torch.log(f.clamp_min(1e-9) / 1000.0) / (math.log(6.4) / 27.0), linear
-    )
-
-
-def _mel_to_hz(m: Tensor, scale: str) -> Tensor:
-    if scale == "htk":
-        return 700.0 * (10.0 ** (m / 2595.0) - 1.0)
-    return torch.where(
-        m >= 15.0, 1000.0 * torch.exp((m - 15.0) * (math.log(6.4) / 27.0)), m * (200.0 / 3)
-    )
-
-
-@lru_cache(maxsize=8)
-def mel_filterbank(config: MelConfig) -> Tensor:
-    """Make mel filters ``[n_mels, n_fft // 2 + 1]`` like librosa."""
-    frequencies = torch.linspace(0, config.sample_rate / 2, config.n_fft // 2 + 1).double()
-    edges = torch.tensor([config.f_min, config.f_max], dtype=torch.float64)
-    low, high = _hz_to_mel(edges, config.scale).tolist()
-    corners = _mel_to_hz(
-        torch.linspace(low, high, config.n_mels + 2, dtype=torch.float64), config.scale
-    )
-    widths = corners.diff()
-    ramps = corners[:, None] - frequencies[None]
-    rising = -ramps[:-2] / widths[:-1, None]
-    falling = ramps[2:] / widths[1:, None]
-    weights = torch.minimum(rising, falling).clamp_min(0)
-    if config.norm == "slaney":
-        weights = weights * (2.0 / (corners[2:] - corners[:-2]))[:, None]
-    elif config.norm == "sum":
-        weights = F.normalize(weights, p=1, dim=1)
-    return weights.float()
+from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 
 
 def mel_power(waveform: Tensor, config: MelConfig) -> Tensor:
-    """Compute a mel power spectrogram.
+    """Apply :func:`soundini.hearing.mel.mel_spectrogram` to a tensor on any device, without gradients."""
+    return torch.from_numpy(mel_spectrogram(waveform.numpy(force=True), config)).to(waveform.device)
 
-    Frames are centred, and the ends are padded with zeros.
 
-    Shape:
-        ``waveform``: ``[samples]``; returns ``[n_mels, 1 + samples // hop_length]``.
-    """
-    window = torch.hann_window(config.n_fft, device=waveform.device)
-    spectrum = torch.stft(
-        waveform,
-        config.n_fft,
-        config.hop_length,
-        window=window,
-        center=True,
-        pad_mode="constant",
-        return_complex=True,
-    )
-    return mel_filterbank(config).to(waveform.device) @ spectrum.abs().square()
+def log_power(power: Tensor) -> Tensor:
+    """Apply :func:`soundini.hearing.mel.log_mel` to a tensor on any device, without gradients."""
+    return torch.from_numpy(log_mel(power.numpy(force=True))).to(power.device)
 
 
 def sliding_windows(spectrogram: Tensor, centres: Tensor, length: int) -> Tensor:

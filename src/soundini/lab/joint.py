@@ -16,6 +16,7 @@ from soundini.diffusion.sampling import sample
 from soundini.diffusion.schedule import NoiseSchedule, plan_transitions, respace
 from soundini.guidance.compose import GuidedDenoiser, WeightedTerm
 from soundini.guidance.terms import AugmentConfig, RangeGuidance, RegionEmbeddings, SoundGuidance
+from soundini.hearing.listener import NO_EFFECT
 from soundini.joint.embedded import (
     TEMPERATURE,
     EmbeddedJointSpace,
@@ -24,7 +25,6 @@ from soundini.joint.embedded import (
     SoundHead,
     SoundNetwork,
 )
-from soundini.kinds import NO_EFFECT
 from soundini.lab.data import CLASSES, IMAGE_CLASS, IMAGE_WEIGHTS
 from soundini.lab.judge import Judge
 from soundini.lab.loop import Trainer, TrainEvent, Workers, adamw, lr_factor

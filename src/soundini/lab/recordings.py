@@ -13,10 +13,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.joint.embedded import EmbeddedJointSpace, log_power
-from soundini.joint.listening import pool_steps, step_levels
-from soundini.joint.spectrogram import MelConfig, mel_power, sliding_windows
-from soundini.kinds import KINDS, NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import MelConfig
+from soundini.hearing.pooling import pool_steps, step_levels
+from soundini.joint.embedded import EmbeddedJointSpace
+from soundini.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.lab.data import (
     CLASSES,
     SOUND_CLASS,
@@ -207,7 +208,7 @@ _SECOND_CLASSES = {
 """For each label, possible second classes with a regular expression for the name of the recording."""
 
 _RAIN_BAND = 3
-"""Band from 3.3 to 6.4 kHz in :func:`soundini.joint.listening.step_levels`, in which rain is steady and thunder is not."""
+"""Band from 3.3 to 6.4 kHz in :func:`soundini.hearing.pooling.step_levels`, in which rain is steady and thunder is not."""
 
 _RAIN_DB = -46.0
 """Level of the quiet moments in this band, relative to the loudest moment, from which a recording of thunder also has rain.
@@ -240,10 +241,10 @@ def rains_throughout(power: Tensor) -> bool:
 
     If so, the treble stays loud between claps.
     """
-    levels = step_levels(power)
+    levels = step_levels(power.numpy())
     if not levels.shape[-1]:
         return False
-    return bool(torch.quantile(levels[_RAIN_BAND], 0.1) - levels[-1].max() >= _RAIN_DB)
+    return bool(np.quantile(levels[_RAIN_BAND], 0.1) - levels[-1].max() >= _RAIN_DB)
 
 
 _MOMENT_STEPS = 6
@@ -272,7 +273,7 @@ def sound_features(
     Args:
         gains_db: gains at which every recording is used, relative to a peak of 1.
     """
-    length = round(joint.window_seconds / joint.step_seconds)
+    length = round(joint.window_seconds / joint.listener.step_seconds)
     features = []
     moments = []
     for number, recording in enumerate(recordings):
@@ -284,7 +285,7 @@ def sound_features(
                 features.append(pool_steps(steps.part(first, first + length)))
                 moments.append((number, recording.kind, gain_db))
     numbers, kinds, gains = map(torch.tensor, zip(*moments, strict=True))
-    return SoundFeatures(torch.stack(features), targets_of(kinds, gains), numbers)
+    return SoundFeatures(torch.from_numpy(np.stack(features)), targets_of(kinds, gains), numbers)
 
 
 DRAWN_COLUMNS = 216
@@ -309,7 +310,7 @@ TOGETHER = (
     ("sea", "rain"),
     ("sea", "thunderstorm"),
     ("explosion", "fire"),
-    *((name, NO_EFFECT) for name in KINDS),
+    *((name, NO_EFFECT) for name in CLASSES if name != NO_EFFECT),
 )
 """Classes that often occur together. Most films have speech or music over the effects."""
 

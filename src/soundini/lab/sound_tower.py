@@ -16,16 +16,12 @@ from torch import Tensor, nn
 from torch.nn.utils.fusion import fuse_conv_bn_weights
 
 from soundini.errors import ModelError
-from soundini.joint.embedded import (
-    LOG_SCALE,
-    TEMPERATURE,
-    EmbeddedJointSpace,
-    SoundHead,
-    SoundNetwork,
-    log_power,
-)
-from soundini.joint.listening import STRIDE, Steps, pool_steps
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import LOG_SCALE
+from soundini.hearing.pooling import STRIDE, Steps, pool_steps
+from soundini.joint.embedded import TEMPERATURE, EmbeddedJointSpace, SoundHead, SoundNetwork
+from soundini.joint.listening import pool_features
+from soundini.joint.spectrogram import log_power
 from soundini.lab.data import CLASSES
 from soundini.lab.loop import Trainer, TrainEvent, Workers, adamw, lr_factor
 from soundini.lab.probe import Probe, class_importance, fit_probe, fit_temperature, mean_shares
@@ -93,8 +89,7 @@ class Examples(NamedTuple):
 
 def listen_to(joint: EmbeddedJointSpace, recordings: Sequence[Recording]) -> list[Steps]:
     """Compute the features of recordings over time."""
-    with torch.no_grad():
-        return [joint.listen(recording.power) for recording in recordings]
+    return [joint.listen(recording.power) for recording in recordings]
 
 
 def fit_sound_head(head: SoundHead, examples: Examples) -> float:
@@ -171,7 +166,7 @@ def gather(
             share = weight * (rest / (_CONTEXTS - 1) if number else _MIDDLE_WEIGHT)
             whole = -1 if number or recording.second_kind is not None else recording.kind
             pooled = pool_steps(recording_steps.part(first, first + length))
-            rows.append((pooled, recording.target, share, fold, whole))
+            rows.append((torch.from_numpy(pooled), recording.target, share, fold, whole))
     for fold in sorted(set(folds)):
         members = [r for r, r_fold in zip(recordings, folds, strict=True) if r_fold == fold]
         drawers = (
@@ -184,9 +179,9 @@ def gather(
         for draw, count, number, weight in zip(drawers, counts, seeds, _DRAWN_WEIGHTS, strict=True):
             sounds = draw(count, np.random.default_rng((seed, number, fold)))
             for sound in sounds:
-                sound_steps = Steps.of(network(log_power(sound.power).T[None])[0], sound.power)
+                pooled = pool_features(network(log_power(sound.power).T[None])[0], sound.power)
                 share = weight / (len(sounds) * len(set(folds)))
-                rows.append((pool_steps(sound_steps), sound.target, share, fold, -1))
+                rows.append((pooled, sound.target, share, fold, -1))
     features, targets, *rest = zip(*rows, strict=True)
     weights, numbers, whole = map(torch.tensor, rest)
     weights = weights / weights.sum()  # they add up to less if a fold has no mixtures
@@ -307,7 +302,7 @@ class SoundTower(nn.Module):
             Logits ``[B, classes]``, in the order of :data:`soundini.lab.data.CLASSES`.
         """
         power = ((10 ** (LOG_SCALE * windows) - 1) / 1e4).transpose(1, 2)
-        return self.head(pool_steps(Steps.of(features, power)))[:, _HEAD_COLUMNS]
+        return self.head(pool_features(features, power))[:, _HEAD_COLUMNS]
 
 
 def train_sound_tower(

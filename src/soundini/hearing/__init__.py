@@ -1,0 +1,1 @@
+"""Recognise the class of a sound over time, without torch."""

@@ -1,0 +1,72 @@
+"""Cut a sound into segments of one class, and crossfade between them."""
+
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+
+
+def segment_steps(log_shares: np.ndarray, penalty: float) -> list[int]:
+    """Cut a sound where its class changes (Viterbi algorithm).
+
+    Args:
+        log_shares: log probability of each class in a short window around each step. A constant may be added to each step.
+        penalty: cost of a change, as a log probability.
+
+    Shape:
+        ``log_shares``: ``[steps, classes]``; returns the first step of each segment, beginning with 0.
+    """
+    score = log_shares[0].astype(np.float64)
+    classes = np.arange(len(score))
+    predecessors = []
+    for row in log_shares[1:]:
+        best = score.argmax()
+        after_change = score[best] - penalty
+        predecessors.append(np.where(score >= after_change, classes, best))
+        score = np.maximum(score, after_change) + row
+    path = [score.argmax()]
+    for predecessor in reversed(predecessors):
+        path.append(predecessor[path[-1]])
+    path.reverse()
+    return [0, *(i for i in range(1, len(path)) if path[i] != path[i - 1])]
+
+
+def sharpen(features: np.ndarray, segments: list[int], reach: int) -> list[int]:
+    """Move borders between segments to where the features change.
+
+    There, the features on both sides vary least around their means. The borders from :func:`segment_steps` are less exact,
+    because its windows blur a change.
+
+    Args:
+        reach: maximum distance in steps by which a border moves. Twice as many steps on either side are compared.
+
+    Shape:
+        ``features``: ``[D, steps]``.
+    """
+    moved = [0]
+    for number, border in enumerate(segments[1:], 1):
+        end = segments[number + 1] if number + 1 < len(segments) else features.shape[1]
+        low = max(moved[-1], border - 2 * reach)
+        high = min(end, border + 2 * reach)
+        part = features[:, low:high]
+        part = part / part.std(1, keepdims=True).clip(min=1e-6)
+        candidates = range(max(low + 1, border - reach), min(high, border + reach + 1))
+        costs = {
+            at: _sum_of_squares(part[:, : at - low]) + _sum_of_squares(part[:, at - low :])
+            for at in candidates
+        }
+        moved.append(min(costs, key=costs.__getitem__, default=border))
+    return moved
+
+
+def _sum_of_squares(rows: np.ndarray) -> float:
+    """Sum the squared deviations from the mean of each row."""
+    return float(np.square(rows - rows.mean(1, keepdims=True)).sum())
+
+
+def smooth(shares: np.ndarray, length: int) -> np.ndarray:
+    """Average shares ``[steps, classes]`` over neighbouring steps.
+
+    ``length`` is odd. The first and the last step are repeated.
+    """
+    half = length // 2
+    padded = np.pad(shares, ((half, half), (0, 0)), mode="edge")
+    return sliding_window_view(padded, length, axis=0).mean(-1)

@@ -198,7 +198,6 @@ def none_of_noise(joint: EmbeddedJointSpace, fall_db: float, rng: np.random.Gene
 
 
 def report(heard: Heard, groups: int) -> str:
-    """The page."""
     effects = [k for k, name in enumerate(CLASSES) if name != NO_EFFECT]
     right = {k: heard.right(heard.taken, k) for k in effects}
     balanced = float(np.mean(list(right.values())))

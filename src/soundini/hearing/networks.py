@@ -15,7 +15,7 @@ _erf = np.vectorize(math.erf, otypes=[np.float32])
 
 
 class FeatureNetwork:
-    """Computes features over time: log-mel ``[time, 96]`` -> ``[width, ceil(time / 8)]``."""
+    """The convolutional part of the sound tower, run by OpenCV."""
 
     def __init__(self, path: Path) -> None:
         with reading_weights(path, "the sound network") as weights:
@@ -29,7 +29,7 @@ class FeatureNetwork:
         self._network = Network(graph, x)
 
     def __call__(self, columns: np.ndarray) -> np.ndarray:
-        """See the class."""
+        """Compute features over time: log-mel ``[time, 96]`` -> ``[width, ceil(time / 8)]``."""
         return self._network(columns[None])[..., 0]
 
 
@@ -39,7 +39,7 @@ def _residual_block(graph: Graph, x: Value, name: str) -> Value:
 
 
 class Head:
-    """Computes logits from pooled features: ``[B, F]`` -> ``[B, classes]``.
+    """The classifier of pooled features, in numpy.
 
     Args:
         width: number of features per step.
@@ -52,7 +52,7 @@ class Head:
                 raise ValueError(f"it does not have {classes} classes")
 
     def __call__(self, pooled: np.ndarray) -> np.ndarray:
-        """See the class."""
+        """Compute logits: ``[B, F]`` -> ``[B, classes]``."""
         weights = self._weights
         inner = pooled @ weights["inner.weight"].T + weights["inner.bias"]
         hidden = inner * (1 + _erf(inner / math.sqrt(2))) / 2

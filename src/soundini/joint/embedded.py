@@ -40,11 +40,7 @@ class ResidualBlock(nn.Module):
 
 
 class ImageTower(nn.Module):
-    """Image encoder for the noisy images of guidance, which are mixtures of x_t and the predicted clean frame.
-
-    Shape:
-        ``x``: ``[B, 3, H, W]`` in [-1, 1], sides multiples of 16 (trained at 64); returns ``[B, dim]``, not normalised.
-    """
+    """Image encoder for the noisy images of guidance, which are mixtures of x_t and the predicted clean frame."""
 
     WIDTHS = (
         (48, 64, 1),
@@ -69,7 +65,11 @@ class ImageTower(nn.Module):
         return torch.cat([h.mean((2, 3)), h.amax((2, 3))], 1)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Embed images. See the class for shapes."""
+        """Embed images.
+
+        Shape:
+            ``x``: ``[B, 3, H, W]`` in [-1, 1], sides multiples of 16 (trained at 64); returns ``[B, dim]``, not normalised.
+        """
         return self.out(self.features(x))
 
 
@@ -77,9 +77,6 @@ class ResidualSoundNetwork(nn.Module):
     """Convolutional network for log-mel spectrograms of any length.
 
     Its last layer combines all frequencies. Batch norms are folded into the weights.
-
-    Shape:
-        ``x``: ``[B, time, 96]``, at least 8 columns; returns ``[B, width, ceil(time / 8)]``.
     """
 
     WIDTHS = (24, 48, 96, 160)
@@ -99,7 +96,11 @@ class ResidualSoundNetwork(nn.Module):
         self.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
 
     def forward(self, x: Tensor) -> Tensor:
-        """Compute features over time. See the class for shapes."""
+        """Compute features over time.
+
+        Shape:
+            ``x``: ``[B, time, 96]``, at least 8 columns; returns ``[B, width, ceil(time / 8)]``.
+        """
         return self.layers(x[:, None])[..., 0]
 
 
@@ -121,9 +122,6 @@ class SoundNetwork(nn.Module):
 
     It has four stages of two convolutions with ReLU, with max pooling by two after the first three. The output is the mean over
     frequency of the last three stages, in reverse order.
-
-    Shape:
-        ``x``: ``[B, time, mel]``, at least 8 of each; returns ``[B, width, time // 8]``.
     """
 
     WIDTHS = (64, 128, 256, 512)
@@ -138,7 +136,11 @@ class SoundNetwork(nn.Module):
         self.to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
 
     def forward(self, x: Tensor) -> Tensor:
-        """Compute features over time. See the class for shapes."""
+        """Compute features over time.
+
+        Shape:
+            ``x``: ``[B, time, mel]``, at least 8 of each; returns ``[B, width, time // 8]``.
+        """
         h = x[:, None]
         features = []
         for number, conv in enumerate(self.convs):
@@ -161,9 +163,6 @@ class SoundHead(nn.Linear):
     Attributes:
         centre: mean of each feature in training, ``[F]``.
         scale: inverse standard deviation of each feature, ``[F]``. A new head has zeros, so that d is 0.
-
-    Shape:
-        ``x``: ``[B, F]``, see :func:`soundini.hearing.pooling.pool_steps`; returns ``[B, classes]``.
     """
 
     HIDDEN = 84
@@ -183,7 +182,11 @@ class SoundHead(nn.Linear):
         self.register_buffer("scale", torch.zeros(features))
 
     def forward(self, x: Tensor) -> Tensor:
-        """Compute the logits. See the class for shapes."""
+        """Compute the logits.
+
+        Shape:
+            ``x``: ``[B, F]``, see :func:`soundini.hearing.pooling.pool_steps`; returns ``[B, classes]``.
+        """
         logits = super().forward(x) + self.outer(F.gelu(self.inner(x)))
         return logits / self.doubt(x)
 

@@ -37,9 +37,6 @@ class OwnSoundEncoder(nn.Module):
     Attributes:
         centre: mean of each pooled feature in training, ``[F]``.
         scale: inverse standard deviation of each pooled feature, ``[F]``.
-
-    Shape:
-        ``windows``: ``[B, 96, columns]``, mel power; returns ``[B, dim]``, not normalised.
     """
 
     centre: Tensor
@@ -64,7 +61,11 @@ class OwnSoundEncoder(nn.Module):
         return encoder.eval().requires_grad_(False)
 
     def forward(self, windows: Tensor) -> Tensor:
-        """Embed windows. See the class for shapes."""
+        """Embed windows.
+
+        Shape:
+            ``windows``: ``[B, 96, columns]``, mel power; returns ``[B, dim]``, not normalised.
+        """
         power = F.pad(windows, (0, max(0, STRIDE - windows.shape[-1])))
         features = self.network(log_power(power).transpose(1, 2))
         return self.head(self.standardise(pool_features(features, power)))

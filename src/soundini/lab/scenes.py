@@ -42,10 +42,6 @@ class SceneNetwork(nn.Module):
 
     Args:
         parts: number of classes.
-
-    Shape:
-        - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
-        - output: ``[B, parts, H/4, W/4]``
     """
 
     def __init__(self, parts: int) -> None:
@@ -70,7 +66,12 @@ class SceneNetwork(nn.Module):
         return network
 
     def forward(self, frames: Tensor) -> Tensor:
-        """Compute the logits."""
+        """Compute the logits.
+
+        Shape:
+            - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
+            - output: ``[B, parts, H/4, W/4]``
+        """
         _, *features, deepest = self.backbone(frames)
         x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
         for level in reversed(range(len(features))):

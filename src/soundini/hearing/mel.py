@@ -78,16 +78,25 @@ def mel_spectrogram(waveform: np.ndarray, config: MelConfig) -> np.ndarray:
     Shape:
         ``waveform``: ``[samples]``; returns ``float32 [n_mels, 1 + samples // hop_length]``.
     """
-    padded = np.pad(waveform.astype(np.float32, copy=False), config.n_fft // 2)
-    frames = sliding_window_view(padded, config.n_fft)[:: config.hop_length]
     window = np.hanning(config.n_fft + 1)[:-1].astype(np.float32)
     filters = mel_filterbank(config)
-    power = np.empty((config.n_mels, len(frames)), np.float32)
-    for start in range(0, len(frames), _BATCH_COLUMNS):
-        batch = slice(start, start + _BATCH_COLUMNS)
-        spectrum = np.fft.rfft(frames[batch] * window)
-        power[:, batch] = filters @ (spectrum.real**2 + spectrum.imag**2).T
-    return power
+    columns = 1 + len(waveform) // config.hop_length
+    parts = []
+    for start in range(0, columns, _BATCH_COLUMNS):
+        frames = _frames(waveform, start, min(_BATCH_COLUMNS, columns - start), config)
+        spectrum = np.fft.rfft(frames * window)
+        parts.append((filters @ (spectrum.real**2 + spectrum.imag**2).T).astype(np.float32))
+    return np.concatenate(parts, 1)
+
+
+def _frames(waveform: np.ndarray, start: int, count: int, config: MelConfig) -> np.ndarray:
+    """Cut the frames ``[count, n_fft]`` of the columns from ``start`` on, without a padded copy of the whole waveform."""
+    first = start * config.hop_length - config.n_fft // 2
+    length = (count - 1) * config.hop_length + config.n_fft
+    samples = waveform[max(0, first) : first + length].astype(np.float32)
+    before = max(0, -first)
+    padded = np.pad(samples, (before, length - before - len(samples)))
+    return sliding_window_view(padded, config.n_fft)[:: config.hop_length]
 
 
 def log_mel(power: np.ndarray) -> np.ndarray:

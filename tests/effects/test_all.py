@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 import pytest
 
-from soundini.effects.registry import EFFECTS
-from soundini.effects.scene import Moment, Scene
+from soundini.effects.registry import builtin_effects
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 
@@ -14,7 +14,7 @@ def clip_frame(size, seed=0):
     return np.random.default_rng(seed).random((*size, 3), np.float32)
 
 
-@pytest.mark.parametrize("effect", EFFECTS)
+@pytest.mark.parametrize("effect", builtin_effects())
 @pytest.mark.parametrize("size", [(17, 96), (96, 17), (64, 64)])
 def test_any_frame_takes_any_effect(effect, size):
     """Small and narrow frames, that were not parsed, or that the network makes nonsense of."""
@@ -25,10 +25,10 @@ def test_any_frame_takes_any_effect(effect, size):
             scene = Scene(
                 picture, layers, np.ones(size, np.float32), amount, 3, Moment(1.0, age=0.2)
             )
-            drawn = EFFECTS[effect](scene)
+            drawn = builtin_effects()[effect](scene)
             assert drawn.shape == picture.shape
             assert np.isfinite(drawn).all()
-            assert np.array_equal(drawn, EFFECTS[effect](scene))
+            assert np.array_equal(drawn, builtin_effects()[effect](scene))
 
 
 def meadow(size=(108, 192)):
@@ -47,26 +47,26 @@ def meadow(size=(108, 192)):
     return picture, Layers(shares, picture)
 
 
-@pytest.mark.parametrize("effect", EFFECTS)
+@pytest.mark.parametrize("effect", builtin_effects())
 def test_half_the_amount_is_about_half_the_effect(effect):
     picture, layers = meadow()
     moment = Moment(1.0, moved=(0.0, 5.0), heading=(0.0, 1.0), age=1.0)
 
     def change(amount):
         scene = Scene(picture, layers, np.ones(picture.shape[:2], np.float32), amount, 3, moment)
-        return np.abs(np.clip(EFFECTS[effect](scene), 0, 1) - picture).mean()
+        return np.abs(np.clip(builtin_effects()[effect](scene), 0, 1) - picture).mean()
 
     assert 0.3 < change(0.5) / change(1.0) < 0.8
 
 
-@pytest.mark.parametrize("effect", EFFECTS)
+@pytest.mark.parametrize("effect", builtin_effects())
 def test_frames_drawn_in_threads_are_those_drawn_alone(effect):
     picture, layers = meadow()
 
     def draw(frame):
         moment = Moment(frame / 24, moved=(0.0, frame), heading=(0.0, 1.0), age=frame / 24)
         matte = np.ones(picture.shape[:2], np.float32)
-        return EFFECTS[effect](Scene(picture, layers, matte, 1.0, 3, moment))
+        return builtin_effects()[effect](Scene(picture, layers, matte, 1.0, 3, moment))
 
     with ThreadPoolExecutor(4) as pool:
         together = list(pool.map(draw, range(8)))

@@ -8,8 +8,8 @@ import pytest
 
 from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
-from soundini.effects.scene import Moment, Scene
-from soundini.effects.stage import View, choose_stage
+from soundini.kit.layout import Shot, View
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 SIZE = HEIGHT, WIDTH = 108, 192
@@ -112,8 +112,7 @@ def without_fuel(part, person=np.s_[:0]):
     parts[person] = PARTS.index("person")
     shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
     matte = np.ones(SIZE, np.float32)
-    stage = choose_stage([View(grey, shares)])
-    scene = Scene(grey, Layers(shares, grey), matte, 0.8, 1, Moment(time=0.5), stage=stage)
+    scene = Scene(grey, Layers(shares, grey), matte, 0.8, 1, Moment(time=0.5))
     return np.abs(fire(scene) - grey).mean(-1)
 
 
@@ -133,7 +132,7 @@ def test_a_burst_flashes_burns_and_cools_to_smoke():
 
 def test_a_burst_stays_where_it_is_in_the_scene():
     """The cloud moves with the ground if the camera turns."""
-    first, later = (change(burst(since=(-left, 0.0))).mean(0) for left in (0.0, 30.0))
+    first, later = (change(burst(camera_since_onset=(-left, 0.0))).mean(0) for left in (0.0, 30.0))
     moved = np.subtract(*(np.average(np.arange(WIDTH), weights=each**2) for each in (later, first)))
     assert -45 < moved < -15
 
@@ -152,8 +151,9 @@ def test_of_a_row_of_vehicles_one_burns():
     parts = np.full(SIZE, PARTS.index("ground"))
     parts[60:80, 10:180] = PARTS.index("vehicle")
     shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
-    stage = replace(choose_stage([View(grey, shares)]), vehicle=(0.65, 0.4))
-    scene = Scene(grey, Layers(shares, grey), np.ones(SIZE, np.float32), 1.0, 1, stage=stage)
+    sites = {"fire": {"vehicle": (0.65, 0.4), "ground": []}}
+    layout = replace(Shot([View(grey, shares)]).layout, sites=sites)
+    scene = Scene(grey, Layers(shares, grey), np.ones(SIZE, np.float32), 1.0, 1, shot_layout=layout)
     drawn = fire(scene)
     flames = (drawn[..., 0] - drawn[..., 2] > 0.4).sum(0)
     assert flames[:100].max() > 8

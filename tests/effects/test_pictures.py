@@ -9,10 +9,9 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.config.recipe import Recipe
-from soundini.editing.drawn import _draw_effects
-from soundini.effects.registry import EFFECTS
-from soundini.effects.scene import Moment
+from soundini.effects.registry import builtin_effects
+from soundini.kit.compose import Take, draw_effects
+from soundini.kit.scene import Moment
 from soundini.parsing.layers import PARTS
 
 REFERENCE = Path(__file__).with_name("pictures.npz")
@@ -66,7 +65,9 @@ def draw(name, case):
     parts = (np.arange(len(PARTS))[:, None, None] == labels[::2, ::2]).astype(np.float32)
     mask = np.zeros(SIZE, np.float32)
     mask[region or np.s_[:]] = 1
-    return _draw_effects(picture, parts, mask, [(name, amount, [moment])], Recipe(seed=1), None)
+    effect = builtin_effects()[name]
+    takes = [Take(effect, effect.settings(), amount, [moment])]
+    return draw_effects(picture, parts, mask, takes, seed=1, spread=False, layout=None)
 
 
 def fingerprint(picture):
@@ -78,7 +79,7 @@ def fingerprint(picture):
 
 
 @pytest.mark.parametrize("case", CASES)
-@pytest.mark.parametrize("name", EFFECTS)
+@pytest.mark.parametrize("name", builtin_effects())
 def test_the_picture_is_as_it_was(name, case):
     with np.load(REFERENCE) as stored:
         expected = stored[name][list(CASES).index(case)]
@@ -89,5 +90,7 @@ def test_the_picture_is_as_it_was(name, case):
 
 
 if __name__ == "__main__":
-    pictures = {name: [fingerprint(draw(name, case)) for case in CASES] for name in EFFECTS}
+    pictures = {
+        name: [fingerprint(draw(name, case)) for case in CASES] for name in builtin_effects()
+    }
     np.savez_compressed(REFERENCE, **pictures)

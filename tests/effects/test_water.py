@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from soundini.effects.river import river
-from soundini.effects.scene import Moment, Scene
 from soundini.effects.sea import sea
 from soundini.effects.underwater import underwater
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 HEIGHT = 120

@@ -6,8 +6,10 @@ import cv2
 import numpy as np
 import pytest
 
-from soundini.effects.scene import Moment, Scene
-from soundini.effects.weather import rain, snow_wind, thunderstorm
+from soundini.effects.rain import rain
+from soundini.effects.snow_wind import snow_wind
+from soundini.effects.thunderstorm import thunderstorm
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 HEIGHT = 120

@@ -4,10 +4,10 @@ import torch
 
 from small_judge import small_judge
 from soundini.boxes import Box
-from soundini.effects.registry import EFFECTS
-from soundini.effects.scene import Moment, Scene
+from soundini.effects.registry import builtin_effects
 from soundini.errors import ConfigError, MaskError, ModelError
 from soundini.geometry import to_model
+from soundini.kit.scene import Moment, Scene
 from soundini.lab.data import CLASSES
 from soundini.lab.judge import REVISION, SENTENCES, Judge, class_columns
 from soundini.lab.metrics import Confusion
@@ -99,7 +99,7 @@ def test_the_public_model_names_effects():
 
     for effect in ("fire", "snow_wind", "underwater"):
         scene = Scene(source, layers, everywhere, 1.0, 0, Moment(age=0.3))
-        gain = likeness(np.clip(EFFECTS[effect](scene), 0, 1)) - likeness(source)
+        gain = likeness(np.clip(builtin_effects()[effect](scene), 0, 1)) - likeness(source)
         likeliest = [CLASSES[place] for place in gain.argsort(descending=True)[:2]]
         assert effect in likeliest  # fire and explosions are alike
 

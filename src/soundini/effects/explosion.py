@@ -7,9 +7,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, draw_billows
-from soundini.effects.canvas import blend, blur, grey, scale, screen, smoothstep, tint
-from soundini.effects.scene import Scene
+from soundini.config.recipe import DriftConfig
+from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, draw_billows
+from soundini.kit.effect import effect
+from soundini.kit.pixels import blend, blur, grey, scale, screen, smoothstep, tint
+from soundini.kit.scene import Scene
 
 
 @dataclass(frozen=True)
@@ -47,6 +49,15 @@ class Burst:
     size: float
 
 
+@effect(
+    "explosion",
+    words=("explosions", "blast", "boom", "bang", "bomb", "detonation"),
+    labels={"ko": "폭발"},
+    color="#f87171",
+    velocity=DriftConfig().explosion,
+    strikes=True,
+    spreads=True,
+)
 def explosion(scene: Scene) -> np.ndarray:
     """Draw an explosion: a small burst at a small amount, one that towers over the scene at 1."""
     age = scene.moment.age
@@ -90,7 +101,7 @@ def explosion(scene: Scene) -> np.ndarray:
     glare = strength * (1.3 * flash + 0.16 * burns) * np.exp(-away / 0.9)
     glare = glare[..., None] * np.array(LOOK.glare, np.float32)
     lit = screen(lit, scene.enlarged(glare.astype(np.float32)))
-    return lit if scene.veil.min() == 1 else blend(scene.picture, lit, scene.veil)
+    return lit if scene.soft_matte.min() == 1 else blend(scene.picture, lit, scene.soft_matte)
 
 
 def _place(scene: Scene) -> Burst:
@@ -102,7 +113,7 @@ def _place(scene: Scene) -> Burst:
     rows, columns = scene.box
     high, wide = scene.box_size
     in_region = scene.has_region
-    right, down = (0.0, 0.0) if in_region else scene.moment.since
+    right, down = (0.0, 0.0) if in_region else scene.moment.camera_since_onset
     # The places as they were when it struck.
     y = scene.coarse_places[0] - down
     x = scene.coarse_places[1] - right
@@ -117,17 +128,17 @@ def _place(scene: Scene) -> Burst:
     row += float((suits * (y - row)).sum()) / total
     column += float((suits * (x - column)).sum()) / total
     # A cloud does not shrink when the sound gets quieter.
-    loudest = min(1.0, scene.amount / max(scene.moment.left, 0.01))
+    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
     size = height * (0.35 + 0.65 * row / height)
     if in_region:
         size = min(size, 0.45 * wide, 0.6 * (row - rows.start))
     size *= 0.1 + 0.95 * loudest
     if not in_region:
-        row += scene.closed * (1.1 * height - row)
+        row += scene.close_up * (1.1 * height - row)
         room = 1.001 - scene.coarse_parts("person", "animal")
-        column += scene.closed * (float((room * x).sum() / room.sum()) - column)
+        column += scene.close_up * (float((room * x).sum() / room.sum()) - column)
         filling = max(1.1 * height, 0.75 * width) * loudest**0.7
-        size += scene.closed * (filling - size)
+        size += scene.close_up * (filling - size)
     return Burst(row + down, column + right, max(size, 2.0))
 
 
@@ -136,7 +147,7 @@ def _nearer(scene: Scene, row: float) -> np.ndarray:
 
     A vehicle inside the chosen region is left out, because it is what explodes.
     """
-    figures = scene.layers.figures
+    figures = scene.layers.foreground
     near = smoothstep(figures.bottom - row, -25 * scene.unit, -10 * scene.unit)
     near[0] = 0
     parts = ("person", "animal") if scene.has_region else ("person", "animal", "vehicle")
@@ -179,9 +190,9 @@ def _thrown(scene: Scene, burst: Burst) -> np.ndarray:
     age = scene.moment.age
     size = burst.size
     count = round(LOOK.pieces[0] + LOOK.pieces[1] * scene.amount)
-    lots = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
-    angle = np.pi * (0.06 + 0.88 * lots[:, 0])
-    speed = size * (1.5 + 2.8 * lots[:, 1])
+    random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
+    angle = np.pi * (0.06 + 0.88 * random[:, 0])
+    speed = size * (1.5 + 2.8 * random[:, 1])
 
     def places(time: float) -> np.ndarray:
         far = speed * (1 - np.exp(-1.4 * time)) / 1.4
@@ -190,12 +201,12 @@ def _thrown(scene: Scene, burst: Burst) -> np.ndarray:
 
     ends = places(age)
     starts = places(max(age - 0.05, 0))
-    glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * lots[:, 3])))
-    glowing *= ends[:, 1] < burst.row + 0.3 * size * lots[:, 2]  # until it lands
+    glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
+    glowing *= ends[:, 1] < burst.row + 0.3 * size * random[:, 2]  # until it lands
     field = np.zeros(scene.size, np.uint8)
     for number in np.flatnonzero(glowing >= 1):
         start, end = np.round(8 * np.array([starts[number], ends[number]])).astype(int).tolist()
-        thick = max(1, round(0.008 * size * lots[number, 2] ** 2))
+        thick = max(1, round(0.008 * size * random[number, 2] ** 2))
         cv2.line(field, start, end, int(glowing[number]), thick, cv2.LINE_AA, 3)
     sparks = field.astype(np.float32) / 255
     sparks += 1.5 * blur(sparks, 2.5 * scene.unit)

@@ -2,12 +2,23 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import (
+from soundini.config.recipe import DriftConfig
+from soundini.kit.effect import effect
+from soundini.kit.flames import (
+    FLAME_COLUMNS,
+    FLAME_FOOT,
+    FLAME_ROWS,
+    FLAME_STEPS,
+    flame_film,
+)
+from soundini.kit.layout import GRID_ROWS, Shot, View
+from soundini.kit.pixels import (
     blend,
     blur,
     distance_inside,
@@ -18,15 +29,9 @@ from soundini.effects.canvas import (
     smoothstep,
     tint,
 )
-from soundini.effects.flames import (
-    FLAME_COLUMNS,
-    FLAME_FOOT,
-    FLAME_ROWS,
-    FLAME_STEPS,
-    flame_film,
-)
-from soundini.effects.scene import LATTICE, Scene, lattice
-from soundini.effects.wood import draw_wood
+from soundini.kit.scene import LATTICE, Scene, lattice
+from soundini.kit.wood import draw_wood
+from soundini.parsing.layers import LIVING
 from soundini.parsing.resize import shrink
 
 
@@ -50,9 +55,9 @@ class FlameLook:
         dim: share of the daylight that is lost at the full amount.
         scorch: share of the light that burnt places swallow.
         char: height and width of the black ground at a flame's foot, as shares of its height.
-        black: share of the light that it swallows.
-        long: length of a vehicle, relative to its height.
-        inside: share of the heat that a burning vehicle hides, because it burns inside.
+        char_opacity: share of the light that it swallows.
+        vehicle_aspect: length of a vehicle, relative to its height.
+        vehicle_occlusion: share of the heat that a burning vehicle hides, because it burns inside.
         smoke: share of the picture that smoke hides at the full amount.
         soot: the same for a burning vehicle.
         bend: how far the air bends flames, units.
@@ -77,9 +82,9 @@ class FlameLook:
     dim: float = 0.22
     scorch: float = 0.6
     char: tuple[float, float] = (0.08, 0.35)
-    black: float = 0.8
-    long: float = 2.8
-    inside: float = 0.12
+    char_opacity: float = 0.8
+    vehicle_aspect: float = 2.8
+    vehicle_occlusion: float = 0.12
     smoke: float = 0.35
     soot: float = 0.8
     bend: float = 14.0
@@ -94,6 +99,67 @@ LOOK = FlameLook()
 COOLEST = 0.08
 """Heat below which a flame is not seen."""
 
+SURE = 0.8
+"""Share from which a place certainly shows a vehicle. Gates and troughs stay below it."""
+
+MIN_WORTH = 0.002
+"""Worth of a place below which nothing burns there."""
+
+MAX_FIRES = 6
+"""Fires in a shot. More than one burns only if the camera leaves the first."""
+
+
+@dataclass(frozen=True)
+class FuelLook:
+    """Rate what burns, in [0, 1].
+
+    Args:
+        bare: ground without anything on it, such as a street.
+        grown: dry ground and grass, in addition.
+        rough: deviation of the light from which dry ground is grass, and from which it certainly is.
+        wall: the foot of buildings, and rocks.
+        driftwood: wood that drifts on water.
+        vehicle: share of the picture from which a vehicle burns rather than anything else.
+        followed: share of the frames that must show it at one place.
+        needs_wood: share of trees and bushes at a place below which a fire needs wood.
+        outdoors: share of ground, plants and slopes below which a fire finds no place.
+        portrait: share of people and animals from which only the ground counts for that.
+    """
+
+    bare: float = 0.2
+    grown: float = 0.5
+    rough: tuple[float, float] = (0.03, 0.07)
+    wall: float = 0.25
+    driftwood: float = 0.3
+    vehicle: float = 0.008
+    followed: float = 0.8
+    needs_wood: float = 0.4
+    outdoors: float = 0.1
+    portrait: float = 0.25
+
+
+FUEL = FuelLook()
+
+
+@dataclass(frozen=True)
+class FireSite:
+    """A place that burns. Lengths are frame heights.
+
+    Args:
+        row: of the fire's foot.
+        left: first column that burns.
+        right: last column that burns.
+        height: of the highest flames.
+        bare: whether no trees or bushes grow there, so that it needs wood.
+    """
+
+    row: float
+    left: float
+    right: float
+    height: float
+    bare: bool = False
+
+
 STREAK_STEP = 3.0
 """Units between the places at which streaks are computed."""
 
@@ -105,32 +171,76 @@ class Flames:
     Args:
         feet: row and column of each flame's foot.
         heights: pixels.
-        lots: random numbers of each flame, in [0, 1].
+        random: random numbers of each flame, in [0, 1].
 
     Shape:
-        ``feet``: ``[N, 2]``; ``heights``: ``[N]``; ``lots``: ``[N, 4]``.
+        ``feet``: ``[N, 2]``; ``heights``: ``[N]``; ``random``: ``[N, 4]``.
     """
 
     feet: np.ndarray
     heights: np.ndarray
-    lots: np.ndarray
+    random: np.ndarray
 
 
+def _place(shot: Shot) -> list[dict[str, Any]]:
+    """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
+    vehicle = _followed_vehicle(shot)
+    # The trees behind a portrait show nothing that a fire could stand on.
+    portrait = shot.coverage(*LIVING) > FUEL.portrait
+    bases = ("ground",) if portrait else ("ground", "plants", "mountain")
+    outdoors = shot.coverage(*bases) >= FUEL.outdoors
+    chosen = _choose_sites(shot) if outdoors and vehicle is None else []
+    if vehicle is None and shot.coverage("water") > FUEL.outdoors:
+        chosen = chosen or _choose_sites(shot, afloat=True)
+        # Dark water can be taken for a bank. The wood drifts there.
+        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
+    paths = [_follow(shot, frame, site) for frame, site in chosen]
+    return [
+        {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
+        for frame in range(len(shot))
+    ]
+
+
+def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
+    """Return a site in each frame of a shot, given the frame in which it was chosen."""
+    half = (site.right - site.left) / 2
+    return [
+        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
+        for row, column, scale in shot.track(frame, site.row, site.left + half)
+    ]
+
+
+def _sites(scene: Scene) -> list[FireSite]:
+    """Return the sites on the ground. A chosen region has none."""
+    return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
+
+
+@effect(
+    "fire",
+    words=("flame", "flames", "burning", "bonfire", "campfire", "fireplace", "crackling"),
+    labels={"ko": "불"},
+    color="#fb923c",
+    velocity=DriftConfig().fire,
+    spreads=True,
+    place=_place,
+)
 def fire(scene: Scene) -> np.ndarray:
     """Set the scene on fire: a few low flames at a small amount, a blaze at 1."""
     flames = _flames(scene)
     heat = _heat(scene, flames)
     coarse = scene.coarse(heat)
     lit = _lit(scene, coarse, _charred(scene, flames), _on_water(scene, flames, coarse))
-    if not scene.has_region:
-        for number, hearth in enumerate(scene.places.hearths):
-            if hearth.bare:
-                draw_wood(lit, scene, hearth, number)
+    height = scene.size[0]
+    for number, site in enumerate(_sites(scene)):
+        if site.bare:
+            foot = height * site.row, height * (site.left + site.right) / 2
+            size = height * site.height, height * (site.right - site.left)
+            draw_wood(lit, scene, foot, size, number)
     _draw_flames(lit, scene, heat)
     lit = screen(lit, tint(_sparks(scene, flames), np.array(LOOK.spark)))
-    if float(scene.veil.min()) >= 0.5:
+    if float(scene.soft_matte.min()) >= 0.5:
         return lit
-    return blend(scene.picture, lit, np.minimum(2 * scene.veil, 1))
+    return blend(scene.picture, lit, np.minimum(2 * scene.soft_matte, 1))
 
 
 def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray) -> None:
@@ -187,7 +297,7 @@ def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
 def _lit(scene: Scene, heat: np.ndarray, charred: np.ndarray, mirrored: np.ndarray) -> np.ndarray:
     """Return the picture in the light of the fire, with smoke in front. All fields are coarse."""
     light_colour = np.array(LOOK.light, np.float32)
-    veil = scene.coarse(scene.veil)
+    veil = scene.coarse(scene.soft_matte)
     near = blur(heat, LOOK.near_glow * len(heat))
     far = blur(heat, LOOK.far_glow * len(heat))
     flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, scene.coarse_places, period=0.12)
@@ -201,7 +311,7 @@ def _lit(scene: Scene, heat: np.ndarray, charred: np.ndarray, mirrored: np.ndarr
     scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - living)
     kept = 1 - veil * (LOOK.scorch * scorched + LOOK.dim * scene.amount)
     factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * shone[..., None] * light_colour)
-    factor *= 1 - LOOK.black * veil[..., None] * charred[..., None]
+    factor *= 1 - LOOK.char_opacity * veil[..., None] * charred[..., None]
     lit = cv2.multiply(scene.picture, scene.enlarged(factor))
     smoke = scene.enlarged(veil * _smoke(scene, heat))
     smoke *= 1 - 0.8 * scene.layers.of("person", "animal")
@@ -218,7 +328,7 @@ def _heat(scene: Scene, flames: Flames) -> np.ndarray:
     unit = scene.unit
     total = np.zeros(scene.size, np.float32)
     film = flame_film()
-    for (row, column), high, lot in zip(flames.feet, flames.heights, flames.lots, strict=True):
+    for (row, column), high, lot in zip(flames.feet, flames.heights, flames.random, strict=True):
         size = high / FLAME_ROWS
         wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * lot[3])))
         step, share = divmod(scene.moment.time * (34 - 14 * lot[2]) + FLAME_STEPS * lot[3], 1)
@@ -254,13 +364,13 @@ def _heat(scene: Scene, flames: Flames) -> np.ndarray:
     if not _is_on_people(scene):
         heat *= 1 - scene.layers.of("person", "animal")
     if _burning_vehicle(scene):
-        heat *= scene.enlarged(1 - LOOK.inside * scene.coarse_parts("vehicle"))
+        heat *= scene.enlarged(1 - LOOK.vehicle_occlusion * scene.coarse_parts("vehicle"))
     return heat
 
 
 def _burning_vehicle(scene: Scene) -> bool:
     """Return whether the stage has chosen a vehicle."""
-    return not scene.has_region and scene.places.vehicle is not None
+    return not scene.has_region and scene.sites["vehicle"] is not None
 
 
 def _smoke(scene: Scene, heat: np.ndarray) -> np.ndarray:
@@ -280,10 +390,10 @@ def _smoke(scene: Scene, heat: np.ndarray) -> np.ndarray:
 
 def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
     """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
-    lots = flames.lots
-    age = (scene.moment.time / (0.7 + 0.9 * lots) + 7 * lots) % 1
-    sway = 0.1 * np.sin(9 * age + 50 * lots) * age + 0.9 * (lots - 0.5) * age
-    way = np.stack([-2.2 * (0.4 + lots[:, ::-1]) * age**0.8, sway], -1)
+    random = flames.random
+    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
+    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
+    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
     places = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
     light = (0.8 * (1 - age) * scene.amount).ravel()
     sparks = dots(scene.size, places, light, 0.8 * scene.unit)
@@ -293,33 +403,34 @@ def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
 
 def _flames(scene: Scene) -> Flames:
     """Choose the flames: in the region if there is one, otherwise where the stage says."""
-    if not scene.has_region and not scene.places.behind:
-        vehicle = scene.places.vehicle
-        flames = _on_ground(scene) if vehicle is None else _on_vehicle(scene, vehicle)
+    if _burning_vehicle(scene):
+        flames = _on_vehicle(scene, scene.sites["vehicle"])
+    elif _sites(scene):
+        flames = _on_ground(scene)
     else:
         flames = _in_region(scene)
     height, width = scene.size
     burning = flames.heights > LOOK.smallest * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
-    return Flames(flames.feet[burning], flames.heights[burning], flames.lots[burning])
+    return Flames(flames.feet[burning], flames.heights[burning], flames.random[burning])
 
 
 def _on_ground(scene: Scene) -> Flames:
     """Return the flames of the places that burn."""
     height = scene.size[0]
     fires: list[Flames] = []
-    for number, hearth in enumerate(scene.places.hearths):
-        count = round(LOOK.flames * max(1, (hearth.right - hearth.left) / (1.5 * hearth.height)))
-        lots, along = _row_of_flames(scene, f"hearth{number}", count)
-        column = (hearth.left + hearth.right + (hearth.right - hearth.left) * along) / 2
-        depth = LOOK.depth * hearth.height * (lots[:, 1] - 0.5) * (1 - along**2)
-        feet = height * np.stack([hearth.row + depth, column], 1)
-        heights = height * hearth.height * (1 - 0.6 * along**2) * (0.45 + 0.55 * lots[:, 2])
-        fires.append(Flames(feet, heights * _growth(scene, lots), lots))
+    for number, site in enumerate(_sites(scene)):
+        count = round(LOOK.flames * max(1, (site.right - site.left) / (1.5 * site.height)))
+        random, along = _row_of_flames(scene, f"hearth{number}", count)
+        column = (site.left + site.right + (site.right - site.left) * along) / 2
+        depth = LOOK.depth * site.height * (random[:, 1] - 0.5) * (1 - along**2)
+        feet = height * np.stack([site.row + depth, column], 1)
+        heights = height * site.height * (1 - 0.6 * along**2) * (0.45 + 0.55 * random[:, 2])
+        fires.append(Flames(feet, heights * _growth(scene, random), random))
     return Flames(
         np.concatenate([fire.feet for fire in fires]),
         np.concatenate([fire.heights for fire in fires]),
-        np.concatenate([fire.lots for fire in fires]),
+        np.concatenate([fire.random for fire in fires]),
     )
 
 
@@ -341,29 +452,29 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     high = 1.73 * float(np.sqrt((body * (rows - row) ** 2).sum() / total))
     wide = 1.73 * float(np.sqrt((body * (columns - column) ** 2).sum() / total))
     # Of a row of vehicles, one burns.
-    aside = max(0.0, wide - LOOK.long * high)
+    aside = max(0.0, wide - LOOK.vehicle_aspect * high)
     column = min(max(place[1] * height, column - aside), column + aside)
     wide -= aside
-    lots, along = _row_of_flames(scene, "vehicle", LOOK.flames)
+    random, along = _row_of_flames(scene, "vehicle", LOOK.flames)
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
     below = np.arange(LOOK.flames) % 3 != 1
     aside = 0.2 * side + np.where(below, 0.8, 0.6) * along
-    feet = np.where(below, 0.8 + 0.3 * lots[:, 1], 0.5 * lots[:, 0])
+    feet = np.where(below, 0.8 + 0.3 * random[:, 1], 0.5 * random[:, 0])
     heights = np.where(below, 1.4 + 0.6 * side * along, 3.1 - 1.2 * along**2) * (high + 0.15 * wide)
-    heights = np.minimum(heights * (0.7 + 0.6 * lots[:, 2]), 0.7 * height)
+    heights = np.minimum(heights * (0.7 + 0.6 * random[:, 2]), 0.7 * height)
     feet = np.stack([row + high * feet, column + wide * aside], 1)
-    return Flames(feet, heights * _growth(scene, lots), lots)
+    return Flames(feet, heights * _growth(scene, random), random)
 
 
 def _row_of_flames(scene: Scene, name: str, count: int) -> tuple[np.ndarray, np.ndarray]:
     """Return random numbers of flames, ``[N, 4]``, and their places from -1 to 1, evenly spread."""
-    lots = scene.draws(name).rng.random((count, 4))
-    return lots, 2 * (np.arange(count) + lots[:, 0]) / count - 1
+    random = scene.draws(name).rng.random((count, 4))
+    return random, 2 * (np.arange(count) + random[:, 0]) / count - 1
 
 
-def _growth(scene: Scene, lots: np.ndarray) -> np.ndarray:
+def _growth(scene: Scene, random: np.ndarray) -> np.ndarray:
     """Return the share of their full height that flames have at an amount."""
-    lit = smoothstep(scene.amount - 0.5 * lots[:, 3] ** 2, 0, 0.25)
+    lit = smoothstep(scene.amount - 0.5 * random[:, 3] ** 2, 0, 0.25)
     return lit * lerp(0.45, 1, scene.amount)
 
 
@@ -373,7 +484,7 @@ def _in_region(scene: Scene) -> Flames:
     Their possible places are a jittered lattice. The best places burn, and so many of them that they cover a share of the region
     that grows with the amount.
     """
-    feet, heights, lots, worth = _places(scene)
+    feet, heights, random, worth = _places(scene)
     most = LOOK.region_cover if scene.has_region else LOOK.crowded
     room = float(scene.matte.sum() * lerp(LOOK.cover, most, scene.amount))
     # Find the worth from which places burn. The soft threshold keeps flames from jumping up when another one dies.
@@ -388,7 +499,7 @@ def _in_region(scene: Scene) -> Flames:
         else:
             high = middle
     heights = heights * smoothstep(worth, low - 0.1, low + 0.2) ** 0.6 * lerp(0.6, 1, scene.amount)
-    return Flames(feet, heights, lots)
+    return Flames(feet, heights, random)
 
 
 def _places(scene: Scene) -> tuple[np.ndarray, ...]:
@@ -408,10 +519,10 @@ def _places(scene: Scene) -> tuple[np.ndarray, ...]:
     at = tuple(nodes % LATTICE)
     # Numbers 0 and 2 keep the flames of earlier releases.
     number = 2 if behind_people else 0
-    lots = np.stack([lattice(scene.seed, f"fires{k}", number)[at] for k in range(4)], 1)
-    feet = (nodes.T + lots[:, :2]) * spacing + shift
+    random = np.stack([lattice(scene.seed, f"fires{k}", number)[at] for k in range(4)], 1)
+    feet = (nodes.T + random[:, :2]) * spacing + shift
     near = np.clip((feet[:, 0] - horizon) / max(height - horizon, 1), 0, 1)
-    heights = height * (0.3 + 0.55 * near) * (0.4 + 0.8 * behind_people + lots[:, 2] ** 2)
+    heights = height * (0.3 + 0.55 * near) * (0.4 + 0.8 * behind_people + random[:, 2] ** 2)
     heights = np.clip(_read_coarse(scene, _room(scene), feet), 1, heights)
     in_sight = smoothstep(feet[:, 0] / heights, 0.4, 1.3)
     in_sight *= smoothstep(1.13 - feet[:, 0] / height, 0, 0.13)
@@ -425,7 +536,7 @@ def _places(scene: Scene) -> tuple[np.ndarray, ...]:
     patches = scene.noise("patches", cell, on_fuel, octaves=2)[0]
     alive = scene.noise("alive", 30 * scene.unit, on_fuel, period=1.5, octaves=1)[0]
     burns = _read_coarse(scene, fuel, feet) * in_sight * free
-    return feet, heights, lots, burns * (3 * patches**2 + 0.2 * alive)
+    return feet, heights, random, burns * (3 * patches**2 + 0.2 * alive)
 
 
 def _is_on_people(scene: Scene) -> bool:
@@ -478,3 +589,130 @@ def _read_coarse(scene: Scene, field: np.ndarray, places: np.ndarray) -> np.ndar
     at = (places * np.array(field.shape) / scene.size - 0.5).astype(np.float32)
     rows, columns = at.T[:, None]
     return cv2.remap(field, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)[0]
+
+
+def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
+    """Return the row and column of a large vehicle that most frames show there, or None."""
+    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FUEL.followed
+    if float(always.mean()) < FUEL.vehicle:
+        return None
+    rows, columns = np.nonzero(always)
+    return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
+
+
+def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSite]]:
+    """Choose the places that burn: the best one, and others for the frames in which it is out of sight.
+
+    Each comes with the frame in which it is there.
+
+    Args:
+        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
+    """
+    sites = [_Sites.of(view, afloat=afloat) for view in shot.views]
+    shifts = shot.shifts
+    first = -shifts.max(0)
+    size = np.array(sites[0].worth.shape) - shifts.min(0) - first
+    open_views = list(range(len(sites)))
+    chosen: list[tuple[int, FireSite]] = []
+    while open_views and len(chosen) < MAX_FIRES:
+        total = np.zeros(size, np.float32)
+        for number in open_views:
+            top, left = -shifts[number] - first
+            worth = sites[number].worth
+            total[top : top + worth.shape[0], left : left + worth.shape[1]] += worth
+        if float(total.max()) < MIN_WORTH * len(open_views):
+            break
+        place = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
+        best = max(open_views, key=lambda n: sites[n].worth_at(place + shifts[n]))
+        chosen.append((shot.views[best].frame, sites[best].site(place + shifts[best])))
+        left_over = [n for n in open_views if sites[n].seen_at(place + shifts[n]) < 0.3]
+        open_views = [n for n in left_over if n != best]
+    return chosen
+
+
+@dataclass(frozen=True)
+class _Sites:
+    """Rate the places of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
+
+    Args:
+        fuel: how well it burns there.
+        plants: share of trees and bushes around it.
+        worth: how good a fire there would look.
+        seen: how well it would be in sight.
+        heights: how high its flames would be at each row, frame heights.
+    """
+
+    fuel: np.ndarray
+    plants: np.ndarray
+    worth: np.ndarray
+    seen: np.ndarray
+    heights: np.ndarray
+
+    @classmethod
+    def of(cls, view: View, *, afloat: bool) -> _Sites:
+        fuel = FUEL.driftwood * view.parts("water") if afloat else _fuel_in(view)
+        horizon = view.horizon
+        rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
+        columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
+        near = np.clip((rows - horizon) / max(1 - horizon, 0.1), 0, 1)
+        heights = 0.3 + 0.42 * near
+        seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
+        aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
+        seen = seen * smoothstep(aside, 0.05, 0.35)
+        # Flames would hide behind whoever stands where they rise.
+        living = view.parts(*LIVING)
+        body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
+        hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
+        free = np.clip(1 - 4 * hidden, 0, 1)
+        around = (GRID_ROWS // 4 | 1, 3)
+        ground = cv2.blur(fuel, around)
+        if not afloat:
+            ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
+        worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
+        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
+
+    def worth_at(self, place: np.ndarray) -> float:
+        return self._read(self.worth, place)
+
+    def seen_at(self, place: np.ndarray) -> float:
+        return self._read(self.seen, place)
+
+    def site(self, place: np.ndarray) -> FireSite:
+        """Return the fire at a place. It spreads as far as what burns there, the farther the better it burns."""
+        row, column = place.tolist()
+        high = float(self.heights[row])
+        burns = cv2.blur(self.fuel, (3, 3))[row]
+        poor = np.flatnonzero(burns < 0.6 * burns[column])
+        reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
+        left = max([column - reach, *poor[poor < column]])
+        right = min([column + reach, *poor[poor > column]])
+        return FireSite(
+            (row + 0.5) / GRID_ROWS,
+            (left + 0.5) / GRID_ROWS,
+            (right + 0.5) / GRID_ROWS,
+            high,
+            bare=float(self.plants[row, column]) < FUEL.needs_wood,
+        )
+
+    @staticmethod
+    def _read(field: np.ndarray, place: np.ndarray) -> float:
+        inside = (place >= 0).all() and (place < field.shape).all()
+        return float(field[tuple(place)]) if inside else 0.0
+
+
+def _fuel_in(view: View) -> np.ndarray:
+    """Return how well each place burns, in [0, 1]. People, animals, water and the sky do not."""
+    red, green, blue = cv2.split(view.colors)
+    # Dry grass is rougher than sand.
+    light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)
+    rough = np.sqrt(np.maximum(view.on_grid(light * light) - green * green, 0))
+    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *FUEL.rough)
+    grass = smoothstep(green - np.maximum(red, blue), 0, 0.05)
+    grown = FUEL.grown * np.maximum(dry, grass)
+    ground = view.parts("ground")
+    near_ground = cv2.blur(ground, (1, 7), anchor=(0, 0))
+    fuel = view.parts("plants") * (0.5 + 0.5 * np.clip(2 * near_ground, 0, 1))
+    fuel += ground * (FUEL.bare + grown)
+    fuel += view.parts("mountain", "other") * (FUEL.wall + grown)
+    fuel += view.parts("building") * FUEL.wall * np.clip(2 * near_ground, 0, 1)
+    return fuel

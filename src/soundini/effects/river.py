@@ -8,10 +8,12 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, lerp, scale, smoothstep, tint
-from soundini.effects.scene import Scene, lattice, read_lattice
-from soundini.effects.stones import SHAPES, Stone, wakes
-from soundini.effects.water import (
+from soundini.config.recipe import DriftConfig
+from soundini.kit.effect import effect
+from soundini.kit.pixels import blend, lerp, scale, smoothstep, tint
+from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.kit.stones import SHAPES, Stone, wakes
+from soundini.kit.water import (
     BROAD_STEP,
     Basin,
     as_seen,
@@ -25,7 +27,15 @@ from soundini.effects.water import (
     sunlight,
     with_foam,
 )
-from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, nearness, spread, upright_foam, waves
+from soundini.kit.waves import (
+    FOCAL_LENGTH,
+    Plane,
+    foam_texture,
+    nearness,
+    project_tile,
+    upright_foam,
+    waves,
+)
 from soundini.parsing.resize import shrink
 
 BANK_STEP = 4
@@ -125,6 +135,14 @@ class Course:
         return winding
 
 
+@effect(
+    "river",
+    words=("stream", "brook", "creek", "waterfall", "rapids"),
+    labels={"ko": "강"},
+    color="#34d399",
+    velocity=DriftConfig().river,
+    needs={"layout"},
+)
 def river(scene: Scene) -> np.ndarray:
     """Let a river run through the scene: a brook at a small amount, white water at 1."""
     opacity = min(1.0, 6 * scene.amount)
@@ -192,22 +210,24 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     spacing = LOOK.stones * height / (1.0 if basin.in_front else stretch)
     passed = (course.turn * plane.advanced - plane.slid) / stretch**2
     numbers = np.arange(-STONES, STONES) + round(passed / spacing)
-    lots = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
-    on_bank = lots[0] > IN_WATER
-    aside = np.where(on_bank, np.sign(lots[0] - 0.5) * (0.85 + 0.4 * lots[1]), 2 * lots[1] - 1)
+    random = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
+    on_bank = random[0] > IN_WATER
+    aside = np.where(
+        on_bank, np.sign(random[0] - 0.5) * (0.85 + 0.4 * random[1]), 2 * random[1] - 1
+    )
     aside *= LOOK.width * height
     across = numbers * spacing - aside * course.turn / stretch
     away = course.away(across) + aside * stretch
     if basin.in_front:
         end = plane.away[min(int(basin.end), len(plane.away) - 1)]
-        away = end * np.where(on_bank, 0.8 + 0.3 * lots[1], lots[1])
+        away = end * np.where(on_bank, 0.8 + 0.3 * random[1], random[1])
     rows, columns, near = plane.project(away, across)
     rows += basin.first
-    radii = height * near * lerp(*LOOK.radius, np.where(on_bank, lots[2] ** 4, lots[2]))
+    radii = height * near * lerp(*LOOK.radius, np.where(on_bank, random[2] ** 4, random[2]))
     shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
     shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
     shown &= ~(on_bank & basin.own)
-    stones = np.stack([rows, columns, radii, SHAPES * lots[3]], 1)[shown].tolist()
+    stones = np.stack([rows, columns, radii, SHAPES * random[3]], 1)[shown].tolist()
     return [Stone(row, column, radius, int(shape)) for row, column, radius, shape in sorted(stones)]
 
 
@@ -250,11 +270,13 @@ def _running(
     def size(length: float, stretch: float = 1.0) -> tuple[float, float]:
         return length * height, stretch * length * height
 
-    standing = LOOK.standing[1] * spread(tile, plane, size(LOOK.standing[0]))
-    running = LOOK.running[1] * spread(tile, plane, size(LOOK.running[0], LOOK.drawn_out), moved)
-    pattern = spread(lace(scene.seed), plane, size(LOOK.foam, LOOK.drawn_out), moved)
+    standing = LOOK.standing[1] * project_tile(tile, plane, size(LOOK.standing[0]))
+    running = LOOK.running[1] * project_tile(
+        tile, plane, size(LOOK.running[0], LOOK.drawn_out), moved
+    )
+    pattern = project_tile(foam_texture(scene.seed), plane, size(LOOK.foam, LOOK.drawn_out), moved)
     coarse = Plane(scene, plane.near, BROAD_STEP * plane.step)
-    rapids = spread(_bed(scene.seed), coarse, size(LOOK.rapids))
+    rapids = project_tile(_bed(scene.seed), coarse, size(LOOK.rapids))
     rapids = cv2.resize(rapids, pattern.shape[::-1])
     rough = 0.3 + 0.7 * scene.amount
     ledges, boiling = _ledges(scene, plane, course, rapids)
@@ -358,7 +380,7 @@ def _course(scene: Scene, basin: Basin) -> Course:
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:
         return Course(LOOK.starts[0] * height, turn, winds * height, bend * height, phase)
-    aside, forwards = scene.places.travel
+    aside, forwards = scene.layout.travel
     if aside or forwards:  # it runs along the camera's way, to stay in sight
         turn = forwards / float(np.copysign(max(abs(aside), abs(forwards) / STEEPEST), aside))
         return Course(LOOK.starts[1] * height, turn, winds * height, bend * height, phase)
@@ -373,10 +395,10 @@ def _course(scene: Scene, basin: Basin) -> Course:
 def _low(scene: Scene, course: Course) -> float:
     """Return how low the ground is along a course, as it is seen in the first frame."""
     height, width = scene.size
-    horizon = min(scene.places.horizon, 0.6)
+    horizon = min(scene.layout.horizon, 0.6)
     columns = np.linspace(0.05, 0.95, 12) * width / height
     aside = columns - width / height / 2
     near = (FOCAL_LENGTH - course.turn * aside) / (FOCAL_LENGTH + course.start / height)
     rows = horizon + (1 - horizon) * near
     seen = rows < 1
-    return float((scene.places.low.at(rows.clip(0, 0.99), columns) * seen).mean())
+    return float((scene.layout.low.at(rows.clip(0, 0.99), columns) * seen).mean())

@@ -1,7 +1,7 @@
 """The sea: waves roll in from the horizon, hide what is behind them, break, and run up a shore.
 
 Its surface has real heights. Fields are computed on a plane first, and then each pixel shows the nearest point of the surface.
-As in :mod:`soundini.effects.water`, ``[H, w]`` is a field with every :attr:`soundini.parsing.layers.Layers.step`-th column.
+As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundini.parsing.layers.Layers.step`-th column.
 """
 
 from __future__ import annotations
@@ -11,9 +11,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, blur, lerp, scale, smoothstep, tint
-from soundini.effects.scene import Scene
-from soundini.effects.water import (
+from soundini.config.recipe import DriftConfig
+from soundini.kit.effect import effect
+from soundini.kit.pixels import blend, blur, lerp, scale, smoothstep, tint
+from soundini.kit.scene import Scene
+from soundini.kit.water import (
     BROAD_STEP,
     Basin,
     as_seen,
@@ -27,7 +29,7 @@ from soundini.effects.water import (
     with_foam,
     with_rows_below,
 )
-from soundini.effects.waves import FOCAL_LENGTH, Plane, lace, spread, upright_foam, waves
+from soundini.kit.waves import FOCAL_LENGTH, Plane, foam_texture, project_tile, upright_foam, waves
 
 
 @dataclass(frozen=True)
@@ -72,6 +74,15 @@ class SeaLook:
 LOOK = SeaLook()
 
 
+@effect(
+    "sea",
+    words=("ocean", "wave", "waves", "surf", "beach", "seaside"),
+    labels={"ko": "바다"},
+    color="#22d3ee",
+    velocity=DriftConfig().sea,
+    flows_along=True,
+    needs={"layout"},
+)
 def sea(scene: Scene) -> np.ndarray:
     """Let the sea come in: far away at a small amount, with breakers that reach the picture's foot at 1."""
     height, width = scene.size
@@ -118,7 +129,7 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
         depth = np.where(basin.below_end > 0, flood, -3 * flood)
         return np.repeat(depth.astype(np.float32), columns, 1)
     rows = scene.box[0]
-    horizon = scene.places.horizon * height + scene.moment.camera[1]
+    horizon = scene.layout.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
     line = round(begin + (rows.stop - begin) * LOOK.shore * scene.amount) - basin.first
     shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
@@ -150,11 +161,13 @@ def _roll(
     heights = np.ascontiguousarray(tile[..., 0])
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
     deep, wide = LOOK.uneven
-    broad = spread(heights.T.copy(), coarse, (deep * height, wide * height), scene.moment.moved)
+    broad = project_tile(
+        heights.T.copy(), coarse, (deep * height, wide * height), scene.moment.moved
+    )
     broad = cv2.resize(broad, plane.across.shape[::-1])
     deep, wide = LOOK.chop
     coarse = Plane(scene, basin.near, 2 * plane.step)
-    chop = spread(heights, coarse, (deep * height, wide * height), scene.moment.moved)
+    chop = project_tile(heights, coarse, (deep * height, wide * height), scene.moment.moved)
     chop = cv2.resize(chop, plane.across.shape[::-1])
 
     behind = 0.2 * broad + 0.02 * chop
@@ -204,10 +217,10 @@ def _shaded(
 
     def spread_evenly(tile: np.ndarray, length: float) -> np.ndarray:
         wide = length * height
-        return spread(tile, plane, (wide, 1.6 * wide), scene.moment.moved)
+        return project_tile(tile, plane, (wide, 1.6 * wide), scene.moment.moved)
 
     ripples = spread_evenly(tile, LOOK.ripples)
-    pattern = spread_evenly(lace(scene.seed), LOOK.foam)
+    pattern = spread_evenly(foam_texture(scene.seed), LOOK.foam)
     # A face mirrors little, so that light from inside the wave is seen.
     facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
     gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))

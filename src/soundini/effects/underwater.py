@@ -7,9 +7,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blend, blur, dots, lerp, screen, smoothstep
-from soundini.effects.scene import Scene
-from soundini.effects.waves import TILE, Plane, caustics, nearness, spread, waves
+from soundini.config.recipe import DriftConfig
+from soundini.kit.effect import effect
+from soundini.kit.pixels import blend, blur, dots, lerp, screen, smoothstep
+from soundini.kit.scene import Scene
+from soundini.kit.waves import TILE, Plane, caustics, nearness, project_tile, waves
 from soundini.parsing.resize import shrink
 
 
@@ -85,6 +87,14 @@ FLOATING = (
 )
 
 
+@effect(
+    "underwater",
+    words=("bubble", "bubbles", "diving", "deep sea", "aquarium"),
+    labels={"ko": "물속"},
+    color="#2dd4bf",
+    velocity=DriftConfig().underwater,
+    needs={"layout"},
+)
 def underwater(scene: Scene) -> np.ndarray:
     """Sink the scene: a tinge of water at a small amount, deep under it at 1."""
     amount = scene.amount
@@ -116,7 +126,7 @@ def underwater(scene: Scene) -> np.ndarray:
     floating = _floating(scene)
     shine = [light * (r * rays + f * floating) for r, f in ((0.25, 0.75), (0.55, 0.95), (0.6, 1))]
     drawn = screen(drawn, cv2.merge(shine))
-    share = scene.veil * min(1, 6 * amount)
+    share = scene.soft_matte * min(1, 6 * amount)
     return drawn if share.min() == 1 else blend(scene.picture, drawn, share)
 
 
@@ -127,7 +137,7 @@ def _swaying(scene: Scene) -> np.ndarray:
     time = scene.moment.time
     rows = np.arange(height, dtype=np.float32)[:, None]
     columns = np.arange(width, dtype=np.float32)
-    far = np.float32(LOOK.sway * unit * min(1, 2 * scene.amount)) * scene.veil
+    far = np.float32(LOOK.sway * unit * min(1, 2 * scene.amount)) * scene.soft_matte
     x = far * np.sin(np.float32(1.3 * time) + rows / np.float32(80 * unit))
     x += columns
     y = far
@@ -153,7 +163,7 @@ def _distance(scene: Scene) -> np.ndarray:
     ground = float(scene.coarse_parts("ground", "water").mean())
     hidden = lerp(*LOOK.behind, min(1, 8 * ground))
     at = 1 / np.maximum(np.append(nearness(scene), 1 / hidden), 1 / LOOK.far).astype(np.float32)
-    figures = layers.figures
+    figures = layers.foreground
     # The place of contact is hidden behind and above figures. It is taken from next to them.
     own = np.where(figures.labels > 0, np.arange(height, dtype=np.float32)[:, None], height)
     visible = np.minimum.accumulate(own[::-1], 0)[::-1] >= scene.contact
@@ -188,7 +198,7 @@ def _caustics(scene: Scene) -> np.ndarray:
     near = nearness(scene)
     begin = int(np.argmax(near > near[0]))
     plane = Plane(scene, np.maximum(near[begin:], 0.12), step)
-    flat = cv2.resize(spread(net, plane, (height, height)), (width, height - begin))
+    flat = cv2.resize(project_tile(net, plane, (height, height)), (width, height - begin))
     light[begin:] += scene.layers.ground[begin:] * (flat - light[begin:])
     return np.minimum(light, 5, out=light)
 
@@ -202,7 +212,7 @@ def _surface(scene: Scene, count: int) -> np.ndarray:
     horizon = np.clip(scene.layers.horizon, 0.3 * height, height)
     near = np.clip(1 - np.arange(min(count, height)) / horizon, 0.03, 1).astype(np.float32)
     slopes = np.ascontiguousarray(waves(scene.seed, scene.moment.time)[..., 1])
-    shown = spread(slopes, Plane(scene, near, scene.layers.step), (height, height))
+    shown = project_tile(slopes, Plane(scene, near, scene.layers.step), (height, height))
     shown = cv2.resize(0.45 * shown + 1.3 * near[:, None], (width, len(near)))
     return smoothstep(shown, 0.5, 1.9) * (1 - np.exp(-3 * near))[:, None]
 
@@ -216,7 +226,7 @@ def _rays(scene: Scene) -> np.ndarray:
     angle = height * (x - side) / (y + 0.5)
     at = (np.zeros_like(angle), angle)
     thin = scene.noise("rays", 0.09 * height, at, period=1.8, octaves=2)
-    return scene.enlarged(smoothstep(thin, 0.45, 0.9) * np.exp(-1.6 * y)) * scene.veil
+    return scene.enlarged(smoothstep(thin, 0.45, 0.9) * np.exp(-1.6 * y)) * scene.soft_matte
 
 
 def _floating(scene: Scene) -> np.ndarray:

@@ -13,11 +13,11 @@ import torch
 from torch import Tensor
 
 from soundini.diffusion.denoiser import seen_channels
-from soundini.effects.canvas import blur
-from soundini.effects.registry import EFFECTS
-from soundini.effects.scene import Moment, Scene, matte_of
+from soundini.effects.registry import builtin_effects
 from soundini.errors import MediaError
 from soundini.kinds import NO_EFFECT
+from soundini.kit.pixels import blur
+from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.lab.data import IMAGE_CLASS
 from soundini.lab.photographs import LabelledImages
 from soundini.lab.recipes import PriorRecipe
@@ -300,7 +300,7 @@ class CompositeCrops:
         moment = Moment(age=float(rng.exponential(_MEAN_AGE)))
         layers = Layers(next(parse_along([source])), source)
         scene = Scene(source, layers, matte, amount, seed, moment, variety=1.0)
-        drawn = np.clip(EFFECTS[effect](scene), 0, 1)
+        drawn = np.clip(builtin_effects()[effect](scene), 0, 1)
         return (source + matte[..., None] * (drawn - source)).astype(np.float32)
 
     def _condition(self, effect: str, amount: float, rng: np.random.Generator) -> np.ndarray:

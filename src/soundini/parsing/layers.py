@@ -22,17 +22,22 @@ PARTS = (
 )
 """Parts of a scene. Ground includes floors and roads, and plants are trees and bushes."""
 
+LIVING = ("person", "animal")
+
+FOREGROUND = (*LIVING, "vehicle")
+"""Parts that move by themselves, and stand in front of effects."""
+
 HORIZON_SHARE = 0.15
 """Share of a row that must be ground or water, or sky, for the row to count as such."""
 
 DEFAULT_HORIZON = 0.45
 """Horizon of a frame without ground and sky, as a share of its height."""
 
-FIGURE_SHARE = 0.15
+FOREGROUND_SHARE = 0.15
 """Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
 
-FIGURE_COLUMNS = 480
-"""Approximate number of columns of :attr:`Layers.figures`."""
+FOREGROUND_COLUMNS = 480
+"""Approximate number of columns of :attr:`Layers.foreground`."""
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -69,7 +74,7 @@ LEAST_SHARE = 0.1
 
 
 @dataclass(frozen=True)
-class Figures:
+class Foreground:
     """People, animals and vehicles in front of the scene.
 
     Args:
@@ -122,7 +127,7 @@ class Layers:
     @property
     def front(self) -> np.ndarray:
         """Share of people, animals and vehicles."""
-        return self.of("person", "animal", "vehicle")
+        return self.of(*FOREGROUND)
 
     @cached_property
     def horizon(self) -> float:
@@ -146,19 +151,19 @@ class Layers:
 
     @property
     def step(self) -> int:
-        """Step between the columns of :attr:`figures`."""
-        return max(1, round(max(self.picture.shape[:2]) / FIGURE_COLUMNS))
+        """Step between the columns of :attr:`foreground`."""
+        return max(1, round(max(self.picture.shape[:2]) / FOREGROUND_COLUMNS))
 
     @cached_property
-    def figures(self) -> Figures:
+    def foreground(self) -> Foreground:
         """People, animals and vehicles as separate figures."""
-        solid = (self.front[:, :: self.step] > FIGURE_SHARE).astype(np.uint8)
+        solid = (self.front[:, :: self.step] > FOREGROUND_SHARE).astype(np.uint8)
         _, labels, boxes, _ = cv2.connectedComponentsWithStats(solid)
         last_row = len(self.picture) - 1
         # clipped, because OpenCV returns invalid values for the background if figures cover the whole picture
         top = boxes[:, cv2.CC_STAT_TOP].astype(np.int64)
         bottom = top + boxes[:, cv2.CC_STAT_HEIGHT] - 1
-        return Figures(labels, top.clip(0, last_row), bottom.clip(0, last_row))
+        return Foreground(labels, top.clip(0, last_row), bottom.clip(0, last_row))
 
     @cached_property
     def _guide(self) -> "_Guide":

@@ -12,7 +12,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import (
+from soundini.kit.layout import WHITE
+from soundini.kit.pixels import (
     blend,
     distance_inside,
     grey,
@@ -21,9 +22,8 @@ from soundini.effects.canvas import (
     smoothstep,
     tint,
 )
-from soundini.effects.scene import Scene
-from soundini.effects.stage import WHITE
-from soundini.effects.waves import FARTHEST, nearness, nearness_below
+from soundini.kit.scene import Scene
+from soundini.kit.waves import FARTHEST, nearness, nearness_below
 from soundini.parsing.resize import shrink
 
 HAS_WATER = 0.2
@@ -115,7 +115,7 @@ def find_basin(scene: Scene) -> Basin:
 def _has_water(scene: Scene) -> bool:
     """Return whether there is much water in the region, or usually in the clip."""
     if not scene.has_region:
-        return scene.places.water > HAS_WATER
+        return scene.layout.water > HAS_WATER
     matte = scene.coarse(scene.matte)
     darkest = scene.coarse(scene.picture).min(-1)
     seen = scene.coarse_parts("water") * matte * (darkest < WHITE)
@@ -125,7 +125,7 @@ def _has_water(scene: Scene) -> bool:
 def _has_ground(scene: Scene) -> bool:
     """Return whether there is ground in the region, or usually in the clip."""
     if not scene.has_region:
-        return scene.places.ground > HAS_GROUND
+        return scene.layout.ground > HAS_GROUND
     matte = scene.coarse(scene.matte)
     ground = scene.coarse_parts("ground", "water") * matte
     return float(ground.sum()) > HAS_GROUND * float(matte.sum())
@@ -219,7 +219,7 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
     level = np.arange(len(seen), dtype=np.float32)[:, None]
     ground = contact <= level + 1
     cover = cv2.resize(wet * np.where(ground, 1, np.clip(seen - contact + 1, 0, 1)), size)
-    figures = scene.layers.figures
+    figures = scene.layers.foreground
     if len(figures.bottom) > 1:
         # A raised leg is as deep in the water as the foot next to it.
         gap = round(WADE_GAP * scene.unit / scene.layers.step)
@@ -262,7 +262,7 @@ def with_foam(
     """Cover water with foam: thin threads where ``white`` is near 0, and a blanket from 1 on.
 
     Args:
-        pattern: see :func:`soundini.effects.waves.lace`.
+        pattern: see :func:`soundini.kit.waves.foam_texture`.
     """
     bright = np.clip(1.25 * sunlight(light), 0, 1)
     # Bubbles below the surface make the water milky.

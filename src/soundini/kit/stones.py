@@ -9,8 +9,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, scale, smoothstep, tint
-from soundini.effects.scene import Draws, Scene, lattice, read_lattice
+from soundini.kit.pixels import blur, scale, smoothstep, tint
+from soundini.kit.scene import Draws, Scene, lattice, read_lattice
 
 SHAPES = 16
 """Number of different stones."""

@@ -9,8 +9,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.overcast import grid_of
-from soundini.effects.scene import Draws, Scene
+from soundini.kit.grade import grid_of
+from soundini.kit.scene import Draws, Scene
 
 TILE_UNITS = 640
 """Units after which falling drops and flakes repeat."""
@@ -94,7 +94,7 @@ def _layers(scene: Scene, kinds: Sequence[Falling], slant: float) -> Iterator[np
     table = np.clip((levels - missing) / (1 - missing), 0, 1)
     size = max(32, round(TILE_UNITS * unit))
     # Whoever fills the frame hides less of the rain than somebody who stands far away.
-    hiding = 1 - 0.5 * scene.closed
+    hiding = 1 - 0.5 * scene.close_up
     front = scene.layers.front
     for kind in kinds:
         tile = _tile(

@@ -9,7 +9,7 @@ from threading import Lock
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import lerp, smoothstep
+from soundini.kit.pixels import lerp, smoothstep
 
 FLAME_ROWS = 192
 FLAME_COLUMNS = 128

@@ -3,8 +3,8 @@
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, smoothstep
-from soundini.effects.scene import Scene
+from soundini.kit.pixels import blur, smoothstep
+from soundini.kit.scene import Scene
 
 STRIKE_PLACES = 15
 """Places along the horizon that a bolt can strike."""
@@ -69,11 +69,11 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
 def _column(scene: Scene, rng: np.random.Generator) -> float:
     """Choose where a bolt strikes: where the view was open at that moment. It stays there in the scene."""
     height, width = scene.size
-    moved = scene.moment.since[0]
+    moved = scene.moment.camera_since_onset[0]
     places = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
     then = (0.08 + 0.84 * places) * width
     middles = (then - scene.moment.camera[0] + moved) / height
-    clear = scene.places.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
+    clear = scene.layout.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
     worth = clear**2 * (0.3 + np.sin(np.pi * places))  # at the sides it is soon out of sight
     return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
 
@@ -81,7 +81,7 @@ def _column(scene: Scene, rng: np.random.Generator) -> float:
 def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
     """Return where a bolt can be seen: in the sky, or behind figures if there is too little of it."""
     behind = sky * scene.matte
-    if scene.places.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
+    if scene.layout.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
         return behind
     return scene.matte * (1 - scene.layers.front)
 

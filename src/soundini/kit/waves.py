@@ -1,6 +1,6 @@
 """The surface of water: waves that travel like real ones, foam on them, and the light that they focus on what is below.
 
-Each is a square tile that repeats without seams, ``[TILE, TILE, ...]``. :func:`spread` repeats it over a level surface.
+Each is a square tile that repeats without seams, ``[TILE, TILE, ...]``. :func:`project_tile` repeats it over a level surface.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, wrap
-from soundini.effects.scene import Draws, Scene
+from soundini.kit.pixels import blur, wrap
+from soundini.kit.scene import Draws, Scene
 
 TILE = 256
 
@@ -104,7 +104,7 @@ def caustics(seed: int, time: float) -> np.ndarray:
 
 
 @lru_cache(maxsize=8)
-def lace(seed: int) -> np.ndarray:
+def foam_texture(seed: int) -> np.ndarray:
     """Return a net of foam with holes of many sizes: ``[TILE, TILE]``, evenly spread from 0 to 1 where it is thickest."""
     rng = Draws(seed, "lace").rng
 
@@ -128,10 +128,10 @@ def lace(seed: int) -> np.ndarray:
 
 
 def upright_foam(scene: Scene, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Read :func:`lace` at rows and columns of the picture, for foam that faces the camera."""
+    """Read :func:`foam_texture` at rows and columns of the picture, for foam that faces the camera."""
     x = wrap(columns / scene.unit, TILE)
     y = wrap(rows / scene.unit, TILE)
-    return cv2.remap(lace(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    return cv2.remap(foam_texture(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
 
 
 def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:
@@ -147,7 +147,7 @@ def nearness(scene: Scene) -> np.ndarray:
     The horizon is at the height of the camera, which is above the row where the ground comes into sight.
     """
     height = scene.size[0]
-    horizon = vanishing_row(scene.places.horizon + scene.moment.camera[1] / height)
+    horizon = vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
     return nearness_below(horizon * height, height)
 
 
@@ -187,7 +187,7 @@ class Plane:
         camera = scene.moment.camera[0]
         # A camera that turns moves near and far things alike.
         turned = vanishing_shift(camera, width)
-        right, forwards = (0.0, 0.0) if scene.has_region else scene.places.drift
+        right, forwards = (0.0, 0.0) if scene.has_region else scene.layout.drift
         self.near = near
         self.step = step
         self.slid = camera - turned - right * height
@@ -224,7 +224,7 @@ class Plane:
         return seen
 
 
-def spread(
+def project_tile(
     tile: np.ndarray,
     plane: Plane,
     length: tuple[float, float],

@@ -5,19 +5,23 @@ from __future__ import annotations
 import zlib
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING, Any
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import distance_inside, smoothstep, wrap
-from soundini.effects.stage import Stage, View, choose_stage
-from soundini.parsing.layers import FIGURE_SHARE, PARTS, Layers
+from soundini.kit.layout import Shot, ShotLayout, View
+from soundini.kit.pixels import distance_inside, smoothstep, wrap
+from soundini.parsing.layers import FOREGROUND_SHARE, PARTS, Layers
 from soundini.parsing.resize import shrink
+
+if TYPE_CHECKING:
+    from soundini.kit.effect import Effect
 
 COARSE_STEP = 8
 """Pixels of the picture for each place of a coarse field."""
 
-FIGURE_GAP = 7
+FOREGROUND_GAP = 7
 """Coarse places around a figure whose ground is continued up to it."""
 
 LATTICE = 128
@@ -29,8 +33,8 @@ _OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))
 _REGION_LEVEL = 0.05
 """Matte from which a pixel belongs to the region."""
 
-_VEIL_FADE = 0.3
-"""Width of the veil's fade, as a share of the largest distance to the region's rim."""
+_SOFT_FADE = 0.3
+"""Width of the soft matte's fade, as a share of the largest distance to the region's rim."""
 
 _RIM_CELLS = 6
 """Cells of the noise that makes the rim uneven, along the longer side of the picture."""
@@ -84,8 +88,8 @@ class Moment:
         strike: number of the current bolt or burst.
         age: seconds since it struck, 0 or more.
         camera: how far the scene has moved in the picture since the first frame (right, down), pixels.
-        since: how far the scene has moved since the strike.
-        left: how loud the sound is, as a share of its loudest since the strike.
+        camera_since_onset: how far it has moved since the strike.
+        decay: how loud the sound is, as a share of its loudest since the strike.
     """
 
     time: float = 0.0
@@ -94,8 +98,8 @@ class Moment:
     strike: int = 0
     age: float = 0.0
     camera: tuple[float, float] = (0.0, 0.0)
-    since: tuple[float, float] = (0.0, 0.0)
-    left: float = 1.0
+    camera_since_onset: tuple[float, float] = (0.0, 0.0)
+    decay: float = 1.0
 
     def slant(self, default: float) -> float:
         """Return how many columns the effect moves to the right for each row that it falls."""
@@ -115,8 +119,10 @@ class Scene:
         picture: the whole frame, ``[H, W, 3]`` in [0, 1].
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
         amount: how much of the effect, above 0 and up to 1. Half the amount changes the picture about half as much.
+        shot_layout: None chooses :attr:`layout` from this frame alone.
+        settings: an instance of the effect's settings. None stands for its defaults until it is drawn.
         variety: of sizes and numbers, see :class:`Draws`.
-        stage: the places of effects in the whole clip; None chooses them from this frame alone.
+        effect: the effect that is being drawn.
     """
 
     picture: np.ndarray
@@ -125,17 +131,30 @@ class Scene:
     amount: float
     seed: int
     moment: Moment = Moment()
+    shot_layout: ShotLayout | None = None
+    settings: Any = None
     variety: float = 0.4
-    stage: Stage | None = None
+    effect: Effect | None = None
+
+    @property
+    def layout(self) -> ShotLayout:
+        """What stays the same through the shot: its horizon, and how much sky, ground and water it shows."""
+        return self.shot_layout or self._still.layout
 
     @cached_property
-    def places(self) -> Stage:
-        """The stage, or places that are chosen from this frame."""
-        if self.stage is not None:
-            return self.stage
+    def sites(self) -> Any:
+        """What the effect's ``place`` chose for this frame."""
+        assert self.effect is not None
+        if self.shot_layout and self.effect.name in self.shot_layout.sites:
+            return self.shot_layout.sites[self.effect.name]
+        return self.effect.sites_in(self._still)[0]
+
+    @cached_property
+    def _still(self) -> Shot:
+        """A shot of this frame alone."""
         right, down = self.moment.camera
         camera = right / self.size[0], down / self.size[0]
-        return choose_stage([View(self.picture, self.layers.shares, camera)])
+        return Shot([View(self.picture, self.layers.shares, camera)])
 
     @property
     def size(self) -> tuple[int, int]:
@@ -153,13 +172,13 @@ class Scene:
         return bool(self.matte.min() <= 0.5)
 
     @cached_property
-    def veil(self) -> np.ndarray:
+    def soft_matte(self) -> np.ndarray:
         """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
         region = self.matte > _REGION_LEVEL
         if region.all():
             return self.matte
         distance = distance_inside(region)
-        return self.matte * smoothstep(distance, 0, _VEIL_FADE * float(distance.max()))
+        return self.matte * smoothstep(distance, 0, _SOFT_FADE * float(distance.max()))
 
     @cached_property
     def box(self) -> tuple[slice, slice]:
@@ -201,9 +220,9 @@ class Scene:
         """
         layers = self.layers
         front = self.coarse_parts("person", "animal", "vehicle")
-        if float(front.max()) < FIGURE_SHARE:
+        if float(front.max()) < FOREGROUND_SHARE:
             return layers.ground
-        around = (FIGURE_GAP, FIGURE_GAP)
+        around = (FOREGROUND_GAP, FOREGROUND_GAP)
         seen = cv2.blur(self.coarse_parts("ground", "water"), around)
         hidden = cv2.blur(front, around)
         sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
@@ -224,7 +243,7 @@ class Scene:
         return np.minimum.accumulate(rows[::-1], 0)[::-1]
 
     @cached_property
-    def closed(self) -> float:
+    def close_up(self) -> float:
         """Return 1 if the frame shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
         ground = float(self.coarse_parts("ground", "water").mean())
         return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)

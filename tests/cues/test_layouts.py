@@ -1,14 +1,18 @@
-"""The camera's path, cuts, and fires that stay on the ground."""
+"""Layouts of shots, and effects that stay on the ground."""
+
+import json
 
 import cv2
 import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.editing import camera
-from soundini.editing.camera import CameraPath
+from soundini.cues import layouts
+from soundini.cues.camera import CameraPath
+from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
+from soundini.effects.fire import FireSite, fire
 from soundini.effects.river import river
-from soundini.effects.scene import Moment, Scene
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers
 
 HEIGHT, WIDTH = SIZE = 108, 192
@@ -33,27 +37,12 @@ def ground_below(monkeypatch):
     shares = np.zeros((len(PARTS), *SIZE), np.float32)
     shares[PARTS.index("sky"), : HEIGHT // 2] = 1
     shares[PARTS.index("ground"), HEIGHT // 2 :] = 1
-    monkeypatch.setattr(camera, "embedded_parser", lambda: lambda picture: shares)
+    monkeypatch.setattr(layouts, "embedded_parser", lambda: lambda picture: shares)
     return shares
 
 
-def test_the_path_begins_anew_at_a_cut():
-    path = path_of([*pan(1), *pan(2)])
-    assert path.moved[4] == pytest.approx((16 / HEIGHT, -8 / HEIGHT), rel=0.1)
-    assert path.moved[5] == (0, 0)
-    assert path.moved[9] == pytest.approx(path.moved[4], rel=0.1)
-    assert path.moved_since([2] * 10)[4] == pytest.approx((8 / HEIGHT, -4 / HEIGHT), rel=0.1)
-    assert path.moved_since([2] * 10)[9].tolist() == list(path.moved[9])
-
-
-def test_a_flash_is_no_cut():
-    frames = pan(1)
-    frames[2] = cv2.convertScaleAbs(frames[2], alpha=1.3, beta=40)
-    assert path_of(frames).moved[4] == pytest.approx((16 / HEIGHT, -8 / HEIGHT), rel=0.1)
-
-
 def test_each_shot_has_its_own_places(ground_below):
-    first, *_, last = path_of([*pan(1), *pan(2)]).stages()
+    first, *_, last = shot_layouts(path_of([*pan(1), *pan(2)]), [fire])
     assert first.low is not last.low
 
 
@@ -63,8 +52,8 @@ def test_a_fire_stays_on_the_ground_that_passes_faster_than_the_background(groun
         np.concatenate([np.roll(far, i, 1)[: HEIGHT // 2], np.roll(near, 3 * i, 1)[HEIGHT // 2 :]])
         for i in range(11)
     ]
-    stages = path_of(frames).stages()
-    before, after = (stages[i].hearths[0] for i in (0, 10))
+    found = shot_layouts(path_of(frames), [fire])
+    before, after = (FireSite(**found[i].sites["fire"]["ground"][0]) for i in (0, 10))
     assert HEIGHT * (after.left - before.left) == pytest.approx(30, abs=3)
     assert HEIGHT * (after.right - before.right) == pytest.approx(30, abs=3)
     assert after.row == pytest.approx(before.row, abs=0.01)
@@ -81,10 +70,10 @@ def test_a_fire_grows_as_the_camera_comes_nearer(ground_below):
         )
         for i in range(11)
     ]
-    stages = path_of(frames).stages()
-    assert stages[10].hearths[0].height / stages[0].hearths[0].height == pytest.approx(
-        1.02**10, rel=0.08
-    )
+    found = shot_layouts(path_of(frames), [fire])
+    assert FireSite(**found[10].sites["fire"]["ground"][0]).height / FireSite(
+        **found[0].sites["fire"]["ground"][0]
+    ).height == pytest.approx(1.02**10, rel=0.08)
 
 
 def river_at(path, number, shares):
@@ -92,7 +81,15 @@ def river_at(path, number, shares):
     grey = np.full((*SIZE, 3), 0.5, np.float32)
     moment = Moment(camera=tuple(HEIGHT * np.array(path.moved[number])))
     matte = np.ones(SIZE, np.float32)
-    scene = Scene(grey, Layers(shares, grey), matte, 1.0, 0, moment, stage=path.stages()[number])
+    scene = Scene(
+        grey,
+        Layers(shares, grey),
+        matte,
+        1.0,
+        0,
+        moment,
+        shot_layout=shot_layouts(path, [])[number],
+    )
     return (river(scene) - grey).mean(-1)
 
 
@@ -115,9 +112,46 @@ def test_a_river_stays_in_sight_on_a_long_way(ground_below, way, speed):
 def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):
     parsed = []
     monkeypatch.setattr(
-        camera, "embedded_parser", lambda: lambda p: parsed.append(p) or ground_below
+        layouts, "embedded_parser", lambda: lambda p: parsed.append(p) or ground_below
     )
-    stages = path_of([*pan(1), *pan(2), *pan(3)]).stages()
-    assert len(stages) == 15
-    assert stages[5].low is stages[9].low
+    found = shot_layouts(path_of([*pan(1), *pan(2), *pan(3)]), [fire])
+    assert len(found) == 15
+    assert found[5].low is found[9].low
     assert len(parsed) == 1
+
+
+@pytest.fixture
+def packed(ground_below):
+    found = shot_layouts(path_of([*pan(1), *pan(2)]), [fire])
+    arrays, facts = pack_layouts(found)
+    return found, arrays, json.loads(json.dumps(facts))
+
+
+def assert_same(layouts, others):
+    for one, other in zip(layouts, others, strict=True):
+        assert {**vars(one), "open": 0, "low": 0} == {**vars(other), "open": 0, "low": 0}
+        for name in ("open", "low"):
+            np.testing.assert_equal(vars(getattr(one, name)), vars(getattr(other, name)))
+
+
+def test_stored_layouts_come_back_as_they_were(packed):
+    found, arrays, facts = packed
+    assert len(arrays) == 8
+    assert_same(found, unpack_layouts({**arrays, "more": np.zeros(1)}, {**facts, "more": 1}))
+
+
+def test_the_places_of_earlier_releases_are_read(packed):
+    found, arrays, facts = packed
+    for frame in facts["frames"]:
+        hearths = [{**site, "view": 0} for site in frame.pop("sites")["fire"]["ground"]]
+        frame.update(hearths=hearths, vehicle=None, behind=False)
+    assert_same(found, unpack_layouts(arrays, facts))
+
+
+@pytest.mark.parametrize("name", ["horizon", "open", "drift", "sites"])
+@pytest.mark.parametrize("value", [None, "x", [1, 2, 3]])
+def test_anything_else_is_refused(packed, name, value):
+    _, arrays, facts = packed
+    facts["frames"][3][name] = value
+    with pytest.raises((LookupError, TypeError, ValueError)):
+        unpack_layouts(arrays, facts)

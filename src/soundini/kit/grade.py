@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import (
+from soundini.kit.pixels import (
     LUMA,
     blend,
     blur,
@@ -17,7 +17,7 @@ from soundini.effects.canvas import (
     smoothstep,
     tint,
 )
-from soundini.effects.scene import Scene
+from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 

@@ -2,63 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import blur, grey, mirrored_rows, scale, smoothstep, tint
-from soundini.effects.falling import FLAKES, RAIN_DROPS, STORM_DROPS, rainfall, snowfall
-from soundini.effects.lightning import SMALL_SKY, brightness, strike
-from soundini.effects.overcast import (
+from soundini.kit.grade import (
     Air,
     Overcast,
-    base_light,
     brightness_of,
     clouds,
     grid_of,
     grid_size,
-    haze,
-    limit_to_region,
-    open_sky,
-    overcast,
     share_of,
     water_of,
 )
-from soundini.effects.scene import Scene
+from soundini.kit.light import SMALL_SKY
+from soundini.kit.pixels import blur, grey, mirrored_rows, scale, smoothstep, tint
+from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
-
-RAIN = Overcast(
-    lost=(0.30, 0.26, 0.22),
-    fade=0.3,
-    even=0.0,
-    sky=0.82,
-    clouds=0.23,
-    roughness=0.5,
-    haze=0.22,
-    haze_light=0.6,
-    colour=(0.95, 1.0, 1.04),
-)
-SNOW = Overcast(
-    lost=(0.20, 0.13, 0.04),
-    fade=0.5,
-    even=0.3,
-    sky=0.90,
-    clouds=0.14,
-    roughness=0.4,
-    haze=0.55,
-    haze_light=0.80,
-    colour=(0.97, 1.0, 1.03),
-)
-STORM = Overcast(
-    lost=(0.74, 0.66, 0.58),
-    fade=0.58,
-    even=-0.22,
-    haze=0.15,
-    haze_light=0.14,
-    colour=(0.84, 0.93, 1.10),
-)
 
 
 @dataclass(frozen=True)
@@ -122,9 +85,6 @@ class SnowCover:
     walls: float = 0.08
 
 
-STORM_SLANT = 0.55
-"""Columns that the rain of a storm is driven to the right for each row that it falls."""
-
 GUST_SPEED = 450.0
 """Speed at which gusts cross the picture, units per second."""
 
@@ -137,85 +97,12 @@ TREE_HEIGHT = 0.25
 LOW_CLOUDS = 0.42
 """Share of a picture without sky into which clouds hang down."""
 
-UNSEEN_FLASH = 0.02
-"""Brightness below which a strike is over."""
 
 WET_GROUND = WetGround()
 RINGS = Rings()
 SNOW_COVER = SnowCover()
 
 _CIRCLE = np.stack([f(np.linspace(0, 2 * np.pi, 17)[:-1]) for f in (np.cos, np.sin)], -1)
-
-
-def rain(scene: Scene) -> np.ndarray:
-    """Draw rain: a drizzle at a small amount, a downpour at 1."""
-    day = brightness_of(scene)
-    sky = open_sky(scene)
-    wet = overcast(scene, RAIN, base_light(scene))
-    air = Air(scene.size)
-    _cover_sky(air, scene, RAIN, sky, day)
-    if float(scene.layers.ground.max()) > 0.3:
-        wet = air.over(wet, RAIN.colour)
-        _wet_ground(wet, scene, _rings(scene))
-        air = Air(scene.size)
-    air.cover(RAIN.haze * scene.amount * haze(scene, sky), RAIN.haze_light * day)
-    slant = scene.moment.slant(float(np.tan(np.radians(scene.draws("wind").normal(10)))))
-    air.cover(rainfall(scene, RAIN_DROPS, slant), 0.84 * day)
-    return limit_to_region(air.over(wet, RAIN.colour), scene)
-
-
-def snow_wind(scene: Scene) -> np.ndarray:
-    """Draw falling snow: some flakes at a small amount, a blizzard over white ground at 1."""
-    scene = replace(scene, amount=_steady(scene.amount))
-    day = min(1.0, 0.25 + 0.75 * brightness_of(scene))
-    sky = open_sky(scene)
-    base = base_light(scene)
-    cold = _snow_cover(overcast(scene, SNOW, base), scene, base, sky, day)
-    air = Air(scene.size)
-    _cover_sky(air, scene, SNOW, sky, day)
-    cell = (60 * scene.unit, 200 * scene.unit)
-    drifts = scene.noise("drifts", cell, grid_of(scene, 12), speed=0.6)
-    drifting = haze(scene, sky)
-    drifting *= scene.enlarged(SNOW.haze * scene.amount * (0.5 + drifts))
-    air.cover(drifting, SNOW.haze_light * day)
-    slant = float(np.clip(scene.moment.slant(scene.draws("wind").normal(1.2)), -3, 3))
-    air.cover(snowfall(scene, FLAKES, slant), 0.97 * day)
-    return limit_to_region(air.over(cold, SNOW.colour), scene)
-
-
-def thunderstorm(scene: Scene) -> np.ndarray:
-    """Draw a storm: dim light and rain at a small amount, nearly night and lightning at 1."""
-    flash = max(0.0, brightness(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
-    scene = replace(scene, amount=_steady(scene.amount) ** 1.25)
-    amount = scene.amount
-    day = brightness_of(scene)
-    sky = open_sky(scene)
-    dark = overcast(scene, STORM, base_light(scene))
-    if float(scene.layers.ground.max()) > 0.3:
-        _wet_ground(dark, scene)
-    dark, sky = _bend_plants(scene, dark, sky)
-    air = Air(scene.size)
-    ceiling = _ceiling(scene, sky)
-    bolt = glow = np.zeros((1, 1), np.float32)
-    if flash > 0:
-        bolt, glow, lit = strike(scene, sky)
-        air.brighten(1 + flash * lit)
-    air.cover(STORM.haze * amount * haze(scene, sky), STORM.haze_light * day * (1 + 1.5 * flash))
-    if float(sky.max()) > 0.1:
-        # Edges in front of the old, bright sky are dark in front of this one, except for light that creeps around them.
-        edges = (1 - sky) * blur(sky, 1.5 * scene.unit)
-        air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
-        air.add(0.5 * flash * glow * edges)
-    if float(ceiling.max()) > 0.1:
-        air.cover(amount * ceiling, _storm_clouds(scene, ceiling, flash, glow))
-    if flash > 0:
-        air.add(flash**0.5 * bolt)  # the eye keeps the bolt brighter than the light on the scene
-    height = scene.size[0]
-    time = scene.moment.time
-    fallen = (STORM_SLANT * 2.4 * height * time, 2.4 * height * time)
-    driven = replace(scene, moment=replace(scene.moment, moved=fallen, heading=fallen))
-    air.cover(rainfall(driven, STORM_DROPS, STORM_SLANT), (0.5 + 0.5 * flash) * day)
-    return limit_to_region(air.over(dark, STORM.colour), scene)
 
 
 def _bend_plants(scene: Scene, *pictures: np.ndarray) -> tuple[np.ndarray, ...]:
@@ -240,8 +127,8 @@ def _bend_plants(scene: Scene, *pictures: np.ndarray) -> tuple[np.ndarray, ...]:
 
 def _ceiling(scene: Scene, sky: np.ndarray) -> np.ndarray:
     """Return where storm clouds are seen: in the sky, or low in front of far things if there is hardly any sky."""
-    missing = 1 - scene.closed
-    if scene.places.sky > SMALL_SKY or missing < 0.01:
+    missing = 1 - scene.close_up
+    if scene.layout.sky > SMALL_SKY or missing < 0.01:
         return sky
     rows, _ = scene.coarse_places
     torn = scene.noise("torn", (60 * scene.unit, 160 * scene.unit), scene.coarse_places, speed=0.2)

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.effects.canvas import dots
+from soundini.kit.pixels import dots
 
 
 @pytest.mark.parametrize("radius", [0.3, 1.0, 5.0])

@@ -7,9 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import scale
-from soundini.effects.scene import Scene
-from soundini.effects.stage import Hearth
+from soundini.kit.pixels import scale
+from soundini.kit.scene import Scene
 
 
 @dataclass(frozen=True)
@@ -44,29 +43,35 @@ class WoodLook:
 LOOK = WoodLook()
 
 
-def draw_wood(picture: np.ndarray, scene: Scene, hearth: Hearth, number: int) -> None:
+def draw_wood(
+    picture: np.ndarray,
+    scene: Scene,
+    foot: tuple[float, float],
+    size: tuple[float, float],
+    number: int,
+) -> None:
     """Draw the logs of a fire into a picture, behind people and animals.
 
     Args:
+        foot: row and column of the fire, pixels.
+        size: height of its flames and its width, pixels.
         number: of the fire. Each has other logs.
     """
-    height = scene.size[0]
-    lots = scene.draws(f"wood{number}").rng.random((LOOK.count, 4))
-    high = height * hearth.height
-    long = high * LOOK.length * (0.6 + 0.4 * lots[:, 0])
-    angle = np.pi * (lots[:, 1] - 0.5) * LOOK.steep
-    wide = LOOK.spread * height * (hearth.right - hearth.left)
-    column = height * (hearth.left + hearth.right) / 2 + wide * (lots[:, 2] - 0.5)
-    row = height * hearth.row + LOOK.pile * high * (lots[:, 3] - 0.3)
+    high, wide = size
+    random = scene.draws(f"wood{number}").rng.random((LOOK.count, 4))
+    long = high * LOOK.length * (0.6 + 0.4 * random[:, 0])
+    angle = np.pi * (random[:, 1] - 0.5) * LOOK.steep
+    column = foot[1] + LOOK.spread * wide * (random[:, 2] - 0.5)
+    row = foot[0] + LOOK.pile * high * (random[:, 3] - 0.3)
     top = max(0, int((row - long).min()))
     part = slice(top, max(top, int((row + long).max()) + 1))
-    size = picture[part].shape[:2]
-    if not size[0]:
+    shape = picture[part].shape[:2]
+    if not shape[0]:
         return
     middle = np.stack([column, row - top], 1)
     way = 0.5 * long[:, None] * np.stack([np.cos(angle), np.sin(angle)], 1)
-    cover = np.zeros(size, np.uint8)
-    logs = np.zeros((*size, 3), np.uint8)
+    cover = np.zeros(shape, np.uint8)
+    logs = np.zeros((*shape, 3), np.uint8)
 
     def draw(field: np.ndarray, log: int, raised: float, thick: float, tone: list[float]) -> None:
         ends = middle[log] - (0, raised) + np.outer((-1, 1), way[log])
@@ -74,10 +79,10 @@ def draw_wood(picture: np.ndarray, scene: Scene, hearth: Hearth, number: int) ->
         cv2.line(field, start, end, tone, max(1, round(thick)), cv2.LINE_AA, 3)
 
     for log in np.argsort(row).tolist():
-        thick = LOOK.thick * high * (0.5 + lots[log, 1])
+        thick = LOOK.thick * high * (0.5 + random[log, 1])
         draw(cover, log, 0, thick, [255])
         for raised, share, light in LOOK.sides:
-            tone = 255 * light * (0.7 + lots[log, 0]) * np.array(LOOK.colour)
+            tone = 255 * light * (0.7 + random[log, 0]) * np.array(LOOK.colour)
             draw(logs, log, raised * thick, share * thick, tone.tolist())
     seen = min(1, 6 * scene.amount) * (1 - scene.layers.of("person", "animal")[part])
     picture[part] = scale(picture[part], 1 - seen * (cover / np.float32(255)))

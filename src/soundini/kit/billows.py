@@ -8,7 +8,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import heat_colour, smoothstep
+from soundini.kit.pixels import heat_colour, smoothstep
 
 ROWS = 144
 COLUMNS = 168

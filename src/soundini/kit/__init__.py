@@ -1,0 +1,1 @@
+"""The parts that effects are made of."""

@@ -1,0 +1,71 @@
+"""Draw several effects into one picture."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from soundini.config.section import Section
+from soundini.kit.effect import Effect
+from soundini.kit.layout import ShotLayout
+from soundini.kit.pixels import blend
+from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.parsing.layers import Layers
+from soundini.seeds import stable_seed
+
+FULL_MASK = 3.0
+"""Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge."""
+
+# Drawing allocates many temporary pictures. glibc returns freed memory to the system at once, unless a larger piece was freed
+# before, and getting it again takes a third of the time of drawing. So one large piece is freed here. It is never written to.
+np.empty(31 * 2**20, np.uint8)
+
+
+@dataclass(frozen=True)
+class Take:
+    """An effect in one frame. The pictures of several moments are averaged, for motion blur."""
+
+    effect: Effect
+    settings: Section
+    amount: float
+    moments: Sequence[Moment]
+
+
+def draw_effects(
+    picture: np.ndarray,
+    parts: np.ndarray,
+    mask: np.ndarray,
+    takes: Sequence[Take],
+    *,
+    seed: int,
+    spread: bool,
+    layout: ShotLayout | None,
+) -> np.ndarray:
+    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
+
+    Args:
+        parts: the picture's :attr:`soundini.parsing.layers.Layers.shares`.
+        mask: the region, ``float32 [H, W]`` in [0, 1].
+        spread: whether effects that spread may leave the region.
+        layout: None chooses one from this frame alone.
+    """
+    source = np.divide(picture, 255, dtype=np.float32)
+    matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
+    layers = Layers(parts, source)
+    drawn = source
+    for take in takes:
+        own_seed = stable_seed(seed, *take.effect.name.encode()) & 0x7FFFFFFF
+        scenes = (
+            Scene(drawn, layers, matte, take.amount, own_seed, moment, layout, take.settings)
+            for moment in take.moments
+        )
+        exposures = (np.clip(take.effect(scene), 0, 1) for scene in scenes)
+        result = next(exposures)
+        for count, exposure in enumerate(exposures, 2):
+            cv2.accumulateWeighted(exposure, result, 1 / count)
+        unbounded = (spread and take.effect.spreads) or matte.min() == 1
+        drawn = result if unbounded else blend(drawn, result, matte)
+    return cv2.convertScaleAbs(drawn, alpha=255)

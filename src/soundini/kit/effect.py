@@ -1,0 +1,152 @@
+"""The declaration of an effect."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from soundini.config.section import Section
+from soundini.errors import ConfigError, SoundiniError
+from soundini.kit.layout import Shot
+from soundini.kit.scene import Scene
+
+Draw = Callable[[Scene], np.ndarray]
+Place = Callable[[Shot], Sequence[Any]]
+
+
+class NoSettings(Section):
+    """The settings of an effect that has none."""
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Effect:
+    """An effect, as :func:`effect` declares it.
+
+    Args:
+        package: the distribution that brings it, or "" if it is built in.
+        version: of that distribution.
+    """
+
+    name: str
+    draw: Draw
+    description: str
+    words: tuple[str, ...]
+    labels: Mapping[str, str]
+    color: str
+    velocity: tuple[float, float]
+    sway: tuple[float, float] | None
+    strikes: bool
+    spreads: bool
+    flows_along: bool
+    needs: frozenset[str]
+    settings: type[Section]
+    place: Place | None
+    package: str
+    version: str = ""
+
+    def __call__(self, scene: Scene) -> np.ndarray:
+        """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
+        settings = self.settings() if scene.settings is None else scene.settings
+        with self._blamed():
+            picture = self.draw(replace(scene, effect=self, settings=settings))
+            if self.package and np.shape(picture) != scene.picture.shape:
+                raise ValueError(f"it drew {np.shape(picture)} into {scene.picture.shape}")
+            if self.package and not np.isfinite(picture).all():
+                raise ValueError("it drew values that are not finite")
+        return np.asarray(picture, np.float32)
+
+    def sites_in(self, shot: Shot) -> list[Any]:
+        """Return the effect's own sites in each frame of a shot, as JSON would give them back."""
+        if self.place is None:
+            return [None] * len(shot)
+        with self._blamed():
+            sites = json.loads(json.dumps(list(self.place(shot)), allow_nan=False))
+            if len(sites) != len(shot):
+                raise ValueError(f"it chose sites for {len(sites)} of {len(shot)} frames")
+        return sites
+
+    @contextmanager
+    def _blamed(self) -> Iterator[None]:
+        """Turn a plug-in's exception into one line. That of a built-in effect is our bug, and keeps its traceback."""
+        try:
+            yield
+        except Exception as error:
+            if not self.package or isinstance(error, SoundiniError | MemoryError):
+                raise
+            raise ConfigError(
+                "the effect {name} of {package} failed ({kind}: {why}); tell its author",
+                name=self.name,
+                package=self.package,
+                kind=type(error).__name__,
+                why=error,
+            ) from error
+
+
+def effect(
+    name: str,
+    *,
+    words: Iterable[str] = (),
+    labels: Mapping[str, str] | None = None,
+    color: str = "#94a3b8",
+    velocity: tuple[float, float] = (0.0, 0.0),
+    sway: tuple[float, float] | None = None,
+    strikes: bool = False,
+    spreads: bool = False,
+    flows_along: bool = False,
+    needs: Iterable[str] = (),
+    settings: type[Section] = NoSettings,
+    place: Place | None = None,
+) -> Callable[[Draw], Effect]:
+    """Declare a function as an effect. The first line of its docstring describes it to users.
+
+    Args:
+        name: lower-case letters, digits and underscores.
+        words: synonyms in file names and in users' input.
+        labels: display names by language, such as ``{"ko": "안개"}``. The English one defaults to the name.
+        color: of its curve in plots and on the page, ``#rrggbb``.
+        velocity: its own motion (right, down), in region heights per second.
+        sway: amplitude of its sideways swing in region heights, and the period in seconds.
+        strikes: whether it starts again with every onset of the sound.
+        spreads: whether ``region.spread`` lets it rise above its region.
+        flows_along: whether it moves along the longer side of its region.
+        needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
+        settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
+        place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
+            ``scene.sites``.
+    """
+    if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
+        raise ValueError(f"the name {name!r} must be lower-case letters, digits and underscores")
+    if not re.fullmatch(r"#[0-9a-fA-F]{6}", color):
+        raise ValueError(f"the color {color!r} must be written as #rrggbb")
+    if isinstance(words, str) or isinstance(needs, str):
+        raise TypeError("words and needs must be collections of strings")
+    settings()  # fails if a default is missing
+
+    def declare(draw: Draw) -> Effect:
+        module = draw.__module__
+        return Effect(
+            name=name,
+            draw=draw,
+            description=(inspect.getdoc(draw) or "").partition("\n")[0],
+            words=tuple(words),
+            labels={"en": name, **(labels or {})},
+            color=color,
+            velocity=(float(velocity[0]), float(velocity[1])),
+            sway=sway,
+            strikes=strikes,
+            spreads=spreads,
+            flows_along=flows_along,
+            needs=frozenset(needs) | ({"layout"} if place else set()),
+            settings=settings,
+            place=place,
+            package="" if module.startswith("soundini.effects.") else module.partition(".")[0],
+        )
+
+    return declare

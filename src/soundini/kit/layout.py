@@ -1,0 +1,201 @@
+"""What is chosen once for a whole shot, so that effects stay in their places."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+import cv2
+import numpy as np
+
+from soundini.parsing.layers import FOREGROUND, HORIZON_SHARE, PARTS, Layers
+from soundini.parsing.resize import shrink
+
+GRID_ROWS = 54
+"""Rows of the grid on which a shot's frames are judged."""
+
+SURE_GROUND = 0.65
+"""Probability from which a cell certainly shows ground or water. Far slopes stay below it."""
+
+WHITE = 0.75
+"""Darkest channel from which a colour is white."""
+
+RETURN = 0.005
+"""Fraction by which a tracked point returns to its first scale in each frame, so that errors do not add up."""
+
+GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
+"""Takes a frame, a row and a column. Returns how the ground there moves to the next frame: right, down, and relative growth."""
+
+
+@dataclass(frozen=True)
+class View:
+    """A parsed frame of a shot.
+
+    Args:
+        picture: of any size, ``[H, W, 3]`` in [0, 1] or ``uint8``.
+        shares: see :class:`soundini.parsing.layers.Layers`.
+        camera: shift of the scene since the shot's first frame (right, down), frame heights.
+        frame: its number in the shot.
+    """
+
+    picture: np.ndarray
+    shares: np.ndarray
+    camera: tuple[float, float] = (0.0, 0.0)
+    frame: int = 0
+
+    def on_grid(self, values: np.ndarray) -> np.ndarray:
+        """Shrink a field or a picture to :data:`GRID_ROWS` rows."""
+        height, width = self.picture.shape[:2]
+        return shrink(values, (max(2, round(GRID_ROWS * width / height)), GRID_ROWS))
+
+    @cached_property
+    def colors(self) -> np.ndarray:
+        """The picture on the grid, in [0, 1]."""
+        colors = self.on_grid(self.picture).astype(np.float32)
+        return colors / 255 if self.picture.dtype == np.uint8 else colors
+
+    def parts(self, *names: str) -> np.ndarray:
+        """Return the total probability of some parts on the grid."""
+        shares = (np.asarray(self.shares[PARTS.index(name)], np.float32) for name in names)
+        return np.sum([self.on_grid(share) for share in shares], 0)
+
+    @property
+    def horizon(self) -> float:
+        """The first row with ground, frame heights."""
+        return Layers(self.shares, self.picture).horizon / len(self.picture)
+
+
+@dataclass(frozen=True, eq=False)
+class SceneMap:
+    """Values at the places of a scene, on a grid with :data:`GRID_ROWS` rows in a frame height.
+
+    Args:
+        values: ``[rows, columns]``.
+        first: row and column of the first value, counted from the first frame's corner.
+    """
+
+    values: np.ndarray
+    first: np.ndarray
+
+    @classmethod
+    def mean(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
+        """Average fields of frames where they overlap. ``shifts`` are those of the scene in each, in rows and columns."""
+        first = -shifts.max(0)
+        size = np.array(fields[0].shape) - shifts.min(0) - first
+        total = np.zeros(size, np.float32)
+        count = np.full(size, 1e-6, np.float32)
+        for values, (top, left) in zip(fields, -shifts - first, strict=True):
+            place = slice(top, top + values.shape[0]), slice(left, left + values.shape[1])
+            total[place] += values
+            count[place] += 1
+        return cls(total / count, first)
+
+    def at(self, rows: np.ndarray | float, columns: np.ndarray) -> np.ndarray:
+        """Return the values at rows and columns of the first frame, in frame heights. The last ones go on beyond the ends."""
+        row = (np.floor(GRID_ROWS * np.asarray(rows)) - self.first[0]).astype(int)
+        column = (np.floor(GRID_ROWS * columns) - self.first[1]).astype(int)
+        high, wide = self.values.shape
+        return self.values[np.clip(row, 0, high - 1), np.clip(column, 0, wide - 1)]
+
+
+@dataclass(frozen=True, eq=False)
+class ShotLayout:
+    """The layout of a shot, in one of its frames. Fractions of the picture are medians over the shot.
+
+    Args:
+        horizon: row where the ground begins in the first frame, frame heights.
+        sky: fraction of the picture that is open sky.
+        water: fraction that is open water. What is all white is snow that was taken for water.
+        ground: fraction that certainly is ground or water. Only the lower half counts, because a far field behind a wall gives
+            water no place.
+        open: how much sky is seen in each column, or at least nothing in front.
+        low: how much free ground and water is seen at each point.
+        drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
+            are frame heights at the picture's foot.
+        travel: how far it comes over the ground in the whole shot, if that is a long way.
+        sites: what each effect's ``place`` chose for this frame, by the effect's name.
+    """
+
+    horizon: float
+    sky: float
+    water: float
+    ground: float
+    open: SceneMap
+    low: SceneMap
+    drift: tuple[float, float] = (0.0, 0.0)
+    travel: tuple[float, float] = (0.0, 0.0)
+    sites: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Shot:
+    """The frames between two cuts, as an effect's ``place`` sees them. Rows and columns are in frame heights.
+
+    Args:
+        views: up to eight parsed frames, spread evenly.
+        length: number of frames, which ``len`` gives too.
+    """
+
+    views: Sequence[View]
+    length: int = 1
+    ground_motion: GroundMotion = lambda frame, row, column: (0.0, 0.0, 0.0)
+
+    def __len__(self) -> int:
+        return self.length
+
+    @property
+    def shifts(self) -> np.ndarray:
+        """Shift of the scene in each view, in rows and columns of the grid."""
+        cameras = np.array([view.camera[::-1] for view in self.views])
+        return np.round(GRID_ROWS * cameras).astype(int)
+
+    def coverage(self, *names: str) -> float:
+        """Return the median fraction of the picture that some parts cover together."""
+        parts = [PARTS.index(name) for name in names]
+        return float(np.median([view.shares[parts].sum(0).mean() for view in self.views]))
+
+    def track(self, frame: int, row: float, column: float) -> list[tuple[float, float, float]]:
+        """Follow a point on the ground from one frame through all others, and return its row, column and scale in each."""
+
+        def follow(frames: range, way: int) -> list[tuple[float, float, float]]:
+            path = [(row, column, 1.0)]
+            for number in frames:
+                y, x, scale = path[-1]
+                right, down, growth = self.ground_motion(number, y, x)
+                scale = (1 + way * growth) * scale ** (1 - RETURN)
+                path.append((y + way * down, x + way * right, scale))
+            return path
+
+        earlier = follow(range(frame - 1, -1, -1), -1)
+        return [*earlier[:0:-1], *follow(range(frame, self.length - 1), 1)]
+
+    @cached_property
+    def layout(self) -> ShotLayout:
+        """The layout that all frames share, without drift and sites."""
+        views = self.views
+        grounds = [view.parts("ground", "water") for view in views]
+        half = GRID_ROWS // 2
+        above = [view.parts("sky") + 0.1 * (1 - view.parts(*FOREGROUND)) for view in views]
+        water = [view.parts("water") * (view.colors.min(-1) < WHITE) for view in views]
+        near_ground = [(ground[half:] > SURE_GROUND).sum() / ground.size for ground in grounds]
+        return ShotLayout(
+            horizon=float(np.median([_horizon(view) - view.camera[1] for view in views])),
+            sky=self.coverage("sky"),
+            water=float(np.median(np.mean(water, (1, 2)))),
+            ground=float(np.median(near_ground)),
+            open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
+            low=SceneMap.mean(grounds, self.shifts),
+        )
+
+
+def _horizon(view: View) -> float:
+    """Return the row up to which the ground reaches without a gap from the picture's foot, frame heights."""
+    ground = view.parts("ground", "water") > SURE_GROUND
+    free = view.parts(*FOREGROUND) < 0.5
+    seen = ground.sum(1, keepdims=True) / np.maximum(free.sum(1, keepdims=True), 1)
+    if seen.max() < HORIZON_SHARE:
+        return view.horizon
+    rows = np.flatnonzero(cv2.blur(seen, (1, 5)) < HORIZON_SHARE)
+    return float(rows[-1] + 1) / GRID_ROWS if len(rows) else 0.0

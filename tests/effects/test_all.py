@@ -1,34 +1,26 @@
 """Invariants of every effect, whatever the scene."""
 
-from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 import numpy as np
 import pytest
 
 from soundini.effects.registry import builtin_effects
 from soundini.kit.scene import Moment, Scene
-from soundini.parsing.layers import PARTS, Layers, unknown
+from soundini.kit.testing import check_effect, sample_scene
+from soundini.parsing.layers import PARTS, Layers
 
 
-def clip_frame(size, seed=0):
-    return np.random.default_rng(seed).random((*size, 3), np.float32)
+@pytest.mark.parametrize("name", builtin_effects())
+def test_the_contract_is_kept(name):
+    check_effect(builtin_effects()[name])
 
 
-@pytest.mark.parametrize("effect", builtin_effects())
-@pytest.mark.parametrize("size", [(17, 96), (96, 17), (64, 64)])
-def test_any_frame_takes_any_effect(effect, size):
-    """Small and narrow frames, that were not parsed, or that the network makes nonsense of."""
-    picture = clip_frame(size)
-    shares = np.random.default_rng(1).dirichlet(np.ones(len(PARTS)), (9, 12)).astype(np.float32)
-    for layers in (unknown(picture), Layers(shares.transpose(2, 0, 1), picture)):
-        for amount in (0.02, 1.0):
-            scene = Scene(
-                picture, layers, np.ones(size, np.float32), amount, 3, Moment(1.0, age=0.2)
-            )
-            drawn = builtin_effects()[effect](scene)
-            assert drawn.shape == picture.shape
-            assert np.isfinite(drawn).all()
-            assert np.array_equal(drawn, builtin_effects()[effect](scene))
+@pytest.mark.parametrize("name", builtin_effects())
+def test_another_seed_gives_another_picture(name):
+    effect = builtin_effects()[name]
+    scene = sample_scene()
+    assert not np.array_equal(effect(scene), effect(replace(scene, seed=4)))
 
 
 def meadow(size=(108, 192)):
@@ -57,17 +49,3 @@ def test_half_the_amount_is_about_half_the_effect(effect):
         return np.abs(np.clip(builtin_effects()[effect](scene), 0, 1) - picture).mean()
 
     assert 0.3 < change(0.5) / change(1.0) < 0.8
-
-
-@pytest.mark.parametrize("effect", builtin_effects())
-def test_frames_drawn_in_threads_are_those_drawn_alone(effect):
-    picture, layers = meadow()
-
-    def draw(frame):
-        moment = Moment(frame / 24, moved=(0.0, frame), heading=(0.0, 1.0), age=frame / 24)
-        matte = np.ones(picture.shape[:2], np.float32)
-        return builtin_effects()[effect](Scene(picture, layers, matte, 1.0, 3, moment))
-
-    with ThreadPoolExecutor(4) as pool:
-        together = list(pool.map(draw, range(8)))
-    assert all(np.array_equal(draw(frame), together[frame]) for frame in (6, 1))

@@ -52,19 +52,6 @@ blaze = partial(drawn, fire)
 
 
 @pytest.mark.parametrize("drawn_at", [burst, blaze])
-def test_a_larger_amount_changes_more(drawn_at):
-    faint, little, half, whole = (change(drawn_at(a)).mean() for a in (0.02, 0.15, 0.5, 1.0))
-    assert faint < little < half < whole
-    assert faint < 0.1 * whole
-
-
-@pytest.mark.parametrize("drawn_at", [burst, blaze])
-def test_a_seed_always_gives_the_same_frame(drawn_at):
-    assert np.array_equal(drawn_at(seed=3), drawn_at(seed=3))
-    assert not np.array_equal(drawn_at(seed=3), drawn_at(seed=4))
-
-
-@pytest.mark.parametrize("drawn_at", [burst, blaze])
 def test_people_in_front_keep_their_fine_structure(drawn_at):
     stripes = [np.diff(each[PERSON].mean(-1), axis=0).ravel() for each in (drawn_at(), street()[0])]
     assert np.corrcoef(*stripes)[0, 1] > 0.9

@@ -45,21 +45,6 @@ def change(pair, rows=slice(None), columns=slice(None)):
 
 
 @EFFECTS
-def test_a_larger_amount_changes_more(effect):
-    hardly, some, half, whole = (change(seen(effect, a)) for a in (0.02, 0.15, 0.5, 1.0))
-    assert hardly < 0.01
-    assert hardly < some < half < whole
-    assert whole > 0.03
-
-
-@EFFECTS
-def test_a_seed_always_gives_the_same_frame(effect):
-    first, again, other = (seen(effect, seed=s)[1] for s in (4, 4, 5))
-    assert np.array_equal(first, again)
-    assert not np.array_equal(first, other)
-
-
-@EFFECTS
 def test_water_flows_and_does_not_flicker(effect):
     now, soon, later = (
         seen(effect, moment=Moment(t, (0.0, 30 * t), (0.0, 1.0)))[1] for t in (1, 1.02, 3)

@@ -42,12 +42,6 @@ def change(weather, scene):
 
 
 @weathers
-def test_a_larger_amount_changes_more(weather):
-    hint, little, half, whole = (change(weather, street(a)) for a in (0.02, 0.15, 0.5, 1.0))
-    assert hint < 0.02 < little < half < whole
-
-
-@weathers
 def test_things_in_front_keep_their_fine_structure(weather):
     scene = street()
     before, after = (
@@ -55,12 +49,6 @@ def test_things_in_front_keep_their_fine_structure(weather):
         for light in (scene.picture.mean(-1), weather(scene).mean(-1).astype(np.float32))
     )
     assert np.corrcoef(before, after)[0, 1] > 0.65
-
-
-@weathers
-def test_a_seed_always_gives_the_same_frame(weather):
-    assert np.array_equal(weather(street()), weather(street()))
-    assert not np.array_equal(weather(street()), weather(street(seed=4)))
 
 
 @weathers

@@ -3,7 +3,13 @@
 import numpy as np
 import pytest
 
-from soundini.kit.pixels import dots
+from soundini import kit
+
+
+def dots(size, *args):
+    field = np.zeros(size, np.float32)
+    kit.dots(field, *args)
+    return field
 
 
 @pytest.mark.parametrize("radius", [0.3, 1.0, 5.0])

@@ -14,9 +14,9 @@ import numpy as np
 
 from soundini.cues.camera import GRID, VIEW_STEP, CameraPath, Footage
 from soundini.kit.effect import Effect
+from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.kit.layout import SceneMap, Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
-from soundini.kit.waves import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.parsing.layers import FOREGROUND, PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink

@@ -9,136 +9,74 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.flames import (
-    FLAME_COLUMNS,
-    FLAME_FOOT,
-    FLAME_ROWS,
-    FLAME_STEPS,
-    flame_film,
-)
-from soundini.kit.layout import GRID_ROWS, Shot, View
-from soundini.kit.pixels import (
-    blend,
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Scene,
+    Settings,
+    Shot,
+    Size,
     blur,
-    distance_inside,
-    dots,
-    heat_colour,
+    effect,
     lerp,
-    screen,
+    recolor,
     smoothstep,
-    tint,
 )
-from soundini.kit.scene import LATTICE, Scene, lattice
-from soundini.kit.wood import draw_wood
-from soundini.parsing.layers import LIVING
-from soundini.parsing.resize import shrink
+from soundini.kit.flames import FIRE, Flames, draw_flames, heat_of, sparks_of
+from soundini.kit.layout import GRID_ROWS, View
+from soundini.kit.pixels import distance_inside, read, scale, tint
+from soundini.kit.props import draw_wood
+from soundini.kit.scene import LATTICE, lattice
+from soundini.kit.volumes import rising_smoke
+from soundini.parsing.layers import FOREGROUND, LIVING
+
+LIGHT = (1.0, 0.52, 0.18)  # that flames throw
+SPARK = (1.0, 0.7, 0.3)
+NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
+FAR_GLOW = 0.14
+BY_DAY = 0.25  # brightness of a picture from which the light of a fire looks weaker
+DIM = 0.22  # fraction of the daylight that is lost at the full amount
+SCORCH = 0.6  # fraction of the light that is lost near the flames
+CHAR = (0.08, 0.35)  # height and width of the black ground at a flame's foot, relative to it
+CHAR_OPACITY = 0.8
+MIRRORED = 0.9  # brightness of flames that water mirrors
+SMOKE = 0.35  # its opacity
+SOOT = 0.8  # the same for a burning vehicle
+
+FLAMES = 9  # of one fire
+DEPTH = 0.16  # of the burning ground, relative to the flames' height
+SMALLEST = 0.06  # height below which a flame is not drawn, picture heights
+SPACING = (20.0, 30.0)  # rows and columns from one possible flame in a region to the next, units
+COVER = 0.02  # fraction of a region that flames cover at a small amount
+REGION_COVER = 1.2  # the same at 1
+CROWDED = 1.3  # the same at 1 where flames rise behind people
+VEHICLE_ASPECT = 2.8
+VEHICLE_OCCLUSION = 0.12  # fraction of the heat that a vehicle hides, because it burns inside
+
+MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
+MIN_WORTH = 0.002  # of a site, below which nothing burns there
+SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no gate or trough
+LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
+FOLLOWED = 0.8  # fraction of the views that must show it at one position
+OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
+PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
+NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
+ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
+FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
 
 
-@dataclass(frozen=True)
-class FlameLook:
-    """The look of a fire.
+class FireSettings(Settings):
+    """Settings of fire."""
 
-    Args:
-        light: colour of the light that flames throw.
-        spark: colour of sparks.
-        spacing: rows and columns from one possible flame to the next, units.
-        flames: number of flames of one fire.
-        depth: of the burning ground, as a share of the flames' height.
-        cover: share of a region that flames cover at a small amount.
-        crowded: the same at 1 where no ground is seen, because flames rise behind people.
-        region_cover: the same at 1 in a chosen region.
-        smallest: height below which a flame is not drawn, as a share of the picture's height.
-        near_glow: width of the light close to the flames, as a share of the picture's height.
-        far_glow: width of the light that they throw far.
-        by_day: brightness of a picture from which the light of a fire looks weaker.
-        dim: share of the daylight that is lost at the full amount.
-        scorch: share of the light that burnt places swallow.
-        char: height and width of the black ground at a flame's foot, as shares of its height.
-        char_opacity: share of the light that it swallows.
-        vehicle_aspect: length of a vehicle, relative to its height.
-        vehicle_occlusion: share of the heat that a burning vehicle hides, because it burns inside.
-        smoke: share of the picture that smoke hides at the full amount.
-        soot: the same for a burning vehicle.
-        bend: how far the air bends flames, units.
-        mirrored: brightness of flames that water mirrors.
-        streak: height and width of cooler streaks in the flames, units.
-        cooled: share of the heat that they lack.
-        rise: their speed, units a second.
-    """
-
-    light: tuple[float, float, float] = (1.0, 0.52, 0.18)
-    spark: tuple[float, float, float] = (1.0, 0.7, 0.3)
-    spacing: tuple[float, float] = (20.0, 30.0)
-    flames: int = 9
-    depth: float = 0.16
-    cover: float = 0.02
-    crowded: float = 1.3
-    region_cover: float = 1.2
-    smallest: float = 0.06
-    near_glow: float = 0.033
-    far_glow: float = 0.14
-    by_day: float = 0.25
-    dim: float = 0.22
-    scorch: float = 0.6
-    char: tuple[float, float] = (0.08, 0.35)
-    char_opacity: float = 0.8
-    vehicle_aspect: float = 2.8
-    vehicle_occlusion: float = 0.12
-    smoke: float = 0.35
-    soot: float = 0.8
-    bend: float = 14.0
-    mirrored: float = 0.9
-    streak: tuple[float, float] = (48.0, 16.0)
-    cooled: float = 0.27
-    rise: float = 330.0
-
-
-LOOK = FlameLook()
-
-COOLEST = 0.08
-"""Heat below which a flame is not seen."""
-
-SURE = 0.8
-"""Share from which a place certainly shows a vehicle. Gates and troughs stay below it."""
-
-MIN_WORTH = 0.002
-"""Worth of a place below which nothing burns there."""
-
-MAX_FIRES = 6
-"""Fires in a shot. More than one burns only if the camera leaves the first."""
-
-
-@dataclass(frozen=True)
-class FuelLook:
-    """Rate what burns, in [0, 1].
-
-    Args:
-        bare: ground without anything on it, such as a street.
-        grown: dry ground and grass, in addition.
-        rough: deviation of the light from which dry ground is grass, and from which it certainly is.
-        wall: the foot of buildings, and rocks.
-        driftwood: wood that drifts on water.
-        vehicle: share of the picture from which a vehicle burns rather than anything else.
-        followed: share of the frames that must show it at one place.
-        needs_wood: share of trees and bushes at a place below which a fire needs wood.
-        outdoors: share of ground, plants and slopes below which a fire finds no place.
-        portrait: share of people and animals from which only the ground counts for that.
-    """
-
-    bare: float = 0.2
-    grown: float = 0.5
-    rough: tuple[float, float] = (0.03, 0.07)
-    wall: float = 0.25
-    driftwood: float = 0.3
-    vehicle: float = 0.008
-    followed: float = 0.8
-    needs_wood: float = 0.4
-    outdoors: float = 0.1
-    portrait: float = 0.25
-
-
-FUEL = FuelLook()
+    size: Size = 1.0
+    """Factor on the height of the flames."""
+    color: Color = FIRE
+    """Colour of the flames and their light."""
+    smoke: Factor = 1.0
+    """Factor on the smoke."""
+    sparks: Factor = 1.0
+    """Factor on the brightness of the sparks."""
 
 
 @dataclass(frozen=True)
@@ -160,37 +98,15 @@ class FireSite:
     bare: bool = False
 
 
-STREAK_STEP = 3.0
-"""Units between the places at which streaks are computed."""
-
-
-@dataclass(frozen=True)
-class Flames:
-    """The flames of a frame.
-
-    Args:
-        feet: row and column of each flame's foot.
-        heights: pixels.
-        random: random numbers of each flame, in [0, 1].
-
-    Shape:
-        ``feet``: ``[N, 2]``; ``heights``: ``[N]``; ``random``: ``[N, 4]``.
-    """
-
-    feet: np.ndarray
-    heights: np.ndarray
-    random: np.ndarray
-
-
 def _place(shot: Shot) -> list[dict[str, Any]]:
     """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
     vehicle = _followed_vehicle(shot)
     # The trees behind a portrait show nothing that a fire could stand on.
-    portrait = shot.coverage(*LIVING) > FUEL.portrait
+    portrait = shot.coverage(*LIVING) > PORTRAIT
     bases = ("ground",) if portrait else ("ground", "plants", "mountain")
-    outdoors = shot.coverage(*bases) >= FUEL.outdoors
+    outdoors = shot.coverage(*bases) >= OUTDOORS
     chosen = _choose_sites(shot) if outdoors and vehicle is None else []
-    if vehicle is None and shot.coverage("water") > FUEL.outdoors:
+    if vehicle is None and shot.coverage("water") > OUTDOORS:
         chosen = chosen or _choose_sites(shot, afloat=True)
         # Dark water can be taken for a bank. The wood drifts there.
         chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
@@ -210,11 +126,6 @@ def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
     ]
 
 
-def _sites(scene: Scene) -> list[FireSite]:
-    """Return the sites on the ground. A chosen region has none."""
-    return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
-
-
 @effect(
     "fire",
     words=("flame", "flames", "burning", "bonfire", "campfire", "fireplace", "crackling"),
@@ -223,58 +134,76 @@ def _sites(scene: Scene) -> list[FireSite]:
     velocity=DriftConfig().fire,
     spreads=True,
     place=_place,
+    edge="narrow",
+    settings=FireSettings,
 )
-def fire(scene: Scene) -> np.ndarray:
-    """Set the scene on fire: a few low flames at a small amount, a blaze at 1."""
+def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
+    """Set fire to what burns best in the scene, from a few low flames to a blaze."""
+    settings = scene.settings
     flames = _flames(scene)
-    heat = _heat(scene, flames)
-    coarse = scene.coarse(heat)
-    lit = _lit(scene, coarse, _charred(scene, flames), _on_water(scene, flames, coarse))
+    heat = heat_of(scene, flames)
+    if not _is_on_people(scene):
+        heat *= 1 - scene.layers.of(*LIVING)
+    if _burning_vehicle(scene):
+        heat *= scene.enlarged(1 - VEHICLE_OCCLUSION * scene.coarse_parts("vehicle"))
+    _light_scene(scene, canvas, flames, scene.coarse(heat))
     height = scene.size[0]
     for number, site in enumerate(_sites(scene)):
         if site.bare:
             foot = height * site.row, height * (site.left + site.right) / 2
-            size = height * site.height, height * (site.right - site.left)
-            draw_wood(lit, scene, foot, size, number)
-    _draw_flames(lit, scene, heat)
-    lit = screen(lit, tint(_sparks(scene, flames), np.array(LOOK.spark)))
-    if float(scene.soft_matte.min()) >= 0.5:
-        return lit
-    return blend(scene.picture, lit, np.minimum(2 * scene.soft_matte, 1))
+            size = settings.size * height * site.height, height * (site.right - site.left)
+            draw_wood(canvas.picture, scene, foot, size, number)
+    draw_flames(canvas.picture, scene, heat, settings.color)
+    canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
-def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray) -> None:
-    """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
-    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
-    if not wide:
-        return
-    box = np.s_[top : top + high, left : left + wide]
-    step = max(1, round(STREAK_STEP * scene.unit))
-    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
-    rows += LOOK.rise * scene.unit * scene.moment.time
-    cell = LOOK.streak[0] * scene.unit, LOOK.streak[1] * scene.unit
-    streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)
-    cooled = cv2.resize(1 - LOOK.cooled * smoothstep(streaks, 0.75, 0.2), (wide, high))
-    cooled *= heat[box]
-    half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
-    colour = cv2.resize(heat_colour(0.3 + 0.75 * half**1.4), (wide, high))
-    picture[box] = blend(picture[box], colour, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
+def _light_scene(
+    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, heat: np.ndarray
+) -> None:
+    """Draw the light of the fire and its smoke. All fields are coarse."""
+    color = recolor(LIGHT, FIRE, scene.settings.color)
+    region = scene.coarse(scene.soft_matte)
+    mean = float(np.mean(cv2.mean(scene.picture)[:3]))
+    near = blur(heat, NEAR_GLOW * len(heat))
+    far = blur(heat, FAR_GLOW * len(heat))
+    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12)
+    # By day, a fire hardly lights its surroundings.
+    flicker *= min(1.0, BY_DAY / max(mean, 0.01))
+    light = region * flicker * (near + 1.5 * far)
+    front = scene.coarse_parts(*FOREGROUND)
+    sky = scene.coarse_parts("sky")
+    shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
+    scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - scene.coarse_parts(*LIVING))
+    kept = 1 - region * (SCORCH * scorched + DIM * scene.amount)
+    factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * tint(shone, color))
+    factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
+    canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
+    thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
+    smoke = scene.enlarged(np.minimum(thickest * region * rising_smoke(scene, heat), 1))
+    smoke *= 1 - 0.8 * scene.layers.of(*LIVING)
+    canvas.paint(smoke, 0.06 + 0.2 * mean + tint(0.5 * light, color))
+    canvas.light(0.22 * light + MIRRORED * _on_water(scene, flames, heat), color, amount=1)
+
+
+def _sites(scene: Scene) -> list[FireSite]:
+    """Return the sites on the ground. A chosen region has none."""
+    return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
 
 
 def _charred(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return how black the ground is at the feet of flames, in [0, 1] at each coarse place."""
-    black = np.zeros(scene.coarse_places[0].shape, np.float32)
+    """Return how black the ground is at the feet of flames, in [0, 1] at each coarse cell."""
+    black = np.zeros(scene.coarse_grid[0].shape, np.float32)
     step = scene.size[0] / len(black)
     for (row, column), high in zip(flames.feet.tolist(), flames.heights.tolist(), strict=True):
         # OpenCV takes eighths of a pixel here, so that the ground does not jump while the camera moves.
-        middle = row - 0.6 * LOOK.char[0] * high
+        middle = row - 0.6 * CHAR[0] * high
         centre = round(8 * column / step - 4), round(8 * middle / step - 4)
-        axes = round(8 * LOOK.char[1] * high / step), round(8 * LOOK.char[0] * high / step)
+        axes = round(8 * CHAR[1] * high / step), round(8 * CHAR[0] * high / step)
         cv2.ellipse(black, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
     if _burning_vehicle(scene):
         return blur(black, 1) * scene.coarse_parts("vehicle")
     cell = (14 * scene.unit, 30 * scene.unit)
-    burnt = scene.noise("burnt", cell, scene.coarse_places, octaves=1)
+    burnt = scene.noise("burnt", cell, octaves=1)
     black = smoothstep(blur(black, 1.5) * (0.4 + 1.2 * burnt), 0.2, 0.8)
     return black * (1 - scene.coarse_parts("sky", "person", "animal", "water"))
 
@@ -287,122 +216,18 @@ def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
     foot = float(np.median(flames.feet[:, 0])) * len(heat) / scene.size[0]
     mirrored = np.round(2 * foot - np.arange(len(heat))).astype(int)
     below = (mirrored < foot) & (mirrored >= 0)
-    glints = scene.noise(
-        "glints", (12 * scene.unit, 70 * scene.unit), scene.coarse_places, period=0.5
-    )
+    glints = scene.noise("glints", (12 * scene.unit, 70 * scene.unit), period=0.5)
     seen = heat[mirrored.clip(0, len(heat) - 1)] * below[:, None]
     return water * cv2.blur(seen, (3, 5)) * smoothstep(glints, 0.3, 0.7)
 
 
-def _lit(scene: Scene, heat: np.ndarray, charred: np.ndarray, mirrored: np.ndarray) -> np.ndarray:
-    """Return the picture in the light of the fire, with smoke in front. All fields are coarse."""
-    light_colour = np.array(LOOK.light, np.float32)
-    veil = scene.coarse(scene.soft_matte)
-    near = blur(heat, LOOK.near_glow * len(heat))
-    far = blur(heat, LOOK.far_glow * len(heat))
-    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, scene.coarse_places, period=0.12)
-    # By day, a fire hardly lights its surroundings.
-    flicker *= min(1.0, LOOK.by_day / max(float(scene.picture.mean()), 0.01))
-    light = veil * flicker * (near + 1.5 * far)
-    front = scene.coarse_parts("person", "animal", "vehicle")
-    living = scene.coarse_parts("person", "animal")
-    sky = scene.coarse_parts("sky")
-    shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
-    scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - living)
-    kept = 1 - veil * (LOOK.scorch * scorched + LOOK.dim * scene.amount)
-    factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * shone[..., None] * light_colour)
-    factor *= 1 - LOOK.char_opacity * veil[..., None] * charred[..., None]
-    lit = cv2.multiply(scene.picture, scene.enlarged(factor))
-    smoke = scene.enlarged(veil * _smoke(scene, heat))
-    smoke *= 1 - 0.8 * scene.layers.of("person", "animal")
-    grey = 0.06 + 0.2 * float(scene.picture.mean())
-    lit = blend(lit, scene.enlarged(grey + 0.5 * light[..., None] * light_colour), smoke)
-    np.clip(lit, 0, 1, out=lit)
-    light = 0.22 * light + LOOK.mirrored * mirrored
-    return screen(lit, scene.enlarged(light[..., None] * light_colour))
-
-
-def _heat(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return the heat of all flames together, in [0, 1]. They burn behind people and animals."""
-    height, width = scene.size
-    unit = scene.unit
-    total = np.zeros(scene.size, np.float32)
-    film = flame_film()
-    for (row, column), high, lot in zip(flames.feet, flames.heights, flames.random, strict=True):
-        size = high / FLAME_ROWS
-        wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * lot[3])))
-        step, share = divmod(scene.moment.time * (34 - 14 * lot[2]) + FLAME_STEPS * lot[3], 1)
-        before = film[int(step) % FLAME_STEPS]
-        after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - share) / 255, share / 255
-        flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
-        if lot[0] >= 0.5:
-            flame = flame[:, ::-1]
-        how = cv2.INTER_AREA if size < 1 else cv2.INTER_LINEAR
-        flame = cv2.resize(flame, (wide, max(2, round(high))), interpolation=how)
-        top = round(row - high + FLAME_FOOT * size)
-        left = round(column - wide / 2)
-        flame = flame[max(0, -top) : max(0, height - top), max(0, -left) : max(0, width - left)]
-        top = max(0, top)
-        left = max(0, left)
-        # The fourth power lets the hottest flame win without an edge between flames.
-        flame = flame * flame
-        flame *= flame
-        total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    heat = np.sqrt(np.sqrt(total, out=total), out=total)
-    np.minimum(heat, 1, out=heat)
-
-    def bend(name: str) -> np.ndarray:
-        noise = scene.noise(name, 26 * unit, scene.coarse_places, speed=0.7, period=0.7)
-        return scene.enlarged(LOOK.bend * unit * (noise - 0.5))
-
-    rows = bend("drawn out")
-    rows += np.arange(height, dtype=np.float32)[:, None]
-    columns = bend("bent")
-    columns += np.arange(width, dtype=np.float32)
-    heat = cv2.remap(heat, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    if not _is_on_people(scene):
-        heat *= 1 - scene.layers.of("person", "animal")
-    if _burning_vehicle(scene):
-        heat *= scene.enlarged(1 - LOOK.vehicle_occlusion * scene.coarse_parts("vehicle"))
-    return heat
-
-
 def _burning_vehicle(scene: Scene) -> bool:
-    """Return whether the stage has chosen a vehicle."""
+    """Return whether a vehicle burns."""
     return not scene.has_region and scene.sites["vehicle"] is not None
 
 
-def _smoke(scene: Scene, heat: np.ndarray) -> np.ndarray:
-    """Return how thick the smoke is that rises from heat and spreads, in [0, 1]. Both fields are coarse."""
-    rising = np.zeros_like(heat)
-    row = np.zeros((1, heat.shape[1]), np.float32)
-    for number in range(len(heat) - 1, -1, -1):
-        row = cv2.blur(0.97 * row, (5, 1)) + 0.3 * heat[number]
-        rising[number] = row
-    cell = (70 * scene.unit, 90 * scene.unit)
-    puffs = scene.noise("smoke", cell, scene.coarse_places, speed=0.25, period=2.5)
-    plume = 1 - np.exp(-rising)
-    billows = smoothstep(plume + puffs - 0.6, 0, 1)
-    thickest = LOOK.soot if _burning_vehicle(scene) else LOOK.smoke
-    return thickest * scene.amount * np.minimum(4 * plume, 1) * billows
-
-
-def _sparks(scene: Scene, flames: Flames) -> np.ndarray:
-    """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
-    random = flames.random
-    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
-    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
-    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
-    places = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
-    light = (0.8 * (1 - age) * scene.amount).ravel()
-    sparks = dots(scene.size, places, light, 0.8 * scene.unit)
-    sparks += dots(scene.size, places, 0.1 * light, 2.6 * scene.unit)
-    return sparks
-
-
 def _flames(scene: Scene) -> Flames:
-    """Choose the flames: in the region if there is one, otherwise where the stage says."""
+    """Choose the flames: in the region if there is one, otherwise at the sites of the shot."""
     if _burning_vehicle(scene):
         flames = _on_vehicle(scene, scene.sites["vehicle"])
     elif _sites(scene):
@@ -410,9 +235,10 @@ def _flames(scene: Scene) -> Flames:
     else:
         flames = _in_region(scene)
     height, width = scene.size
-    burning = flames.heights > LOOK.smallest * height
+    burning = flames.heights > SMALLEST * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
-    return Flames(flames.feet[burning], flames.heights[burning], flames.random[burning])
+    heights = scene.settings.size * flames.heights
+    return Flames(flames.feet[burning], heights[burning], flames.random[burning])
 
 
 def _on_ground(scene: Scene) -> Flames:
@@ -420,10 +246,10 @@ def _on_ground(scene: Scene) -> Flames:
     height = scene.size[0]
     fires: list[Flames] = []
     for number, site in enumerate(_sites(scene)):
-        count = round(LOOK.flames * max(1, (site.right - site.left) / (1.5 * site.height)))
+        count = round(FLAMES * max(1, (site.right - site.left) / (1.5 * site.height)))
         random, along = _row_of_flames(scene, f"hearth{number}", count)
         column = (site.left + site.right + (site.right - site.left) * along) / 2
-        depth = LOOK.depth * site.height * (random[:, 1] - 0.5) * (1 - along**2)
+        depth = DEPTH * site.height * (random[:, 1] - 0.5) * (1 - along**2)
         feet = height * np.stack([site.row + depth, column], 1)
         heights = height * site.height * (1 - 0.6 * along**2) * (0.45 + 0.55 * random[:, 2])
         fires.append(Flames(feet, heights * _growth(scene, random), random))
@@ -437,7 +263,7 @@ def _on_ground(scene: Scene) -> Flames:
 def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     """Return flames inside the vehicle at a place, and on the ground below it."""
     shares = scene.coarse_parts("vehicle")
-    rows, columns = scene.coarse_places
+    rows, columns = scene.coarse_grid
     height = scene.size[0]
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((shares > 0.5).astype(np.uint8))
     if len(boxes) < 2:
@@ -452,12 +278,12 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     high = 1.73 * float(np.sqrt((body * (rows - row) ** 2).sum() / total))
     wide = 1.73 * float(np.sqrt((body * (columns - column) ** 2).sum() / total))
     # Of a row of vehicles, one burns.
-    aside = max(0.0, wide - LOOK.vehicle_aspect * high)
+    aside = max(0.0, wide - VEHICLE_ASPECT * high)
     column = min(max(place[1] * height, column - aside), column + aside)
     wide -= aside
-    random, along = _row_of_flames(scene, "vehicle", LOOK.flames)
+    random, along = _row_of_flames(scene, "vehicle", FLAMES)
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
-    below = np.arange(LOOK.flames) % 3 != 1
+    below = np.arange(FLAMES) % 3 != 1
     aside = 0.2 * side + np.where(below, 0.8, 0.6) * along
     feet = np.where(below, 0.8 + 0.3 * random[:, 1], 0.5 * random[:, 0])
     heights = np.where(below, 1.4 + 0.6 * side * along, 3.1 - 1.2 * along**2) * (high + 0.15 * wide)
@@ -484,9 +310,9 @@ def _in_region(scene: Scene) -> Flames:
     Their possible places are a jittered lattice. The best places burn, and so many of them that they cover a share of the region
     that grows with the amount.
     """
-    feet, heights, random, worth = _places(scene)
-    most = LOOK.region_cover if scene.has_region else LOOK.crowded
-    room = float(scene.matte.sum() * lerp(LOOK.cover, most, scene.amount))
+    feet, heights, random, worth = _candidates(scene)
+    most = REGION_COVER if scene.has_region else CROWDED
+    room = float(scene.matte.sum() * lerp(COVER, most, scene.amount))
     # Find the worth from which places burn. The soft threshold keeps flames from jumping up when another one dies.
     low = 0.25
     high = float(worth.max()) + 0.3
@@ -502,13 +328,13 @@ def _in_region(scene: Scene) -> Flames:
     return Flames(feet, heights, random)
 
 
-def _places(scene: Scene) -> tuple[np.ndarray, ...]:
+def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
     """Return possible flames, as the fields of :class:`Flames`, and how well it burns there: ``[N]``."""
     height, width = scene.size
     horizon = scene.layers.horizon
-    spacing = np.array(LOOK.spacing) * scene.unit
+    spacing = np.array(SPACING) * scene.unit
     camera = np.array(scene.moment.camera[::-1])
-    people = blur(scene.coarse_parts("person", "animal"), 1) * (not _is_on_people(scene))
+    people = blur(scene.coarse_parts(*LIVING), 1) * (not _is_on_people(scene))
     # Flames reach into the picture from beyond its sides.
     first_end = np.array((0, -0.1 * width))
     last_end = np.array((1.15 * height, 1.1 * width))
@@ -542,12 +368,12 @@ def _places(scene: Scene) -> tuple[np.ndarray, ...]:
 def _is_on_people(scene: Scene) -> bool:
     """Return whether the chosen region is mostly people and animals, so that they burn themselves."""
     matte = scene.coarse(scene.matte)
-    share = (matte * scene.coarse_parts("person", "animal")).sum()
+    share = (matte * scene.coarse_parts(*LIVING)).sum()
     return bool(matte.min() < 0.5 and share > 0.5 * matte.sum())
 
 
 def _room(scene: Scene) -> np.ndarray:
-    """Return how high flames can be at each coarse place without leaving the region, pixels."""
+    """Return how high flames can be at each coarse cell without leaving the region, pixels."""
     height = scene.size[0]
     inside = scene.coarse(scene.matte) > 0.5
     if inside.all():
@@ -569,7 +395,7 @@ def _fuel(scene: Scene) -> tuple[np.ndarray, np.ndarray, bool]:
         dry += 0.6 * scene.coarse_parts("vehicle", "plants")
         return 4 * matte * low**3 * dry, scene.centre, False
     right, down = scene.moment.camera
-    behind = cv2.erode(scene.coarse_parts("person", "animal"), np.ones((5, 15)))
+    behind = cv2.erode(scene.coarse_parts(*LIVING), np.ones((5, 15)))
     behind[: len(matte) // 2] = 0
     behind[-2:] = 1
     return 2 * behind, np.array((down, right)), True
@@ -588,13 +414,13 @@ def _read_coarse(scene: Scene, field: np.ndarray, places: np.ndarray) -> np.ndar
     """Read a coarse field at rows and columns of the picture, ``[N, 2]`` -> ``[N]``."""
     at = (places * np.array(field.shape) / scene.size - 0.5).astype(np.float32)
     rows, columns = at.T[:, None]
-    return cv2.remap(field, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)[0]
+    return read(field, rows, columns)[0]
 
 
 def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
     """Return the row and column of a large vehicle that most frames show there, or None."""
-    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FUEL.followed
-    if float(always.mean()) < FUEL.vehicle:
+    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FOLLOWED
+    if float(always.mean()) < LARGE_VEHICLE:
         return None
     rows, columns = np.nonzero(always)
     return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
@@ -608,7 +434,7 @@ def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSi
     Args:
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
     """
-    sites = [_Sites.of(view, afloat=afloat) for view in shot.views]
+    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
     first = -shifts.max(0)
     size = np.array(sites[0].worth.shape) - shifts.min(0) - first
@@ -631,7 +457,7 @@ def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSi
 
 
 @dataclass(frozen=True)
-class _Sites:
+class _Ratings:
     """Rate the places of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
 
     Args:
@@ -649,8 +475,8 @@ class _Sites:
     heights: np.ndarray
 
     @classmethod
-    def of(cls, view: View, *, afloat: bool) -> _Sites:
-        fuel = FUEL.driftwood * view.parts("water") if afloat else _fuel_in(view)
+    def of(cls, view: View, *, afloat: bool) -> _Ratings:
+        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
@@ -691,7 +517,7 @@ class _Sites:
             (left + 0.5) / GRID_ROWS,
             (right + 0.5) / GRID_ROWS,
             high,
-            bare=float(self.plants[row, column]) < FUEL.needs_wood,
+            bare=float(self.plants[row, column]) < NEEDS_WOOD,
         )
 
     @staticmethod
@@ -706,13 +532,13 @@ def _fuel_in(view: View) -> np.ndarray:
     # Dry grass is rougher than sand.
     light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)
     rough = np.sqrt(np.maximum(view.on_grid(light * light) - green * green, 0))
-    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *FUEL.rough)
+    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *ROUGH)
     grass = smoothstep(green - np.maximum(red, blue), 0, 0.05)
-    grown = FUEL.grown * np.maximum(dry, grass)
+    grown = FUEL["grown"] * np.maximum(dry, grass)
     ground = view.parts("ground")
     near_ground = cv2.blur(ground, (1, 7), anchor=(0, 0))
     fuel = view.parts("plants") * (0.5 + 0.5 * np.clip(2 * near_ground, 0, 1))
-    fuel += ground * (FUEL.bare + grown)
-    fuel += view.parts("mountain", "other") * (FUEL.wall + grown)
-    fuel += view.parts("building") * FUEL.wall * np.clip(2 * near_ground, 0, 1)
+    fuel += ground * (FUEL["bare"] + grown)
+    fuel += view.parts("mountain", "other") * (FUEL["wall"] + grown)
+    fuel += view.parts("building") * FUEL["wall"] * np.clip(2 * near_ground, 0, 1)
     return fuel

@@ -1,40 +1,38 @@
-"""The effect rain."""
+"""Rain: a grey sky, wet ground, and drops."""
 
 from __future__ import annotations
 
-import numpy as np
-
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.grade import (
-    Air,
-    Overcast,
-    base_light,
-    brightness_of,
-    haze,
-    limit_to_region,
-    open_sky,
-    overcast,
-)
-from soundini.kit.particles import RAIN_DROPS, rainfall
-from soundini.kit.scene import Scene
-from soundini.kit.surfaces import (
-    _cover_sky,
-    _rings,
-    _wet_ground,
+from soundini.kit import (
+    Canvas,
+    Factor,
+    Particles,
+    Scene,
+    Settings,
+    Size,
+    Wind,
+    effect,
 )
 
-RAIN = Overcast(
-    lost=(0.30, 0.26, 0.22),
-    fade=0.3,
-    even=0.0,
-    sky=0.82,
-    clouds=0.23,
-    roughness=0.5,
-    haze=0.22,
-    haze_light=0.6,
-    colour=(0.95, 1.0, 1.04),
+AIR = (0.95, 1.0, 1.04)
+DROPS = (
+    Particles("far", 5.5, 16, 0.32, speed=0.45, opacity=0.24, hidden=0.95),
+    Particles("middle", 15, 36, 0.45, speed=0.8, opacity=0.36, hidden=0.5),
+    Particles("near", 55, 75, 0.8, speed=1.3, opacity=0.38),
 )
+
+
+class RainSettings(Settings):
+    """Settings of rain."""
+
+    density: Factor = 1.0
+    """Factor on the number of drops."""
+    size: Size = 1.0
+    """Factor on the size of the drops."""
+    wind: Wind = 0.0
+    """How far the wind drives drops to the right for each step that they fall."""
+    wetness: Factor = 1.0
+    """Factor on how dark and glossy the ground gets."""
 
 
 @effect(
@@ -43,19 +41,22 @@ RAIN = Overcast(
     labels={"ko": "비"},
     color="#60a5fa",
     velocity=DriftConfig().rain,
+    settings=RainSettings,
 )
-def rain(scene: Scene) -> np.ndarray:
-    """Draw rain: a drizzle at a small amount, a downpour at 1."""
-    day = brightness_of(scene)
-    sky = open_sky(scene)
-    wet = overcast(scene, RAIN, base_light(scene))
-    air = Air(scene.size)
-    _cover_sky(air, scene, RAIN, sky, day)
-    if float(scene.layers.ground.max()) > 0.3:
-        wet = air.over(wet, RAIN.colour)
-        _wet_ground(wet, scene, _rings(scene))
-        air = Air(scene.size)
-    air.cover(RAIN.haze * scene.amount * haze(scene, sky), RAIN.haze_light * day)
-    slant = scene.moment.slant(float(np.tan(np.radians(scene.draws("wind").normal(10)))))
-    air.cover(rainfall(scene, RAIN_DROPS, slant), 0.84 * day)
-    return limit_to_region(air.over(wet, RAIN.colour), scene)
+def rain(scene: Scene[RainSettings], canvas: Canvas) -> None:
+    """Let it rain, from a drizzle to a downpour on wet ground."""
+    settings = scene.settings
+    day = scene.brightness
+    canvas.grade(gain=(0.70, 0.74, 0.78), saturation=0.7)
+    canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
+    canvas.wet_ground(settings.wetness, rings=True)
+    canvas.fog(AIR, 0.22, brightness=0.6 * day)
+    canvas.particles(
+        DROPS,
+        AIR,
+        brightness=0.84 * day,
+        density=settings.density,
+        size=settings.size,
+        wind=settings.wind,
+        sheets=True,
+    )

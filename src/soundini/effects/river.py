@@ -9,103 +9,70 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.pixels import blend, lerp, scale, smoothstep, tint
-from soundini.kit.scene import Scene, lattice, read_lattice
-from soundini.kit.stones import SHAPES, Stone, wakes
-from soundini.kit.water import (
-    BROAD_STEP,
-    Basin,
-    as_seen,
-    covered,
-    daylight,
-    find_basin,
-    nearest_points,
-    own_water,
-    reflection,
-    rim_height,
-    sunlight,
-    with_foam,
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Scene,
+    Settings,
+    Size,
+    blend,
+    effect,
+    lerp,
+    recolor,
+    smoothstep,
+    water,
 )
-from soundini.kit.waves import (
-    FOCAL_LENGTH,
-    Plane,
-    foam_texture,
-    nearness,
-    project_tile,
-    upright_foam,
-    waves,
-)
+from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
+from soundini.kit.pixels import scale, tint
+from soundini.kit.props import SHAPES, Stone, wakes
+from soundini.kit.scene import lattice, read_lattice
+from soundini.kit.water import BROAD_STEP, Basin
+from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
 from soundini.parsing.resize import shrink
 
-BANK_STEP = 4
-"""Pixels from one place to the next at which the shape of banks is computed."""
+WATER = "#666240"  # its natural colour
+DEEP = (0.25, 0.24, 0.15)  # deep water, relative to daylight
+CLEAR = 14.0  # depth at which a third of the ground's light is left, units
+WET = 0.35  # fraction of the light that wet banks absorb
+SPEED = 4.0  # of the water, relative to the effect's movement
+NARROWEST = 0.22  # width at a small amount, relative to that at 1
+STEEP = 0.3  # slope of the banks
+BANK_STEP = 4  # pixels between the points at which their shape is computed
+TURNS = (1.6, 0.1)  # Course.turn of a river that runs towards the camera, and aside
+STEEPEST = 50.0  # and of one that runs straight ahead
+DRAWN_OUT = 3.0  # how much wider than deep running ripples and foam are, to look like streaks
+STONES = 1024  # after which they repeat
+IN_WATER = 0.1  # fraction of them
 
-STEEPEST = 50.0
-"""Largest :attr:`Course.turn`, for a river that runs straight ahead."""
-
-STONES = 1024
-"""Stones along a river after which they repeat."""
-
-IN_WATER = 0.1
-"""Share of the stones that are in the water."""
-
-SMALLEST_STONE = 0.011
-"""Radius below which a stone is left out, picture heights."""
-
-
-@dataclass(frozen=True)
-class RiverLook:
-    """The look of a river. Lengths are heights of the picture, as seen at its foot.
-
-    Args:
-        width: half the width of the river at 1.
-        narrowest: width at a small amount, relative to that at 1.
-        speed: how fast the water runs, relative to the effect's movement.
-        standing: length and strength of waves that stand in the stream.
-        running: length and strength of ripples that run with it.
-        foam: length of the pattern of foam.
-        drawn_out: how much wider than deep running ripples and foam are, so that they look like streaks.
-        rapids: length of the pattern of rapids.
-        ledges: distance from one ledge to the next, and their height.
-        fall: how far the water on a ledge falls in a second.
-        turns: how much farther away it is for each step to the right, if it runs towards the camera or aside.
-        starts: distances at which it can cross the middle of the picture.
-        winding: how far it winds, and the length of a bend.
-        uneven: how far its banks wind in and out, and the length of that.
-        steep: how fast it gets deep from the banks.
-        deep: colour of deep water, relative to daylight.
-        clear: depth at which a third of the ground's light is left, units.
-        high: height of the waves at 1.
-        stones: distance from one stone to the next along the river.
-        radius: of the smallest and the largest stone.
-        wet: share of the light that wet banks swallow.
-    """
-
-    width: float = 0.8
-    narrowest: float = 0.22
-    speed: float = 4.0
-    standing: tuple[float, float] = (1.3, 0.35)
-    running: tuple[float, float] = (0.42, 0.42)
-    foam: float = 0.7
-    drawn_out: float = 3.0
-    rapids: float = 7.0
-    ledges: tuple[float, float] = (0.6, 0.12)
-    fall: float = 0.6
-    turns: tuple[float, float] = (1.6, 0.1)
-    starts: tuple[float, ...] = (0.5, 0.7, 1.0, 1.4)
-    winding: tuple[float, float] = (0.12, 0.45)
-    uneven: tuple[float, float] = (0.14, 0.22)
-    steep: float = 0.3
-    deep: tuple[float, float, float] = (0.25, 0.24, 0.15)
-    clear: float = 14.0
-    high: float = 0.012
-    stones: float = 0.025
-    radius: tuple[float, float] = (0.035, 0.16)
-    wet: float = 0.35
+# Lengths are picture heights, as seen at its foot.
+WIDTH = 0.8  # half the width at 1
+STARTS = (0.5, 0.7, 1.0, 1.4)  # distances at which it can cross the middle of the picture
+WINDING = (0.12, 0.45)  # how far it winds, and the length of a bend
+UNEVEN = (0.14, 0.22)  # the same for its banks
+WAVE_HEIGHT = 0.012
+STANDING = (1.3, 0.35)  # length and strength of waves that stand in the stream
+RUNNING = (0.42, 0.42)  # and of ripples that run with it
+FOAM = 0.7  # length of its pattern
+RAPIDS = 7.0  # length of their pattern
+LEDGES = (0.6, 0.12)  # their distance and height
+FALL = 0.6  # how far the water on a ledge falls in a second
+STONE_SPACING = 0.025
+STONE_RADIUS = (0.035, 0.16)
+SMALLEST_STONE = 0.011  # radius in the picture below which one is left out
 
 
-LOOK = RiverLook()
+class RiverSettings(Settings):
+    """Settings of a river."""
+
+    size: Size = 1.0
+    """Factor on the width of the river."""
+    color: Color = WATER
+    """Colour of the water."""
+    foam: Factor = 1.0
+    """Factor on the foam."""
+    stones: bool = True
+    """Whether stones lie in the water and along its banks."""
 
 
 @dataclass(frozen=True)
@@ -142,17 +109,19 @@ class Course:
     color="#34d399",
     velocity=DriftConfig().river,
     needs={"layout"},
+    edge="none",
+    settings=RiverSettings,
 )
-def river(scene: Scene) -> np.ndarray:
-    """Let a river run through the scene: a brook at a small amount, white water at 1."""
+def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
+    """Let a river run through the scene, from a brook to white water."""
     opacity = min(1.0, 6 * scene.amount)
     # Banks must not move with the loudness.
-    basin = find_basin(replace(scene, amount=opacity))
+    basin = water.find_basin(replace(scene, amount=opacity))
     first = basin.first
     count = scene.size[0] - first
     if count < 4:
-        return scene.picture
-    light = daylight(scene)
+        return
+    light = water.daylight(scene)
     plane = Plane(scene, basin.near[:count], scene.layers.step)
     course = _course(scene, basin)
     depth = _channel(scene, basin, course, plane)
@@ -160,26 +129,25 @@ def river(scene: Scene) -> np.ndarray:
     downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
     lift, surface = _running(scene, plane, course, downstream)
     seen = _seen_rows(scene, basin, lift, depth)
-    surface = as_seen(surface, seen)
+    surface = water.as_seen(surface, seen)
     _add_falls(scene, surface, seen)
-    depth = as_seen(depth, seen) / scene.unit
-    cover = covered(scene, basin, seen, smoothstep(depth, 0, 4))
+    depth = water.as_seen(depth, seen) / scene.unit
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4))
 
     size = cover.shape[::-1]
-    stones = _stones(scene, basin, course, plane)
+    stones = _stones(scene, basin, course, plane) if scene.settings.stones else []
     broken = cv2.resize(wakes(scene, stones, downstream), (depth.shape[1], scene.size[0]))
     surface[..., 2] += 0.4 * scene.amount * broken[first:]
-    damp = LOOK.wet * scene.amount * smoothstep(depth, -40, 0)
+    damp = WET * scene.amount * smoothstep(depth, -40, 0)
     ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
     look = _shaded(scene, ground, depth, surface, light, cover)
-    filled = scene.picture.copy()
+    filled = canvas.picture
     filled[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
     standing = _standing(scene, basin, cover)
     standing[scene.matte < 0.05] = np.inf  # no stones outside the region
-    colour = 0.8 * sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
+    color = 0.8 * water.sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
     for stone in stones:
-        stone.draw(filled, colour, opacity, standing)
-    return filled
+        stone.draw(filled, color, opacity, standing)
 
 
 def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
@@ -190,7 +158,7 @@ def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) 
         lift += 0.3 * np.maximum(depth, 0)
     rows = np.arange(count, dtype=np.float32)[:, None]
     lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
-    return nearest_points(rows - lift * basin.near[:count, None])
+    return water.nearest_points(rows - lift * basin.near[:count, None])
 
 
 def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:
@@ -207,7 +175,7 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     """Return the stones in sight, the farthest first. Most are along the banks of the full river."""
     height, width = scene.size
     stretch = float(np.hypot(1, course.turn))
-    spacing = LOOK.stones * height / (1.0 if basin.in_front else stretch)
+    spacing = STONE_SPACING * height / (1.0 if basin.in_front else stretch)
     passed = (course.turn * plane.advanced - plane.slid) / stretch**2
     numbers = np.arange(-STONES, STONES) + round(passed / spacing)
     random = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
@@ -215,7 +183,7 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     aside = np.where(
         on_bank, np.sign(random[0] - 0.5) * (0.85 + 0.4 * random[1]), 2 * random[1] - 1
     )
-    aside *= LOOK.width * height
+    aside *= scene.settings.size * WIDTH * height
     across = numbers * spacing - aside * course.turn / stretch
     away = course.away(across) + aside * stretch
     if basin.in_front:
@@ -223,7 +191,7 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
         away = end * np.where(on_bank, 0.8 + 0.3 * random[1], random[1])
     rows, columns, near = plane.project(away, across)
     rows += basin.first
-    radii = height * near * lerp(*LOOK.radius, np.where(on_bank, random[2] ** 4, random[2]))
+    radii = height * near * lerp(*STONE_RADIUS, np.where(on_bank, random[2] ** 4, random[2]))
     shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
     shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
     shown &= ~(on_bank & basin.own)
@@ -235,18 +203,17 @@ def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.nda
     """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
     height = scene.size[0]
     if basin.own:
-        water = own_water(scene, basin)
-        return 0.1 * LOOK.steep * height * water[: len(plane.away)]
+        return 0.1 * STEEP * height * water.own_water(scene, basin)[: len(plane.away)]
     if basin.in_front:
         return 3 * basin.below_end[: len(plane.away)] + np.zeros_like(plane.across)
     aside = np.abs(plane.away[:, None] - course.away(plane.across))
-    aside /= LOOK.width * height * float(np.hypot(1, course.turn))
+    aside /= scene.settings.size * WIDTH * height * float(np.hypot(1, course.turn))
     aside += min(1, 2 * scene.amount) * _uneven(scene, plane)
     # It comes into sight where it is wide enough to look like a river.
-    wide = LOOK.narrowest + (1 - LOOK.narrowest) * scene.amount**1.6
+    wide = NARROWEST + (1 - NARROWEST) * scene.amount**1.6
     wide = lerp(-0.4, wide, smoothstep(plane.near, 0.06, 0.12))
-    depth = np.clip(wide[:, None] - aside, -0.4, 0.35) * (LOOK.steep * height)
-    depth -= rim_height(scene, basin)
+    depth = np.clip(wide[:, None] - aside, -0.4, 0.35) * (STEEP * height)
+    depth -= water.rim_height(scene, basin)
     return depth.astype(np.float32)
 
 
@@ -263,24 +230,22 @@ def _running(
         slopes downwards and to the right, the amount of foam, and the pattern of foam.
     """
     height = scene.size[0]
-    run = downstream * LOOK.speed * float(np.hypot(*scene.moment.moved) / np.hypot(1, course.turn))
+    run = downstream * SPEED * float(np.hypot(*scene.moment.moved) / np.hypot(1, course.turn))
     moved = run, -course.turn * run
     tile = waves(scene.seed, 0.4 * scene.moment.time)
 
     def size(length: float, stretch: float = 1.0) -> tuple[float, float]:
         return length * height, stretch * length * height
 
-    standing = LOOK.standing[1] * project_tile(tile, plane, size(LOOK.standing[0]))
-    running = LOOK.running[1] * project_tile(
-        tile, plane, size(LOOK.running[0], LOOK.drawn_out), moved
-    )
-    pattern = project_tile(foam_texture(scene.seed), plane, size(LOOK.foam, LOOK.drawn_out), moved)
+    standing = STANDING[1] * project_tile(tile, plane, size(STANDING[0]))
+    running = RUNNING[1] * project_tile(tile, plane, size(RUNNING[0], DRAWN_OUT), moved)
+    pattern = project_tile(foam_texture(scene.seed), plane, size(FOAM, DRAWN_OUT), moved)
     coarse = Plane(scene, plane.near, BROAD_STEP * plane.step)
-    rapids = project_tile(_bed(scene.seed), coarse, size(LOOK.rapids))
+    rapids = project_tile(_bed(scene.seed), coarse, size(RAPIDS))
     rapids = cv2.resize(rapids, pattern.shape[::-1])
     rough = 0.3 + 0.7 * scene.amount
     ledges, boiling = _ledges(scene, plane, course, rapids)
-    lift = LOOK.high * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
+    lift = WAVE_HEIGHT * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
     raised, down, right = cv2.split(rough * (standing + running))
     white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.55
     return lift + ledges, cv2.merge((down, right, white + boiling, pattern))
@@ -298,7 +263,7 @@ def _ledges(
         How far the water is raised, in pixels of the lowest row, and the foam below the ledges. Both are ``[r, w]``.
     """
     height = scene.size[0]
-    apart, high = LOOK.ledges
+    apart, high = LEDGES
     behind = plane.away[:, None] / np.float32(apart * height) + 0.2 * bed + 0.55
     behind -= np.floor(behind)
     # Far ledges are finer than a pixel.
@@ -313,7 +278,7 @@ def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     """Turn the foam into falling threads where the surface is steep, in place. See :func:`_running`."""
     steep = smoothstep(cv2.Sobel(seen, cv2.CV_32F, 0, 1, scale=1 / 8), 0.55, 0.25)
     places = np.indices(seen.shape, np.float32)
-    rows = places[0] - (len(seen) + LOOK.fall * scene.size[0] * scene.moment.time)
+    rows = places[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
     columns = scene.layers.step * places[1] - scene.moment.camera[0]
     threads = upright_foam(scene, 0.2 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
     surface[..., 3] += steep * (threads - surface[..., 3])
@@ -343,18 +308,20 @@ def _shaded(
     """
     down, _, white, pattern = cv2.split(surface)
     near = np.linspace(0, 1, len(depth), dtype=np.float32)[:, None]
-    murk = 1 - cv2.exp(np.maximum(depth, 0) / -LOOK.clear)
-    deep = tint(1 + 0.3 * down, sunlight(light) * np.array(LOOK.deep))
+    murk = 1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)
+    deep = tint(1 + 0.3 * down, water.sunlight(light) * recolor(DEEP, WATER, scene.settings.color))
     look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
-    mirrored = reflection(scene, cover, surface[..., :2], light)
+    mirrored = water.reflection(scene, cover, surface[..., :2], light)
     mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))
     gloss = 0.1 + 0.7 * smoothstep(down - 0.4 * near, -1.0, 0.7)
-    return with_foam(blend(look, mirrored, gloss), white, pattern, light)
+    return water.with_foam(
+        blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light
+    )
 
 
 def _uneven(scene: Scene, plane: Plane) -> np.ndarray:
     """Return how far a river's banks wind in and out at each place, around 0."""
-    far, length = LOOK.uneven
+    far, length = UNEVEN
     size = plane.across.shape[1] // BANK_STEP, len(plane.away) // BANK_STEP
     across = shrink(plane.across, (max(2, size[0]), max(2, size[1]))) / (length * scene.size[0])
     away = cv2.resize(plane.away[:, None], (1, len(across))) / (length * scene.size[0])
@@ -370,8 +337,8 @@ def _course(scene: Scene, basin: Basin) -> Course:
     draws = scene.draws("stream")
     phase = draws.between(0, 2 * np.pi)
     right, down = scene.moment.heading or (0.0, 1.0)
-    turn = LOOK.turns[abs(right) > abs(down)]
-    winds, bend = LOOK.winding
+    turn = TURNS[abs(right) > abs(down)]
+    winds, bend = WINDING
     if scene.has_region:
         row, column = scene.centre
         near = np.interp(row, np.arange(height), nearness(scene))
@@ -379,21 +346,21 @@ def _course(scene: Scene, basin: Basin) -> Course:
         start = FOCAL_LENGTH * height * (1 / near - 1) - turn * across
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:
-        return Course(LOOK.starts[0] * height, turn, winds * height, bend * height, phase)
+        return Course(STARTS[0] * height, turn, winds * height, bend * height, phase)
     aside, forwards = scene.layout.travel
     if aside or forwards:  # it runs along the camera's way, to stay in sight
         turn = forwards / float(np.copysign(max(abs(aside), abs(forwards) / STEEPEST), aside))
-        return Course(LOOK.starts[1] * height, turn, winds * height, bend * height, phase)
+        return Course(STARTS[1] * height, turn, winds * height, bend * height, phase)
     courses = [
         Course(start * height, side * turn, winds * height, bend * height, phase)
         for side in ((1, -1) if draws.between(0, 1) < 0.5 else (-1, 1))
-        for start in LOOK.starts
+        for start in STARTS
     ]
-    return max(courses, key=lambda course: _low(scene, course))
+    return max(courses, key=lambda course: _score(scene, course))
 
 
-def _low(scene: Scene, course: Course) -> float:
-    """Return how low the ground is along a course, as it is seen in the first frame."""
+def _score(scene: Scene, course: Course) -> float:
+    """Score a course by the free ground under it, as it is seen in the first frame."""
     height, width = scene.size
     horizon = min(scene.layout.horizon, 0.6)
     columns = np.linspace(0.05, 0.95, 12) * width / height

@@ -6,72 +6,59 @@ As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundin
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.pixels import blend, blur, lerp, scale, smoothstep, tint
-from soundini.kit.scene import Scene
-from soundini.kit.water import (
-    BROAD_STEP,
-    Basin,
-    as_seen,
-    covered,
-    daylight,
-    find_basin,
-    nearest_points,
-    own_water,
-    reflection,
-    rim_height,
-    with_foam,
-    with_rows_below,
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Scene,
+    Settings,
+    Size,
+    blend,
+    blur,
+    effect,
+    lerp,
+    recolor,
+    smoothstep,
+    water,
 )
-from soundini.kit.waves import FOCAL_LENGTH, Plane, foam_texture, project_tile, upright_foam, waves
+from soundini.kit.ground import FOCAL_LENGTH, Plane
+from soundini.kit.pixels import scale, tint
+from soundini.kit.water import BROAD_STEP, Basin
+from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
+
+WATER = "#29b0f0"  # its natural colour
+DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
+CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
+WET = 0.35  # fraction of the light that wet ground absorbs
+SHORE = 0.9  # its row at 1, as a fraction of the way from the horizon to the picture's foot
+BEACH = 0.25  # slope of the ground
+SLANT = 0.25  # how much nearer a wave is for each step to the right
+PERIOD = 3.4  # seconds from one wave to the next
+
+# Lengths are picture heights, as seen at its foot. Pairs are away from the camera and to the right.
+FLOOD = 0.16  # the greatest depth
+WAVELENGTH = 1.5
+WAVE_HEIGHT = 0.2
+UNEVEN = (16.0, 13.0)  # length of the pattern by which waves differ
+CHOP = (2.2, 2.2)  # of the waves between
+RIPPLES = 0.55  # of the finest waves
+FOAM = 0.6  # of the pattern of foam
+TUMBLE = 0.08  # how far the foam of breakers falls in a second
 
 
-@dataclass(frozen=True)
-class SeaLook:
-    """The look of the sea. Lengths are heights of the picture, as seen at its foot.
+class SeaSettings(Settings):
+    """Settings of the sea."""
 
-    Args:
-        deep: colour of deep water, relative to daylight.
-        clear: colour of thin water that light shines through, such as crests.
-        flood: how deep the water is where it is deepest.
-        shore: row of the shore at 1, as a share of the way from the horizon to the picture's foot.
-        beach: how steeply the ground falls from the shore.
-        length: from one wave to the next.
-        slant: how much nearer a wave is for each step to the right.
-        period: seconds from one wave to the next.
-        high: height of the waves at 1.
-        uneven: length of the pattern by which waves differ, away from the camera and to the right.
-        chop: length of the waves between, away from the camera and to the right.
-        ripples: length of the finest waves.
-        foam: length of the pattern of foam.
-        tumble: how far the foam of breakers falls in a second.
-        wet: share of the light that wet ground swallows.
-    """
-
-    deep: tuple[float, float, float] = (0.06, 0.27, 0.37)
-    clear: tuple[float, float, float] = (0.3, 0.6, 0.56)
-    flood: float = 0.16
-    shore: float = 0.9
-    beach: float = 0.25
-    length: float = 1.5
-    slant: float = 0.25
-    period: float = 3.4
-    high: float = 0.2
-    uneven: tuple[float, float] = (16.0, 13.0)
-    chop: tuple[float, float] = (2.2, 2.2)
-    ripples: float = 0.55
-    foam: float = 0.6
-    tumble: float = 0.08
-    wet: float = 0.35
-
-
-LOOK = SeaLook()
+    size: Size = 1.0
+    """Factor on the height of the waves."""
+    color: Color = WATER
+    """Colour of the water."""
+    foam: Factor = 1.0
+    """Factor on the foam."""
 
 
 @effect(
@@ -82,21 +69,26 @@ LOOK = SeaLook()
     velocity=DriftConfig().sea,
     flows_along=True,
     needs={"layout"},
+    edge="none",
+    settings=SeaSettings,
 )
-def sea(scene: Scene) -> np.ndarray:
-    """Let the sea come in: far away at a small amount, with breakers that reach the picture's foot at 1."""
+def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
+    """Let the sea come in from the horizon, with breakers that run up a shore."""
     height, width = scene.size
-    basin = find_basin(scene)
+    basin = water.find_basin(scene)
     first = basin.first
     count = height - first
     if count < 4:
-        return scene.picture
-    light = daylight(scene)
-    deep = light * np.array(LOOK.deep, np.float32)
+        return
+    light = water.daylight(scene)
+    color = scene.settings.color
+    deep = light * recolor(DEEP, WATER, color)
     if basin.own:
-        still = LOOK.flood * height * own_water(scene, basin)
-        colour = lerp(deep, blur(scene.coarse(scene.picture), 1), 0.75)
-        deep = cv2.resize(colour, (still.shape[1], height))[first:]
+        still = FLOOD * height * water.own_water(scene, basin)
+        own = blur(scene.coarse(scene.picture), 1)
+        deep = cv2.resize(
+            lerp(deep, own, 0.75 if color == WATER else 0.25), (still.shape[1], height)
+        )[first:]
     else:
         still = _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
@@ -104,26 +96,25 @@ def sea(scene: Scene) -> np.ndarray:
     depth, *fields = _roll(scene, basin, still, plane, tile)
     lift = depth - still if basin.own or basin.in_front else np.maximum(depth, 0)
     rows = np.arange(len(lift), dtype=np.float32)[:, None]
-    seen = nearest_points(rows - lift * basin.near[:, None])[:count]
-    fields = as_seen(cv2.merge([depth / (LOOK.flood * height), *fields]), seen)
+    seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
+    fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
 
     size = width, count
     depth = fields[..., 0]
-    cover = covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
     look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)
-    filled = scene.picture.copy()
-    wet = LOOK.wet * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+    filled = canvas.picture
+    wet = WET * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
     ground = scale(filled[first:], 1 - cv2.resize(wet, size) * scene.ground[first:])
     filled[first:] = blend(ground, cv2.resize(look, size), cover)
-    return filled
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     """Return how deep still water is over the ground, pixels of the lowest row, ``[R, w]``. Below 0, the ground is dry."""
     height, width = scene.size
-    flood = LOOK.flood * height
+    flood = FLOOD * height
     columns = len(range(0, width, scene.layers.step))
     if basin.in_front:
         depth = np.where(basin.below_end > 0, flood, -3 * flood)
@@ -131,12 +122,12 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     rows = scene.box[0]
     horizon = scene.layout.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
-    line = round(begin + (rows.stop - begin) * LOOK.shore * scene.amount) - basin.first
+    line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
     shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
-    beach = LOOK.beach * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
+    beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
     depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
-    depth -= rim_height(scene, basin)
-    return with_rows_below(depth, basin)
+    depth -= water.rim_height(scene, basin)
+    return water.with_rows_below(depth, basin)
 
 
 def _roll(
@@ -156,24 +147,24 @@ def _roll(
     """
     amount = scene.amount
     height = scene.size[0]
-    flood = LOOK.flood * height
+    flood = FLOOD * height
     near = basin.near[:, None]
     heights = np.ascontiguousarray(tile[..., 0])
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
-    deep, wide = LOOK.uneven
+    deep, wide = UNEVEN
     broad = project_tile(
         heights.T.copy(), coarse, (deep * height, wide * height), scene.moment.moved
     )
     broad = cv2.resize(broad, plane.across.shape[::-1])
-    deep, wide = LOOK.chop
+    deep, wide = CHOP
     coarse = Plane(scene, basin.near, 2 * plane.step)
     chop = project_tile(heights, coarse, (deep * height, wide * height), scene.moment.moved)
     chop = cv2.resize(chop, plane.across.shape[::-1])
 
     behind = 0.2 * broad + 0.02 * chop
-    behind += plane.across * np.float32(LOOK.slant / (LOOK.length * height))
-    behind += plane.away[:, None] / np.float32(LOOK.length * height)
-    behind += np.float32(scene.moment.time / LOOK.period % 1)
+    behind += plane.across * np.float32(SLANT / (WAVELENGTH * height))
+    behind += plane.away[:, None] / np.float32(WAVELENGTH * height)
+    behind += np.float32(scene.moment.time / PERIOD % 1)
     behind -= np.floor(behind)
     # Far waves are finer than a pixel.
     resolved = smoothstep(near, 0.06, 0.15)
@@ -181,7 +172,7 @@ def _roll(
     high = smoothstep(broad + 0.2 * chop, -2.5, 2.5)
     high *= 0.9
     high += 0.1
-    high *= LOOK.high * height * amount**0.7 * resolved
+    high *= scene.settings.size * WAVE_HEIGHT * height * amount**0.7 * resolved
     high *= smoothstep(still, -0.1 * flood, 0.7 * flood)
     raised = high * np.maximum(face, smoothstep(behind, 0.65, 0.0))
     depth = still + raised
@@ -219,8 +210,8 @@ def _shaded(
         wide = length * height
         return project_tile(tile, plane, (wide, 1.6 * wide), scene.moment.moved)
 
-    ripples = spread_evenly(tile, LOOK.ripples)
-    pattern = spread_evenly(foam_texture(scene.seed), LOOK.foam)
+    ripples = spread_evenly(tile, RIPPLES)
+    pattern = spread_evenly(foam_texture(scene.seed), FOAM)
     # A face mirrors little, so that light from inside the wave is seen.
     facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
     gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))
@@ -231,15 +222,15 @@ def _shaded(
     else:
         look = scale(deep, 1 - thin)
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
-    look += tint(thin, light * np.array(LOOK.clear, np.float32))
+    look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color))
     look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
-    mirrored = reflection(scene, cover, ripples[..., 1:], light)
+    mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
     look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
     # The foam of a breaker stands upright and tumbles down.
     rows, columns = np.indices(depth.shape, np.float32)
-    rows -= LOOK.tumble * height * scene.moment.time + scene.moment.camera[1]
+    rows -= TUMBLE * height * scene.moment.time + scene.moment.camera[1]
     columns = plane.step * columns - scene.moment.camera[0]
     froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
     pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
     white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
-    return with_foam(look, white, pattern, light)
+    return water.with_foam(look, scene.settings.foam * white, pattern, light)

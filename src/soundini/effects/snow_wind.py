@@ -1,43 +1,44 @@
-"""The effect snow_wind."""
+"""Snow: flakes in gusts, over ground that turns white."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-
-import numpy as np
-
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.grade import (
-    Air,
-    Overcast,
-    base_light,
-    brightness_of,
-    grid_of,
-    haze,
-    limit_to_region,
-    open_sky,
-    overcast,
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Particles,
+    Scene,
+    Settings,
+    Size,
+    Wind,
+    effect,
+    rgb,
 )
-from soundini.kit.particles import FLAKES, snowfall
-from soundini.kit.scene import Scene
-from soundini.kit.surfaces import (
-    _cover_sky,
-    _snow_cover,
-    _steady,
+from soundini.kit.volumes import steady
+
+AIR = (0.97, 1.0, 1.03)
+SNOW = (0.89, 0.91, 0.94)
+SHADOW = (0.48, 0.54, 0.63)
+FLAKES = (
+    Particles("far", 7, 1.2, 0.6, speed=0.5, opacity=0.75, hidden=0.95),
+    Particles("middle", 17, 3.6, 1.4, speed=0.8, opacity=0.95, hidden=0.85),
+    Particles("near", 70, 8.3, 3.0, speed=1.3, opacity=0.85),
+    Particles("close", 190, 9.4, 9.0, speed=1.9, opacity=0.55),
 )
 
-SNOW = Overcast(
-    lost=(0.20, 0.13, 0.04),
-    fade=0.5,
-    even=0.3,
-    sky=0.90,
-    clouds=0.14,
-    roughness=0.4,
-    haze=0.55,
-    haze_light=0.80,
-    colour=(0.97, 1.0, 1.03),
-)
+
+class SnowSettings(Settings):
+    """Settings of snow."""
+
+    density: Factor = 1.0
+    """Factor on the number of flakes."""
+    size: Size = 1.0
+    """Factor on the size of the flakes."""
+    wind: Wind = 0.0
+    """How far the wind drives flakes to the right for each step that they fall."""
+    color: Color = "#ffffff"
+    """Colour of the snow and the air. Grey makes ash."""
 
 
 @effect(
@@ -47,21 +48,23 @@ SNOW = Overcast(
     color="#a5b4fc",
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
+    settings=SnowSettings,
 )
-def snow_wind(scene: Scene) -> np.ndarray:
-    """Draw falling snow: some flakes at a small amount, a blizzard over white ground at 1."""
-    scene = replace(scene, amount=_steady(scene.amount))
-    day = min(1.0, 0.25 + 0.75 * brightness_of(scene))
-    sky = open_sky(scene)
-    base = base_light(scene)
-    cold = _snow_cover(overcast(scene, SNOW, base), scene, base, sky, day)
-    air = Air(scene.size)
-    _cover_sky(air, scene, SNOW, sky, day)
-    cell = (60 * scene.unit, 200 * scene.unit)
-    drifts = scene.noise("drifts", cell, grid_of(scene, 12), speed=0.6)
-    drifting = haze(scene, sky)
-    drifting *= scene.enlarged(SNOW.haze * scene.amount * (0.5 + drifts))
-    air.cover(drifting, SNOW.haze_light * day)
-    slant = float(np.clip(scene.moment.slant(scene.draws("wind").normal(1.2)), -3, 3))
-    air.cover(snowfall(scene, FLAKES, slant), 0.97 * day)
-    return limit_to_region(air.over(cold, SNOW.colour), scene)
+def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> None:
+    """Let it snow, from a few flakes to a blizzard over white ground."""
+    settings = scene.settings
+    color = rgb(settings.color) * min(1.0, 0.25 + 0.75 * scene.brightness)
+    air = color * AIR
+    canvas.amount = steady(scene.amount)
+    canvas.grade(gain=(0.80, 0.87, 0.96), saturation=0.5, contrast=0.7)
+    canvas.settle(color * SNOW, color * SHADOW)
+    canvas.clouds(air, brightness=0.9, shade=0.155, roughness=0.4)
+    canvas.fog(air, 0.55, brightness=0.8, gusts=1.0)
+    canvas.particles(
+        FLAKES,
+        air,
+        brightness=0.97,
+        density=settings.density,
+        size=settings.size,
+        wind=settings.wind,
+    )

@@ -1,49 +1,49 @@
-"""The effect thunderstorm."""
+"""Thunderstorm: heavy clouds, driven rain, and a bolt of lightning with every clap."""
 
 from __future__ import annotations
-
-from dataclasses import replace
 
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit.effect import effect
-from soundini.kit.grade import (
-    Air,
-    Overcast,
-    base_light,
-    brightness_of,
-    haze,
-    limit_to_region,
-    open_sky,
-    overcast,
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Particles,
+    Scene,
+    Settings,
+    Wind,
+    blur,
+    effect,
+    rgb,
+    smoothstep,
 )
-from soundini.kit.light import brightness, strike
-from soundini.kit.particles import STORM_DROPS, rainfall
-from soundini.kit.pixels import blur
-from soundini.kit.scene import Scene
-from soundini.kit.surfaces import (
-    _bend_plants,
-    _ceiling,
-    _steady,
-    _storm_clouds,
-    _wet_ground,
+from soundini.kit.light import SMALL_SKY, flash_at, strike
+from soundini.kit.volumes import clouds, steady
+
+AIR = (0.84, 0.93, 1.10)
+DROPS = (
+    Particles("far", 5.5, 21, 0.34, speed=0.6, opacity=0.16, hidden=0.95),
+    Particles("middle", 15, 49, 0.5, speed=0.9, opacity=0.24, hidden=0.75),
+    Particles("near", 55, 99, 0.8, speed=1.3, opacity=0.27),
 )
+WIND = 0.55
+GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
+LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
+UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
-STORM = Overcast(
-    lost=(0.74, 0.66, 0.58),
-    fade=0.58,
-    even=-0.22,
-    haze=0.15,
-    haze_light=0.14,
-    colour=(0.84, 0.93, 1.10),
-)
 
-STORM_SLANT = 0.55
-"""Columns that the rain of a storm is driven to the right for each row that it falls."""
+class StormSettings(Settings):
+    """Settings of a thunderstorm."""
 
-UNSEEN_FLASH = 0.02
-"""Brightness below which a strike is over."""
+    density: Factor = 1.0
+    """Factor on the number of drops."""
+    wind: Wind = WIND
+    """How far the wind drives drops to the right for each step that they fall. It bends trees too."""
+    color: Color = "#ffffff"
+    """Colour of the lightning."""
+    shake: Factor = 0.0
+    """How hard each clap shakes the camera. Under a mask it does not."""
 
 
 @effect(
@@ -54,37 +54,74 @@ UNSEEN_FLASH = 0.02
     velocity=DriftConfig().thunderstorm,
     strikes=True,
     needs={"layout"},
+    settings=StormSettings,
 )
-def thunderstorm(scene: Scene) -> np.ndarray:
-    """Draw a storm: dim light and rain at a small amount, nearly night and lightning at 1."""
-    flash = max(0.0, brightness(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
-    scene = replace(scene, amount=_steady(scene.amount) ** 1.25)
-    amount = scene.amount
-    day = brightness_of(scene)
-    sky = open_sky(scene)
-    dark = overcast(scene, STORM, base_light(scene))
-    if float(scene.layers.ground.max()) > 0.3:
-        _wet_ground(dark, scene)
-    dark, sky = _bend_plants(scene, dark, sky)
-    air = Air(scene.size)
-    ceiling = _ceiling(scene, sky)
+def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
+    """Darken the day with a storm, in which lightning strikes at every clap of thunder."""
+    settings = scene.settings
+    flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
+    amount = canvas.amount = steady(scene.amount) ** 1.25
+    day = scene.brightness
+    canvas.grade(gain=(0.26, 0.34, 0.42), saturation=0.42, contrast=1.22)
+    canvas.wet_ground()
+    canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
+    sky = canvas.sky
+    air = canvas.air(AIR)
     bolt = glow = np.zeros((1, 1), np.float32)
     if flash > 0:
         bolt, glow, lit = strike(scene, sky)
         air.brighten(1 + flash * lit)
-    air.cover(STORM.haze * amount * haze(scene, sky), STORM.haze_light * day * (1 + 1.5 * flash))
+    canvas.fog(AIR, 0.15, brightness=0.14 * day * (1 + 1.5 * flash))
     if float(sky.max()) > 0.1:
         # Edges in front of the old, bright sky are dark in front of this one, except for light that creeps around them.
         edges = (1 - sky) * blur(sky, 1.5 * scene.unit)
         air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
         air.add(0.5 * flash * glow * edges)
+    ceiling = _ceiling(scene, sky)
     if float(ceiling.max()) > 0.1:
-        air.cover(amount * ceiling, _storm_clouds(scene, ceiling, flash, glow))
+        air.cover(amount * ceiling, _storm_clouds(scene, ceiling, amount, flash, glow))
     if flash > 0:
-        air.add(flash**0.5 * bolt)  # the eye keeps the bolt brighter than the light on the scene
+        # The eye keeps the bolt brighter than the light on the scene.
+        canvas.air(rgb(settings.color) * AIR).add(flash**0.5 * bolt)
+    canvas.particles(
+        DROPS,
+        AIR,
+        brightness=(0.5 + 0.5 * flash) * day,
+        density=settings.density,
+        wind=settings.wind,
+        fall=2.4,
+        sheets=True,
+    )
+    canvas.shake(6 * settings.shake, fade=0.5)
+
+
+def _ceiling(scene: Scene, sky: np.ndarray) -> np.ndarray:
+    """Return where storm clouds are seen: in the sky, or low in front of far things if there is hardly any sky."""
+    missing = 1 - scene.close_up
+    if scene.layout.sky > SMALL_SKY or missing < 0.01:
+        return sky
+    rows, _ = scene.coarse_grid
+    torn = scene.noise("torn", (60 * scene.unit, 160 * scene.unit), speed=0.2)
+    low = smoothstep(LOW_CLOUDS * (0.5 + torn) - rows / scene.size[0], 0, 0.8 * LOW_CLOUDS)
+    hanging = scene.enlarged(missing * low) * (1 - scene.layers.front)
+    return np.maximum(sky, hanging)
+
+
+def _storm_clouds(
+    scene: Scene, sky: np.ndarray, amount: float, flash: float, glow: np.ndarray
+) -> np.ndarray:
+    """Return how bright heavy clouds are. Lightning lights them from within."""
+    thick, lit = clouds(scene, sky, roughness=1.0, spacing=4)
     height = scene.size[0]
-    time = scene.moment.time
-    fallen = (STORM_SLANT * 2.4 * height * time, 2.4 * height * time)
-    driven = replace(scene, moment=replace(scene.moment, moved=fallen, heading=fallen))
-    air.cover(rainfall(driven, STORM_DROPS, STORM_SLANT), (0.5 + 0.5 * flash) * day)
-    return limit_to_region(air.over(dark, STORM.colour), scene)
+    above = np.clip(scene.layers.horizon - np.arange(height, dtype=np.float32), 0, None)
+    low = np.exp(-above / (0.12 * height))[:, None]
+    thin = 1 - smoothstep(thick, -0.25, 1.1)
+    light = thin * lit
+    light *= 1.2 * (1 - 0.7 * low)
+    light += 0.12 + 0.5 * low
+    light = 0.08 + 0.47 * np.clip(light, 0, 1.2)
+    light *= (0.4 + 0.6 * scene.brightness) * (1.6 - 0.6 * amount)
+    if flash > 0:
+        light *= 1 + flash * (0.25 + 0.7 * glow * (0.3 + thin))
+        light += 0.05 * flash * glow**2
+    return light

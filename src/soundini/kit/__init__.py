@@ -1,1 +1,32 @@
-"""The parts that effects are made of."""
+"""What effects are made of. The names here are public; ``docs/effects.md`` shows how to use them."""
+
+from soundini.config.section import Section as Settings
+from soundini.kit.canvas import Canvas
+from soundini.kit.effect import Effect, effect
+from soundini.kit.layout import Shot
+from soundini.kit.particles import Particles, dots
+from soundini.kit.pixels import blend, blur, lerp, smoothstep
+from soundini.kit.scene import Moment, Scene
+from soundini.kit.settings import Color, Factor, Size, Wind, recolor, rgb
+
+__all__ = [
+    "Canvas",
+    "Color",
+    "Effect",
+    "Factor",
+    "Moment",
+    "Particles",
+    "Scene",
+    "Settings",
+    "Shot",
+    "Size",
+    "Wind",
+    "blend",
+    "blur",
+    "dots",
+    "effect",
+    "lerp",
+    "recolor",
+    "rgb",
+    "smoothstep",
+]

@@ -2,51 +2,33 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import heat_colour, smoothstep
+from soundini.kit.flames import FIRE, heat_color
+from soundini.kit.pixels import smoothstep, tint
+from soundini.kit.settings import recolor
 
 ROWS = 144
 COLUMNS = 168
-DEPTH = 24
-"""Places along the line of sight."""
-
-CLOUD_TOP = -1.85
-"""Upper end of the cloud's space below the place of the burst, in sizes of the cloud."""
-
+DEPTH = 24  # voxels along the line of sight
+CLOUD_TOP = -1.85  # ends of the cloud's space, from the burst, in sizes of the cloud
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
 
-
-@dataclass(frozen=True)
-class BillowsLook:
-    """The look of the cloud.
-
-    Args:
-        glow: colour of the light inside the smoke.
-        soot: colour of the smoke.
-        cools: seconds in which the fire falls to a third of its heat.
-        thick: how much smoke hides, at first.
-        clears: seconds in which it gets thin.
-        rough: how deep the creases between billows are, in sizes of the cloud.
-    """
-
-    glow: tuple[float, float, float] = (1.0, 0.4, 0.11)
-    soot: tuple[float, float, float] = (1.04, 1.0, 0.94)
-    cools: float = 1.3
-    thick: float = 0.55
-    clears: float = 1.6
-    rough: float = 0.22
+GLOW = (1.0, 0.4, 0.11)  # light inside the smoke
+SOOT = (1.04, 1.0, 0.94)
+COOLS = 1.3  # seconds in which the fire falls to a third of its heat
+THICK = 0.55  # extinction of the smoke at first
+CLEARS = 1.6  # seconds in which it gets thin
+ROUGH = 0.22  # depth of the creases between billows, in sizes of the cloud
 
 
-LOOK = BillowsLook()
-
-
-def draw_billows(rng: np.random.Generator, age: float, daylight: np.ndarray) -> np.ndarray:
+def draw_billows(
+    rng: np.random.Generator, age: float, daylight: np.ndarray, color: str
+) -> np.ndarray:
     """Draw a burst ``age`` seconds after it: colours times cover, and cover, ``[ROWS, COLUMNS, 4]``."""
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
@@ -63,12 +45,12 @@ def draw_billows(rng: np.random.Generator, age: float, daylight: np.ndarray) -> 
     rows = np.linspace(CLOUD_TOP, CLOUD_BOTTOM, ROWS, dtype=np.float32)[:, None, None]
     sides = np.abs(np.linspace(-CLOUD_SIDE, CLOUD_SIDE, COLUMNS, dtype=np.float32))[:, None]
     beyond = np.maximum(np.maximum(rows - 0.02, CLOUD_TOP + 0.4 - rows), sides - CLOUD_SIDE + 0.3)
-    solid += LOOK.rough * np.minimum(billows, 2)
+    solid += ROUGH * np.minimum(billows, 2)
     solid -= 0.165 + 4 * np.maximum(beyond, 0)
     density = solid * np.float32(1 / (0.14 + 0.25 * min(age, 2.5)))
     np.clip(density, 0, 1, out=density)
 
-    heat *= float(1.08 * np.exp(-age / LOOK.cools) + 0.5 * np.exp(-age / 0.06))
+    heat *= float(1.08 * np.exp(-age / COOLS) + 0.5 * np.exp(-age / 0.06))
     np.clip(solid, 0, 0.5, out=solid)
     solid *= 0.5
     heat += solid
@@ -79,24 +61,32 @@ def draw_billows(rng: np.random.Generator, age: float, daylight: np.ndarray) -> 
     heat += 0.6 * 0.32 * min(1, 4 * age) + 0.3 * min(age, 1) * (rows + 0.6) - 0.28 * age**1.4
     np.clip(heat, 0, 1.15, out=heat)
 
-    thick = LOOK.thick * float(np.exp(-((max(age - 0.8, 0) / LOOK.clears) ** 1.5)))
+    thick = THICK * float(np.exp(-((max(age - 0.8, 0) / CLEARS) ** 1.5)))
     seen = _visible(density, thick)
-    cover = seen.sum(2)
+    cover = np.einsum("ijk->ij", seen)
     tone = 0.16 + 0.1 * min(age, 2.5)
     smoke = tone * _sum_along(seen, _daylight_in(density))
     squared = heat * heat
     within = 2 * _sum_along(seen, _glow_in(density * heat * squared))
     burning = _sum_along(seen, smoothstep(heat, 0.2, 0.55))
     hot = _sum_along(seen, squared) / np.maximum(_sum_along(seen, heat), 1e-3)
-    colour = smoke[..., None] * (daylight * np.array(LOOK.soot)) + within[..., None] * LOOK.glow
-    colour *= (1 - burning / np.maximum(cover, 1e-3))[..., None]
-    colour += heat_colour(hot) * burning[..., None]
-    return np.dstack([colour, cover]).astype(np.float32)
+    colors = tint(smoke, daylight * SOOT) + tint(within, recolor(GLOW, FIRE, color))
+    colors *= (1 - burning / np.maximum(cover, 1e-3))[..., None]
+    colors += heat_color(hot, color) * burning[..., None]
+    return np.dstack([colors, cover])
+
+
+def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:
+    """Return the light that is left after each row, by Beer-Lambert. The loop is much faster than ``np.cumsum``."""
+    depth = np.multiply(density, -extinction, order="C")
+    for row in range(1, len(depth)):
+        depth[row] += depth[row - 1]
+    return cv2.exp(depth)
 
 
 def _visible(density: np.ndarray, thick: float) -> np.ndarray:
-    """Return how much of each place is seen through what is in front of it."""
-    through = cv2.exp((-thick * np.cumsum(density, 2)).reshape(ROWS, -1)).reshape(density.shape)
+    """Return how much of each voxel is seen through what is in front of it."""
+    through = _transmittance(density.reshape(-1, DEPTH).T, thick).T.reshape(density.shape)
     seen = np.empty_like(density)
     np.subtract(1, through[..., 0], out=seen[..., 0])
     np.subtract(through[..., :-1], through[..., 1:], out=seen[..., 1:])
@@ -104,10 +94,8 @@ def _visible(density: np.ndarray, thick: float) -> np.ndarray:
 
 
 def _daylight_in(density: np.ndarray) -> np.ndarray:
-    """Return how much daylight falls on each place: most on top, and on the side that faces the sun."""
-    light = np.cumsum(density, 0)
-    light *= -0.06
-    light = cv2.exp(light.reshape(ROWS, -1)).reshape(density.shape)
+    """Return how much daylight falls on each voxel: most on top, and on the side that faces the sun."""
+    light = _transmittance(density.reshape(ROWS, -1), 0.06).reshape(density.shape)
     light *= 0.8
     facing = density.copy()
     facing[5:, 4:] -= density[:-5, :-4]
@@ -119,7 +107,7 @@ def _daylight_in(density: np.ndarray) -> np.ndarray:
 
 
 def _sum_along(seen: np.ndarray, values: np.ndarray) -> np.ndarray:
-    """Sum values along the line of sight, weighted by how much is seen of each place."""
+    """Sum values along the line of sight, weighted by how much is seen of each voxel."""
     return np.einsum("ijk,ijk->ij", seen, values)
 
 
@@ -132,7 +120,7 @@ def _glow_in(light: np.ndarray) -> np.ndarray:
 
 
 def _puffs(rng: np.random.Generator, age: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return how deep each place is in a puff, below 0 outside, and its heat. Both have half the rows and columns.
+    """Return how deep each voxel is in a puff, below 0 outside, and its heat. Both have half the rows and columns.
 
     20 puffs are the body, and 6 of them stay low. The others are tongues of 6 puffs each.
     """
@@ -150,17 +138,17 @@ def _puffs(rng: np.random.Generator, age: float) -> tuple[np.ndarray, np.ndarray
     angle, far, deep, wide, hot = rng.uniform(least, most, (count, 5)).T[..., None]
     down = 0.3 * out**2 - np.sin(angle) * far * out - 0.25 * risen
     tongues = np.stack([down, 0.75 * np.cos(angle) * far * out, deep * out], -1).reshape(-1, 3)
-    places = np.concatenate([body, tongues]).astype(np.float32)
-    places[:, 1] -= np.float32(rng.uniform(-0.25, 0.25)) * places[:, 0]
+    centres = np.concatenate([body, tongues]).astype(np.float32)
+    centres[:, 1] -= np.float32(rng.uniform(-0.25, 0.25)) * centres[:, 0]
     sizes = (0.2 + 0.22 * rng.random(20)) * (1 - 0.25 * reach)
     sizes = np.concatenate([sizes, (wide * (1.2 - 0.85 * out)).ravel()])
     heats = 1.1 - 0.3 * reach + rng.normal(0, 0.2, 20)
     heats = np.concatenate([heats, (hot - 0.3 * out).ravel()])
-    return _fill_space(places, sizes.astype(np.float32), heats.astype(np.float32))
+    return _fill_space(centres, sizes.astype(np.float32), heats.astype(np.float32))
 
 
 def _fill_space(
-    places: np.ndarray, sizes: np.ndarray, heats: np.ndarray
+    centres: np.ndarray, sizes: np.ndarray, heats: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
     """Draw round puffs into space, see :func:`_puffs`."""
     shape = (ROWS // 2, COLUMNS // 2, DEPTH)
@@ -170,7 +158,7 @@ def _fill_space(
     ]
     solid = np.full(shape, -1, np.float32)
     total, weights = np.full((2, *shape), 1e-4, np.float32)
-    for place, size, heat in zip(places, sizes, heats, strict=True):
+    for place, size, heat in zip(centres, sizes, heats, strict=True):
         box = []
         distances = []
         for axis, at in zip(axes, place, strict=True):
@@ -194,7 +182,7 @@ def _fill_space(
 
 @lru_cache(maxsize=4)
 def _moved_noise(*shifts: tuple[int, int, int]) -> tuple[np.ndarray, np.ndarray]:
-    """Return the fields of :func:`_noise`, each moved by some places along each axis. They are the same for a whole burst."""
+    """Return the fields of :func:`_noise`, each moved by some voxels along each axis. They are the same for a whole burst."""
     first, second = (
         np.roll(field, shift, (0, 1, 2)) for field, shift in zip(_noise(), shifts, strict=True)
     )

@@ -53,7 +53,8 @@ def draw_effects(
         layout: None chooses one from this frame alone.
     """
     source = np.divide(picture, 255, dtype=np.float32)
-    matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
+    whole = FULL_MASK * mask.min() >= 1
+    matte = np.ones_like(mask) if whole else matte_of(np.minimum(1, FULL_MASK * mask), seed)
     layers = Layers(parts, source)
     drawn = source
     for take in takes:
@@ -62,10 +63,10 @@ def draw_effects(
             Scene(drawn, layers, matte, take.amount, own_seed, moment, layout, take.settings)
             for moment in take.moments
         )
-        exposures = (np.clip(take.effect(scene), 0, 1) for scene in scenes)
+        exposures = (np.clip(each, 0, 1, out=each) for each in map(take.effect, scenes))
         result = next(exposures)
         for count, exposure in enumerate(exposures, 2):
             cv2.accumulateWeighted(exposure, result, 1 / count)
-        unbounded = (spread and take.effect.spreads) or matte.min() == 1
+        unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
     return cv2.convertScaleAbs(drawn, alpha=255)

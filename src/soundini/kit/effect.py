@@ -14,10 +14,12 @@ import numpy as np
 
 from soundini.config.section import Section
 from soundini.errors import ConfigError, SoundiniError
+from soundini.kit.canvas import Canvas
 from soundini.kit.layout import Shot
+from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 
-Draw = Callable[[Scene], np.ndarray]
+Draw = Callable[[Scene[Any], Canvas], None]
 Place = Callable[[Shot], Sequence[Any]]
 
 
@@ -45,6 +47,7 @@ class Effect:
     strikes: bool
     spreads: bool
     flows_along: bool
+    edge: Edge
     needs: frozenset[str]
     settings: type[Section]
     place: Place | None
@@ -54,13 +57,14 @@ class Effect:
     def __call__(self, scene: Scene) -> np.ndarray:
         """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
         settings = self.settings() if scene.settings is None else scene.settings
+        scene = replace(scene, effect=self, settings=settings)
+        canvas = Canvas(scene)
         with self._blamed():
-            picture = self.draw(replace(scene, effect=self, settings=settings))
-            if self.package and np.shape(picture) != scene.picture.shape:
-                raise ValueError(f"it drew {np.shape(picture)} into {scene.picture.shape}")
+            self.draw(scene, canvas)
+            picture = canvas._finished(self.edge)
             if self.package and not np.isfinite(picture).all():
                 raise ValueError("it drew values that are not finite")
-        return np.asarray(picture, np.float32)
+        return picture
 
     def sites_in(self, shot: Shot) -> list[Any]:
         """Return the effect's own sites in each frame of a shot, as JSON would give them back."""
@@ -100,6 +104,7 @@ def effect(
     strikes: bool = False,
     spreads: bool = False,
     flows_along: bool = False,
+    edge: Edge = "parts",
     needs: Iterable[str] = (),
     settings: type[Section] = NoSettings,
     place: Place | None = None,
@@ -116,6 +121,8 @@ def effect(
         strikes: whether it starts again with every onset of the sound.
         spreads: whether ``region.spread`` lets it rise above its region.
         flows_along: whether it moves along the longer side of its region.
+        edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
+            or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
@@ -125,6 +132,8 @@ def effect(
         raise ValueError(f"the name {name!r} must be lower-case letters, digits and underscores")
     if not re.fullmatch(r"#[0-9a-fA-F]{6}", color):
         raise ValueError(f"the color {color!r} must be written as #rrggbb")
+    if edge not in EDGES:
+        raise ValueError(f"the edge {edge!r} must be one of {[*EDGES]}")
     if isinstance(words, str) or isinstance(needs, str):
         raise TypeError("words and needs must be collections of strings")
     settings()  # fails if a default is missing
@@ -143,6 +152,7 @@ def effect(
             strikes=strikes,
             spreads=spreads,
             flows_along=flows_along,
+            edge=edge,
             needs=frozenset(needs) | ({"layout"} if place else set()),
             settings=settings,
             place=place,

@@ -1,134 +1,152 @@
-"""The film of a flame, simulated once as hot gas."""
+"""Flames and their sparks, from the film of one simulated flame."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import lru_cache
-from threading import Lock
+from functools import cache, lru_cache
+from pathlib import Path
 
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import lerp, smoothstep
+from soundini.kit.particles import dots
+from soundini.kit.pixels import (
+    blend,
+    read,
+    smoothstep,
+)
+from soundini.kit.scene import Scene
+from soundini.kit.settings import recolor
+from soundini.parsing.resize import shrink
 
+FILM = Path(__file__).with_name("flame.png")
+FLAME_STEPS = 240  # pictures after which the film repeats
 FLAME_ROWS = 192
 FLAME_COLUMNS = 128
+FLAME_FOOT = 18  # rows below the foot of the flame
 
-FLAME_FOOT = 18
-"""Rows below the foot of the flame."""
+FIRE = "#ff7a1a"  # the natural colour of fire
+RAMP = (
+    (0.10, 0.01, 0.00),
+    (0.62, 0.10, 0.01),
+    (0.98, 0.42, 0.05),
+    (1.00, 0.74, 0.22),
+    (1.00, 0.96, 0.74),
+)
+"""Its colours, from no heat to the most."""
 
-FLAME_STEPS = 240
-"""Pictures after which the film repeats."""
-
-_WARM_UP = 45
-"""Steps before the film begins."""
-
-_OVERLAP = 12
-"""Steps in which the end of the film fades into its beginning."""
+COOLEST = 0.08  # heat below which a flame is not seen
+BEND = 14.0  # how far the air bends flames, units
+STREAK = (48.0, 16.0)  # height and width of cooler streaks in the flames, units
+STREAK_STEP = 3.0  # units between the points at which they are computed
+COOLED = 0.27  # fraction of the heat that they lack
+RISE = 330.0  # their speed, units a second
 
 
 @dataclass(frozen=True)
-class GasLook:
-    """The movement of hot gas. Lengths are pixels of the film, times are its steps.
+class Flames:
+    """The flames of a frame.
 
     Args:
-        draught: pixels that all gas rises in a step.
-        lift: how much heat speeds gas up.
-        cooling: heat that is lost in a step.
-        curl: how strongly eddies are sharpened.
+        feet: row and column of each flame's foot, ``[N, 2]``.
+        heights: pixels, ``[N]``.
+        random: numbers of each flame in [0, 1], ``[N, 4]``.
     """
 
-    draught: float = 4.5
-    lift: float = 0.5
-    cooling: float = 0.031
-    curl: float = 0.6
+    feet: np.ndarray
+    heights: np.ndarray
+    random: np.ndarray
 
 
-GAS = GasLook()
-
-_lock = Lock()
-
-
+@cache
 def flame_film() -> np.ndarray:
     """Return the heat of a flame over time, ``uint8 [FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS]``."""
-    with _lock:  # frames are drawn in several threads, but one simulation is enough
-        return _simulated()
+    film = cv2.imdecode(np.fromfile(FILM, np.uint8), cv2.IMREAD_GRAYSCALE)
+    assert film is not None
+    return film.reshape(FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS)
 
 
-@lru_cache(maxsize=1)
-def _simulated() -> np.ndarray:
-    gas = _Gas()
-    rows = np.arange(FLAME_ROWS, dtype=np.float32)[:, None]
-    foot = smoothstep(rows, 90, 140)
-    shown = 255 * np.clip(rows / 50, 0, 1)
-    for number in range(_WARM_UP):
-        gas.step(number / 15)
-    film = np.empty((FLAME_STEPS + _OVERLAP, FLAME_ROWS, FLAME_COLUMNS), np.uint8)
-    for number in range(len(film)):
-        heat = gas.step((_WARM_UP + number) / 15)
-        smooth = cv2.blur(heat, (1, 11))  # hides bands at the foot
-        film[number] = cv2.convertScaleAbs(shown * lerp(heat, smooth, foot))
-    share = np.linspace(0, 1, _OVERLAP)[:, None, None]
-    film[:_OVERLAP] = np.round(share * film[:_OVERLAP] + (1 - share) * film[FLAME_STEPS:])
-    return film[:FLAME_STEPS]
+def heat_color(heat: np.ndarray, color: str) -> np.ndarray:
+    """Return the colours of a fire: dark at 0, near ``color`` at a half, nearly white at 1. ``[H, W]`` -> ``[H, W, 3]``."""
+    table = _color_table(color)
+    return table.take(np.clip(heat * (len(table) - 1), 0, len(table) - 1).astype(np.int32), 0)
 
 
-class _Gas:
-    """Heat that is carried by a flow and drives it. The flow is solved at half the size."""
-
-    def __init__(self) -> None:
-        high = FLAME_ROWS // 2
-        wide = FLAME_COLUMNS // 2
-        self.heat = np.zeros((FLAME_ROWS, FLAME_COLUMNS), np.float32)
-        self.flow = np.zeros((high, wide, 2), np.float32)
-        rows = np.arange(high, dtype=np.float32)[:, None, None]
-        self.held = 0.98 * np.clip((rows - 1) / 10, 0, 1) * np.clip((high - rows) / 3, 0, 1)
-        waves = np.fft.fftfreq(wide) + 1j * np.fft.fftfreq(high)[:, None]
-        self.turns = (waves**2 / np.maximum(np.abs(waves) ** 2, 1e-9)).astype(np.complex64)
-        self.across = np.arange(FLAME_COLUMNS, dtype=np.float32)[None] / FLAME_COLUMNS
-        below = np.arange(FLAME_ROWS, dtype=np.float32)[:, None] - (FLAME_ROWS - FLAME_FOOT - 2)
-        aside = self.across - 0.5
-        depth = np.where(below > 0, np.float32(7), np.float32(10))
-        self.bed = np.exp(-((aside / 0.26) ** 2) - (below / depth) ** 2)
-
-    def step(self, time: float) -> np.ndarray:
-        """Carry, heat, cool and lift the gas. Then remove what would compress it from the flow."""
-        flow = cv2.resize(self.flow, (FLAME_COLUMNS, FLAME_ROWS)) * 2
-        heat = _carry(self.heat, flow, GAS.draught, cv2.INTER_CUBIC)
-        self.heat = np.clip(heat - GAS.cooling, 0, 1)
-        burning = sum(
-            np.sin(6.28 * (self.across * (k + 1.5) + (-1) ** k * time * (0.6 + 0.5 * k)) + 2 * k)
-            for k in range(5)
-        )
-        self.heat += 0.75 * np.maximum(self.bed * (0.95 + 0.16 * burning) - self.heat, 0)
-        flow = _carry(self.flow, self.flow, GAS.draught / 2, cv2.INTER_LINEAR)
-        curl = _slope(flow[..., 1], 1, 0) - _slope(flow[..., 0], 0, 1)
-        right = _slope(np.abs(curl), 1, 0)
-        down = _slope(np.abs(curl), 0, 1)
-        sharper = GAS.curl * curl / (np.hypot(right, down) + 1e-3)
-        flow[..., 0] += sharper * down
-        flow[..., 1] -= sharper * right + GAS.lift * cv2.resize(self.heat, flow.shape[1::-1])
-        self.flow = self._incompressible(flow * self.held)
-        return np.clip(self.heat, 0, 1)
-
-    def _incompressible(self, flow: np.ndarray) -> np.ndarray:
-        """Remove the divergence of a flow.
-
-        With the flow as a complex field w, its spectrum becomes (W(k) - (k / |k|)² conj(W(-k))) / 2.
-        """
-        spectrum = cv2.dft(flow).view(np.complex64)[..., 0]
-        opposite = np.roll(spectrum[::-1, ::-1], (1, 1), (0, 1))
-        kept = (spectrum - self.turns * opposite.conj()) / 2
-        kept[0, 0] = spectrum[0, 0]  # the mean flow
-        return cv2.idft(kept[..., None].view(np.float32), flags=cv2.DFT_SCALE)
+@lru_cache(maxsize=8)
+def _color_table(color: str) -> np.ndarray:
+    steps = np.linspace(0, len(RAMP) - 1, 1024)
+    channels = [np.interp(steps, range(len(RAMP)), channel) for channel in np.transpose(RAMP)]
+    return recolor(np.stack(channels, -1), FIRE, color)
 
 
-def _carry(values: np.ndarray, flow: np.ndarray, draught: float, how: int) -> np.ndarray:
-    rows = np.arange(len(values), dtype=np.float32)[:, None]
-    columns = np.arange(values.shape[1], dtype=np.float32)
-    y = rows - flow[..., 1] + np.float32(draught)
-    return cv2.remap(values, columns - flow[..., 0], y, how, borderMode=cv2.BORDER_REPLICATE)
+def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
+    """Return the heat of all flames together, in [0, 1]."""
+    height, width = scene.size
+    unit = scene.unit
+    total = np.zeros(scene.size, np.float32)
+    film = flame_film()
+    for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
+        size = high / FLAME_ROWS
+        wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
+        step, share = divmod(scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1)
+        before = film[int(step) % FLAME_STEPS]
+        after = film[int(step + 1) % FLAME_STEPS]
+        weights = (1 - share) / 255, share / 255
+        flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
+        if random[0] >= 0.5:
+            flame = flame[:, ::-1]
+        how = cv2.INTER_AREA if size < 1 else cv2.INTER_LINEAR
+        flame = cv2.resize(flame, (wide, max(2, round(high))), interpolation=how)
+        top = round(row - high + FLAME_FOOT * size)
+        left = round(column - wide / 2)
+        flame = flame[max(0, -top) : max(0, height - top), max(0, -left) : max(0, width - left)]
+        top = max(0, top)
+        left = max(0, left)
+        # The fourth power lets the hottest flame win without an edge between flames.
+        flame = flame * flame
+        flame *= flame
+        total[top : top + len(flame), left : left + flame.shape[1]] += flame
+    heat = np.sqrt(np.sqrt(total, out=total), out=total)
+    np.minimum(heat, 1, out=heat)
+
+    def bend(name: str) -> np.ndarray:
+        noise = scene.noise(name, 26 * unit, speed=0.7, period=0.7)
+        return scene.enlarged(BEND * unit * (noise - 0.5))
+
+    rows = bend("drawn out")
+    rows += np.arange(height, dtype=np.float32)[:, None]
+    columns = bend("bent")
+    columns += np.arange(width, dtype=np.float32)
+    return read(heat, rows, columns)
 
 
-def _slope(field: np.ndarray, right: int, down: int) -> np.ndarray:
-    return cv2.Sobel(field, -1, right, down, scale=1 / 8)
+def draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:
+    """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
+    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
+    if not wide:
+        return
+    box = np.s_[top : top + high, left : left + wide]
+    step = max(1, round(STREAK_STEP * scene.unit))
+    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
+    rows += RISE * scene.unit * scene.moment.time
+    cell = STREAK[0] * scene.unit, STREAK[1] * scene.unit
+    streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)
+    cooled = cv2.resize(1 - COOLED * smoothstep(streaks, 0.75, 0.2), (wide, high))
+    cooled *= heat[box]
+    half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
+    colors = cv2.resize(heat_color(0.3 + 0.75 * half**1.4, color), (wide, high))
+    picture[box] = blend(picture[box], colors, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
+
+
+def sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
+    """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
+    random = flames.random
+    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
+    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
+    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
+    points = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
+    light = 0.8 * (1 - age).ravel()
+    sparks = np.zeros(scene.size, np.float32)
+    dots(sparks, points, light, 0.8 * scene.unit)
+    dots(sparks, points, 0.1 * light, 2.6 * scene.unit)
+    return sparks

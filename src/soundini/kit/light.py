@@ -1,40 +1,31 @@
-"""Lightning: the bolt, the glow around it, and how it lights a scene from one side."""
+"""Light that comes from somewhere: lightning, shafts, and caustics."""
+
+from __future__ import annotations
 
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, smoothstep
+from soundini.kit.ground import Plane, nearness
+from soundini.kit.pixels import (
+    blur,
+    read,
+    smoothstep,
+)
 from soundini.kit.scene import Scene
+from soundini.kit.waves import TILE, caustics, project_tile
 
-STRIKE_PLACES = 15
-"""Places along the horizon that a bolt can strike."""
-
-FADES = ((0.6, 0.1), (0.4, 0.5))
-"""Shares of a strike's light, and the seconds in which each falls to a third."""
-
-SMALL_SKY = 0.12
-"""Share of the picture below which the sky is too small for a bolt."""
-
-BOLT_FADE = (0.35, 0.7)
-"""Seconds after a strike between which its bolt vanishes."""
-
-BOLT_WIDTH = 2.8
-"""Units."""
-
-BOLT_REACH = 0.12
-"""Distance to which the branches of a bolt reach on either side, picture heights."""
-
-LEAN = 0.06
-"""Deviation of a bolt's top from the column that it strikes, picture heights."""
-
-HIGHEST_FOOT = 0.62
-"""Row that a bolt comes down to at least, picture heights."""
-
-HALOS = ((0.9, 0.8), (1.8, 4.0))
-"""Brightness and width of the lights around a bolt. Widths are coarse places in a picture of 540 rows."""
+STRIKE_PLACES = 15  # columns that a bolt can strike
+FADES = ((0.6, 0.1), (0.4, 0.5))  # fractions of its light, and seconds until a third is left
+SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for a bolt
+BOLT_FADE = (0.35, 0.7)  # seconds after a strike between which its bolt vanishes
+BOLT_WIDTH = 2.8  # units
+BOLT_REACH = 0.12  # of its branches on either side, picture heights
+LEAN = 0.06  # deviation of its top from the column that it strikes, picture heights
+HIGHEST_FOOT = 0.62  # row that it comes down to at least, picture heights
+HALOS = ((0.9, 0.8), (1.8, 4.0))  # brightness, and width in coarse cells of a picture of 540 rows
 
 
-def brightness(age: float) -> float:
+def flash_at(age: float) -> float:
     """Return how bright a strike is, ``age`` seconds after it began.
 
     It only falls. Strikes come up to three times a second, and more flashes than that can cause seizures.
@@ -59,7 +50,7 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
         canvas = np.zeros(scene.size, np.uint8)
         _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
         bolt = _with_halo(scene, canvas * np.float32(visible / 255), _backdrop(scene, sky))
-    rows, columns = scene.coarse_places
+    rows, columns = scene.coarse_grid
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
@@ -99,7 +90,7 @@ def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarr
 def _side_light(scene: Scene, column: float) -> np.ndarray:
     """Return how far a bolt lights the scene. What faces it is lit, the other side of things is not."""
     width = scene.size[1]
-    _, columns = scene.coarse_places
+    _, columns = scene.coarse_grid
     solid = scene.coarse(scene.layers.front)
     green = scene.coarse(cv2.extractChannel(scene.picture, 1))
     away = np.tanh((column - columns) / (0.25 * width)).astype(np.float32)
@@ -125,8 +116,8 @@ def _draw_bolt(
     way = end - start
     for halving in range(6):
         aside = rng.normal(0, 0.075 * 0.52**halving * abs(way), (2, len(points) - 1))
-        halves = (points[:-1] + points[1:]) / 2 + aside[0] + 1j * aside[1]
-        points = np.insert(points, np.arange(1, len(points)), halves)
+        points = np.repeat(points, 2)[:-1]
+        points[1::2] = (points[:-1:2] + points[2::2]) / 2 + aside[0] + 1j * aside[1]
     corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
     for part in range(0, len(points) - 1, 8):
         taper = 1 - (0.75 if depth else 0.55) * part / len(points)
@@ -140,3 +131,38 @@ def _draw_bolt(
         turn = rng.choice([-1, 1]) * rng.uniform(0.3, 0.9)
         tip = fork + way * rng.uniform(0.15, 0.45) * complex(np.exp(1j * turn))
         _draw_bolt(canvas, fork, tip, 0.6 * thickness, 0.85 * light, rng, depth + 1)
+
+
+def light_shafts(scene: Scene) -> np.ndarray:
+    """Return shafts of light that spread from above the picture, in [0, 1]."""
+    height, width = scene.size
+    small = max(1, height // 4), max(1, width // 4)
+    y, x = np.mgrid[: small[0], : small[1]].astype(np.float32) / small[0]
+    side = scene.draws("sun").between(0.2, 0.8) * width / height
+    angle = height * (x - side) / (y + 0.5)
+    at = (np.zeros_like(angle), angle)
+    thin = scene.noise("rays", 0.09 * height, at, period=1.8, octaves=2)
+    return scene.enlarged(smoothstep(thin, 0.45, 0.9) * np.exp(-1.6 * y)) * scene.soft_matte
+
+
+def caustic_light(scene: Scene) -> np.ndarray:
+    """Return the light that waves throw on the ground and, stretched downwards, on what stands there: 1 on average."""
+    height, width = scene.size
+    step = scene.layers.step
+    net = caustics(scene.seed, scene.moment.time)
+    right, down = scene.moment.camera
+    # On upright things it is wide and soft, and on people hardly visible.
+    wide = 0.42 / scene.unit
+    rows = np.arange(height, dtype=np.float32)[:, None]
+    columns = np.arange(0, width, step, dtype=np.float32)
+    y, x = np.broadcast_arrays(0.8 * wide * (rows - down) % TILE, wide * (columns - right) % TILE)
+    upright = read(net, y, x, tiled=True)
+    light = scene.enlarged(np.minimum(upright, 3) - 1)
+    light *= 0.3 - 0.13 * scene.layers.front
+    light += 1
+    near = nearness(scene)
+    begin = int(np.argmax(near > near[0]))
+    plane = Plane(scene, np.maximum(near[begin:], 0.12), step)
+    flat = cv2.resize(project_tile(net, plane, (height, height)), (width, height - begin))
+    light[begin:] += scene.layers.ground[begin:] * (flat - light[begin:])
+    return np.minimum(light, 5, out=light)

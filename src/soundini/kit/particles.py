@@ -1,32 +1,44 @@
-"""Drops and flakes that fall at several distances."""
+"""Particles: drops and flakes in layers, soft dots, bubbles, debris, and rings on water."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.kit.grade import grid_of
+from soundini.kit.pixels import (
+    BLUR_REACH,
+    blur,
+)
 from soundini.kit.scene import Draws, Scene
 
-TILE_UNITS = 640
-"""Units after which falling drops and flakes repeat."""
+TILE_UNITS = 640  # after which falling particles repeat
+MAX_SLANT = 50.0  # columns for each row, of particles that fly level
+GRAVITY = 0.9  # on debris, in sizes of its burst
+
+RING_GROUPS = 5  # of rings that start one after the other
+RING_COUNT = 130  # in a group at the full amount
+RING_SECONDS = 0.55
+RING_RADIUS = 17.0  # of the largest at the lowest row, units
+RING_FLATNESS = 0.33  # height of a ring relative to its width
+CIRCLE = np.stack([f(np.linspace(0, 2 * np.pi, 17)[:-1]) for f in (np.cos, np.sin)], -1)
 
 
 @dataclass(frozen=True)
-class Falling:
-    """Drops or flakes at one distance.
+class Particles:
+    """A layer of drops, flakes or grains at one distance. Lengths are pixels of a frame that is 540 pixels high.
 
     Args:
-        name: of the distance. Another name gives other places.
-        spacing: from one to the next, units.
-        length: units.
-        width: units.
-        speed: share of the effect's movement that they make.
-        brightness: in [0, 1].
+        name: another name gives other positions.
+        spacing: from one to the next.
+        length: of the streak that each leaves, along its way.
+        width: standard deviation across it.
+        speed: factor on the effect's movement. Nearer layers are faster.
+        opacity: in [0, 1].
         hidden: how far people, animals and vehicles hide them, in [0, 1].
     """
 
@@ -34,89 +46,72 @@ class Falling:
     spacing: float
     length: float
     width: float
-    speed: float
-    brightness: float
-    hidden: float
+    speed: float = 1.0
+    opacity: float = 1.0
+    hidden: float = 0.0
+
+    def scaled(self, density: float, size: float) -> Particles:
+        """Return the layer with factors on the number and the size of its particles."""
+        spacing = self.spacing / math.sqrt(density)
+        return replace(self, spacing=spacing, length=size * self.length, width=size * self.width)
 
 
-RAIN_DROPS = (
-    Falling("far", 5.5, 16, 0.32, speed=0.45, brightness=0.24, hidden=0.95),
-    Falling("middle", 15, 36, 0.45, speed=0.8, brightness=0.36, hidden=0.5),
-    Falling("near", 55, 75, 0.8, speed=1.3, brightness=0.38, hidden=0.0),
-)
-STORM_DROPS = (
-    Falling("far", 5.5, 18, 0.34, speed=0.6, brightness=0.16, hidden=0.95),
-    Falling("middle", 15, 42, 0.5, speed=0.9, brightness=0.24, hidden=0.75),
-    Falling("near", 55, 85, 0.8, speed=1.3, brightness=0.27, hidden=0.0),
-)
-FLAKES = (
-    Falling("far", 7, 1.2, 0.6, speed=0.5, brightness=0.75, hidden=0.95),
-    Falling("middle", 17, 3.5, 1.4, speed=0.8, brightness=0.95, hidden=0.85),
-    Falling("near", 70, 8, 3.0, speed=1.3, brightness=0.85, hidden=0.0),
-    Falling("close", 190, 9, 9.0, speed=1.9, brightness=0.55, hidden=0.0),
-)
-
-
-def rainfall(scene: Scene, drops: Sequence[Falling], slant: float) -> np.ndarray:
-    """Return drops of all distances in sheets of rain: ``[H, W]`` in [0, 1].
-
-    Args:
-        slant: columns to the right for each row that they fall.
-    """
-    total = np.zeros(scene.size, np.float32)
-    for layer in _layers(scene, drops, slant):
-        total += layer
-    cell = (160 * scene.unit, 90 * scene.unit)
-    sheets = scene.noise("sheets", cell, grid_of(scene, 12), speed=0.25)
-    total *= scene.enlarged(_density(scene) * (0.45 + 1.1 * sheets))
-    return total
-
-
-def snowfall(scene: Scene, flakes: Sequence[Falling], slant: float) -> np.ndarray:
-    """Return flakes of all distances: ``[H, W]`` in [0, 1]. See :func:`rainfall`."""
-    total = np.zeros(scene.size, np.float32)
-    for layer in _layers(scene, flakes, slant):
-        np.maximum(total, layer, out=total)
-    total *= _density(scene)
-    return total
-
-
-def _density(scene: Scene) -> float:
-    return min(1.0, 0.1 + 2.5 * scene.amount)
-
-
-def _layers(scene: Scene, kinds: Sequence[Falling], slant: float) -> Iterator[np.ndarray]:
-    """Yield what falls at each distance. A smaller amount shows some of the drops of a larger one."""
+def falling(
+    scene: Scene,
+    layers: Sequence[Particles],
+    amount: float,
+    wind: float,
+    fall: float | None,
+    sheets: bool,
+) -> np.ndarray:
+    """Return the opacity of all layers together. A smaller amount shows some of the particles of a larger one."""
     unit = scene.unit
     height, width = scene.size
-    missing = 1 - max(scene.amount**0.6, 0.01)
-    levels = np.arange(256, dtype=np.float32) / 255
-    table = np.clip((levels - missing) / (1 - missing), 0, 1)
-    size = max(32, round(TILE_UNITS * unit))
-    # Whoever fills the frame hides less of the rain than somebody who stands far away.
+    camera = scene.moment.camera
+    moved, slant = _motion(scene, wind, fall)
+    missing = 1 - max(amount**0.6, 0.01)
+    table = np.clip((np.arange(256, dtype=np.float32) / 255 - missing) / (1 - missing), 0, 1)
+    table *= min(1.0, 0.1 + 2.5 * amount)
+    side = max(32, round(TILE_UNITS * unit))
+    # Whoever fills the frame hides fewer of them than somebody who stands far away.
     hiding = 1 - 0.5 * scene.close_up
-    front = scene.layers.front
-    for kind in kinds:
-        tile = _tile(
-            scene.seed,
-            kind.name,
-            size,
-            round(kind.spacing * unit, 3),
-            round(kind.length * unit, 1),
-            round(kind.width * unit, 2),
-            round(slant, 1),
+    total = np.zeros(scene.size, np.float32)
+    for layer in layers:
+        lengths = (
+            round(layer.spacing * unit, 3),
+            round(layer.length * unit, 1),
+            round(layer.width * unit, 2),
         )
-        moved = scene.moment.moved
-        camera = scene.moment.camera
-        right = round(kind.speed * moved[0] + camera[0])
-        down = round(kind.speed * moved[1] + camera[1])
-        rows = (np.arange(height) - down) % size
-        start = -right % size
-        repeated = np.tile(tile[rows], (1, -(-(start + width) // size)))
-        layer = cv2.LUT(repeated[:, start : start + width], kind.brightness * table)
-        if kind.hidden:
-            layer -= cv2.multiply(layer, front, scale=hiding * kind.hidden)
-        yield layer
+        tile = _tile(scene.seed, layer.name, side, *lengths, round(slant, 1))
+        right = round(layer.speed * moved[0] + camera[0])
+        down = round(layer.speed * moved[1] + camera[1])
+        start = -right % side
+        repeated = np.tile(
+            tile[(np.arange(height) - down) % side], (1, -(-(start + width) // side))
+        )
+        alpha = cv2.LUT(repeated[:, start : start + width], layer.opacity * table)
+        if layer.hidden:
+            alpha -= cv2.multiply(alpha, scene.layers.front, scale=hiding * layer.hidden)
+        (np.add if sheets else np.maximum)(total, alpha, out=total)
+    if sheets:
+        rows, columns = scene.grid(12)
+        at = rows - 0.25 * moved[1], columns - 0.25 * moved[0]
+        thick = scene.noise("sheets", (160 * unit, 90 * unit), at)
+        total *= scene.enlarged(0.45 + 1.1 * thick)
+    return total
+
+
+def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float, float], float]:
+    """Return how far particles have moved (right, down), and by how many columns for each row."""
+    moment = scene.moment
+    if fall is None:
+        right, down = moment.moved
+        heading = moment.heading or (scene.draws("wind").normal(0.5), 1.0)
+    else:
+        right, down = 0.0, fall * scene.size[0] * moment.time
+        heading = (0.0, 1.0)
+    slant = wind + heading[0] / (heading[1] or 1e-6)
+    return (right + wind * down, down), min(max(slant, -MAX_SLANT), MAX_SLANT)
 
 
 @lru_cache(maxsize=16)
@@ -128,15 +123,130 @@ def _tile(
     count = round((size / spacing) ** 2)
     field = np.zeros((size, size), np.float32)
     field[tuple(rng.integers(0, size, (2, count)))] = rng.random(count)
-    reach = int(np.ceil(0.5 * length * max(1, abs(slant)) + 3 * width)) + 1
+    reach = math.ceil(0.5 * length + 3 * width) + 1
     offsets = np.arange(-reach, reach + 1, dtype=np.float32)
     right, down = np.meshgrid(offsets, offsets)
-    along = (down + slant * right) / (1 + slant * slant)
+    along = (down + slant * right) / np.hypot(1, slant)
     aside = (right - slant * down) / np.hypot(1, slant)
-    beyond = np.maximum(np.abs(along) - 0.5 * length, 0) * np.hypot(1, slant)
+    beyond = np.maximum(np.abs(along) - 0.5 * length, 0)
     kernel = np.exp(-(aside**2 + beyond**2) / (2 * max(width, 0.4) ** 2))
     kernel *= min(1.0, width / 0.4)
     kernel *= 1 - 0.5 * np.clip(np.abs(along) / max(0.5 * length, 1), 0, 1)
     padded = np.pad(field, reach, mode="wrap")
     drawn = cv2.filter2D(padded, -1, kernel[::-1, ::-1].astype(np.float32))
     return np.round(255 * np.clip(drawn[reach:-reach, reach:-reach], 0, 1)).astype(np.uint8)
+
+
+def scatter(
+    scene: Scene, name: str, count: float, *, speed: float, margin: float, sway: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return positions ``[N, 2]`` and strengths ``[N]`` of floating particles. A smaller count gives the first of a larger one.
+
+    Args:
+        speed: factor on the effect's movement.
+        margin: units beyond the border at which they leave and come in again.
+        sway: how far each swings to the side, units.
+    """
+    random = scene.draws(name).rng.random((max(0, round(count)), 4))
+    moment = scene.moment
+    size = np.array(scene.size) + 2 * margin * scene.unit
+    points = random[:, :2] * size + speed * np.array(moment.moved[::-1]) + moment.camera[::-1]
+    points[:, 1] += sway * scene.unit * np.sin(2 * np.pi * (moment.time / 1.7 + random[:, 3]))
+    return points % size - margin * scene.unit, 0.5 + 0.5 * random[:, 2]
+
+
+def dots(field: np.ndarray, points: np.ndarray, strengths: np.ndarray, radius: float) -> None:
+    """Add soft dots of about ``radius`` pixels to a field, in place.
+
+    Args:
+        points: rows and columns, ``[N, 2]``.
+        strengths: ``[N]``, in [0, 1].
+    """
+    sigma = max(radius, 0.35)
+    # A dot is as wide as the blur of its pixel, so that it is as bright between two pixels as on one.
+    width = math.sqrt(sigma**2 + 1 / 6)
+    pixels, offsets = _around(points, BLUR_REACH * width)
+    weights = np.exp(-0.5 * (offsets / width) ** 2)
+    weights /= weights.sum(-1, keepdims=True)
+    light = 0.8 * 2 * np.pi * sigma**2 * strengths[:, None, None]
+    _stamp(field, pixels, light * weights[:, 0, :, None] * weights[:, 1, None])
+
+
+def bubbles(
+    field: np.ndarray, points: np.ndarray, strengths: np.ndarray, radii: np.ndarray
+) -> None:
+    """Add bubbles to a field in place: clear in the middle, bright at the rim, with a highlight. See :func:`dots`."""
+    pixels, offsets = _around(points, radii.max(initial=0) + 1)
+    radii = radii.astype(np.float32)[:, None, None]
+    y = offsets[:, 0, :, None] / radii
+    x = offsets[:, 1, None] / radii
+    out = np.sqrt(x * x + y * y)
+    inside = np.clip((1 - out) * radii + 0.5, 0, 1)
+    highlight = np.exp(-np.minimum((x + 0.35) ** 2 + (y + 0.4) ** 2, 1) / 0.05)
+    light = 0.12 + 0.6 * np.minimum(out, 1) ** 5 + 0.8 * highlight
+    _stamp(field, pixels, strengths[:, None, None] * inside * light)
+
+
+def _around(points: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the rows and columns around points, ``[N, 2, side]``, and their offsets from them."""
+    pixels = np.round(points).astype(int)[..., None] + np.arange(
+        -math.ceil(reach), math.ceil(reach) + 1
+    )
+    return pixels, (pixels - points[..., None]).astype(np.float32)
+
+
+def _stamp(field: np.ndarray, pixels: np.ndarray, stamps: np.ndarray) -> None:
+    """Add squares ``[N, side, side]`` to a field at the pixels of :func:`_around`."""
+    inside = pixels.clip(0, np.array(field.shape)[:, None] - 1)
+    seen = inside == pixels
+    stamps = stamps * (seen[:, 0, :, None] & seen[:, 1, None])
+    index = inside[:, 0, :, None] * field.shape[1] + inside[:, 1, None]
+    np.add.at(field.ravel(), index.ravel(), stamps.astype(np.float32).ravel())
+
+
+def debris(scene: Scene, row: float, column: float, size: float, count: int) -> np.ndarray:
+    """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]`` in [0, 1]."""
+    age = scene.moment.age
+    random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
+    angle = np.pi * (0.06 + 0.88 * random[:, 0])
+    speed = size * (1.5 + 2.8 * random[:, 1])
+
+    def points(time: float) -> np.ndarray:
+        far = speed * (1 - np.exp(-1.4 * time)) / 1.4
+        y = row - far * np.sin(angle) + GRAVITY * size * time**2
+        return np.stack([column + far * np.cos(angle), y], -1)
+
+    ends = points(age)
+    starts = points(max(age - 0.05, 0))
+    glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
+    glowing *= ends[:, 1] < row + 0.3 * size * random[:, 2]  # until it lands
+    field = np.zeros(scene.size, np.uint8)
+    for number in np.flatnonzero(glowing >= 1):
+        start, end = np.round(8 * np.array([starts[number], ends[number]])).astype(int).tolist()
+        thick = max(1, round(0.008 * size * random[number, 2] ** 2))
+        cv2.line(field, start, end, int(glowing[number]), thick, cv2.LINE_AA, 3)
+    sparks = field.astype(np.float32) / 255
+    sparks += 1.5 * blur(sparks, 2.5 * scene.unit)
+    return np.clip(sparks, 0, 1, out=sparks)
+
+
+def rings(scene: Scene, amount: float) -> np.ndarray:
+    """Draw rings around fallen drops, as slopes of the water: ``[H, W]`` around 0."""
+    height, width = scene.size
+    horizon = min(scene.layers.horizon, 0.9 * height)
+    field = np.zeros((height, width), np.uint8)
+    count = round(RING_COUNT * amount)
+    for group in range(RING_GROUPS):
+        number, age = divmod(scene.moment.time / RING_SECONDS + group / RING_GROUPS, 1)
+        random = scene.draws(f"rings{group}", int(number)).rng.random((count, 3))
+        near = 0.08 + 0.92 * random[:, 0]
+        row = horizon + (height - horizon) * near
+        column = (random[:, 1] * width + scene.moment.camera[0]) % width
+        radius = RING_RADIUS * scene.unit * near * (0.15 + 0.85 * age) * (0.6 + 0.4 * random[:, 2])
+        centres = np.stack([column, row], -1)[:, None]
+        corners = centres + radius[:, None, None] * CIRCLE * (1, RING_FLATNESS)
+        lines = list(np.round(8 * corners).astype(np.int32))
+        cv2.polylines(field, lines, True, 255 * (1 - age), 1, cv2.LINE_AA, 3)
+    slopes = field.astype(np.float32) / 255
+    slopes -= blur(slopes, 1.5 * scene.unit)
+    return slopes

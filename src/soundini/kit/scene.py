@@ -3,41 +3,31 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 import cv2
 import numpy as np
 
 from soundini.kit.layout import Shot, ShotLayout, View
-from soundini.kit.pixels import distance_inside, smoothstep, wrap
-from soundini.parsing.layers import FOREGROUND_SHARE, PARTS, Layers
+from soundini.kit.pixels import blur, distance_inside, grey, smoothstep, wrap
+from soundini.parsing.layers import FOREGROUND, FOREGROUND_SHARE, LIVING, PARTS, Layers
 from soundini.parsing.resize import shrink
 
 if TYPE_CHECKING:
     from soundini.kit.effect import Effect
 
-COARSE_STEP = 8
-"""Pixels of the picture for each place of a coarse field."""
+COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
+FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
+LATTICE = 128  # nodes along each side of a noise lattice, after which the noise repeats
+OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
+REGION_LEVEL = 0.05  # matte from which a pixel belongs to the region
+SOFT_FADE = 0.3  # width of the soft matte's fade, relative to the largest distance to the rim
+RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
+USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
 
-FOREGROUND_GAP = 7
-"""Coarse places around a figure whose ground is continued up to it."""
-
-LATTICE = 128
-"""Nodes along each side of a noise lattice. After so many cells the noise repeats."""
-
-_OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))
-"""Frequency and weight of the parts of :meth:`Scene.noise`."""
-
-_REGION_LEVEL = 0.05
-"""Matte from which a pixel belongs to the region."""
-
-_SOFT_FADE = 0.3
-"""Width of the soft matte's fade, as a share of the largest distance to the region's rim."""
-
-_RIM_CELLS = 6
-"""Cells of the noise that makes the rim uneven, along the longer side of the picture."""
+SettingsT = TypeVar("SettingsT")
 
 
 class Draws:
@@ -101,22 +91,16 @@ class Moment:
     camera_since_onset: tuple[float, float] = (0.0, 0.0)
     decay: float = 1.0
 
-    def slant(self, default: float) -> float:
-        """Return how many columns the effect moves to the right for each row that it falls."""
-        if self.heading is None:
-            return default
-        right, down = self.heading
-        return right / down if down > 0 else 0.0
-
 
 @dataclass(frozen=True)
-class Scene:
+class Scene(Generic[SettingsT]):
     """A frame that an effect is drawn into.
 
     All random choices follow from the seed and the name of what is drawn. So a scene at two moments shows the same effect.
 
     Args:
-        picture: the whole frame, ``[H, W, 3]`` in [0, 1].
+        picture: the whole frame, ``[H, W, 3]`` in [0, 1]. It must not be changed.
+        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.parsing.layers.PARTS`.
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
         amount: how much of the effect, above 0 and up to 1. Half the amount changes the picture about half as much.
         shot_layout: None chooses :attr:`layout` from this frame alone.
@@ -132,9 +116,10 @@ class Scene:
     seed: int
     moment: Moment = Moment()
     shot_layout: ShotLayout | None = None
-    settings: Any = None
+    settings: SettingsT = None  # pyright: ignore[reportAssignmentType]
     variety: float = 0.4
     effect: Effect | None = None
+    _behind: dict[float, np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     @property
     def layout(self) -> ShotLayout:
@@ -167,6 +152,28 @@ class Scene:
         return self.size[0] / 540
 
     @cached_property
+    def brightness(self) -> float:
+        """How bright the picture is: 1 for a usual day, less for dusk and rooms."""
+        return float(np.clip(self.picture[::8, ::8].mean() / USUAL_BRIGHTNESS, 0.12, 1.2))
+
+    @cached_property
+    def base_light(self) -> np.ndarray:
+        """The luminance without its fine structure, by a guided filter. Edges of shadows and things stay sharp."""
+        light = grey(self.picture)
+        small = shrink(light, self.grid_size())
+        mean = cv2.blur(small, (7, 7))
+        variance = np.maximum(cv2.blur(small * small, (7, 7)) - mean * mean, 0)
+        slope = variance / (variance + 0.004)
+        light *= self.enlarged(cv2.blur(slope, (7, 7)))
+        light += self.enlarged(cv2.blur(mean * (1 - slope), (7, 7)))
+        return light
+
+    @cached_property
+    def is_masked(self) -> bool:
+        """Whether any pixel is to get less than the whole effect."""
+        return bool(self.matte.min() < 1)
+
+    @cached_property
     def has_region(self) -> bool:
         """Whether the effect is meant for a part of the picture only."""
         return bool(self.matte.min() <= 0.5)
@@ -174,17 +181,16 @@ class Scene:
     @cached_property
     def soft_matte(self) -> np.ndarray:
         """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
-        region = self.matte > _REGION_LEVEL
-        if region.all():
+        if not self.is_masked or (region := self.matte > REGION_LEVEL).all():
             return self.matte
         distance = distance_inside(region)
-        return self.matte * smoothstep(distance, 0, _SOFT_FADE * float(distance.max()))
+        return self.matte * smoothstep(distance, 0, SOFT_FADE * float(distance.max()))
 
     @cached_property
     def box(self) -> tuple[slice, slice]:
         """Rows and columns that the region covers."""
-        rows = np.flatnonzero(self.matte.max(1) > _REGION_LEVEL)
-        columns = np.flatnonzero(self.matte.max(0) > _REGION_LEVEL)
+        rows = np.flatnonzero(self.matte.max(1) > REGION_LEVEL)
+        columns = np.flatnonzero(self.matte.max(0) > REGION_LEVEL)
         if not len(rows) or not len(columns):
             return slice(0, self.size[0]), slice(0, self.size[1])
         return slice(rows[0], rows[-1] + 1), slice(columns[0], columns[-1] + 1)
@@ -200,26 +206,30 @@ class Scene:
         """Row and column of the region's centre of mass. Unlike :attr:`box`, it does not jump when a speck joins the region."""
         matte = self.coarse(self.matte)
         total = max(float(matte.sum()), 1e-3)
-        return np.array([float((matte * place).sum()) / total for place in self.coarse_places])
+        return np.array([float((matte * place).sum()) / total for place in self.coarse_grid])
 
-    def coarse(self, field: np.ndarray) -> np.ndarray:
+    def coarse(self, values: np.ndarray) -> np.ndarray:
         """Shrink a field of any size to an eighth of the picture's, for what has no fine edge: light, smoke."""
         height, width = self.size
-        return shrink(field, (max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)))
+        return shrink(values, (max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)))
+
+    def coverage(self, *names: str) -> float:
+        """Return the fraction of the frame that some parts cover together, such as ``"sky"`` or ``"person"``."""
+        return sum(float(self.layers.shares[PARTS.index(name)].mean()) for name in names)
 
     def coarse_parts(self, *names: str) -> np.ndarray:
-        """Return the share of some parts of the frame together at each coarse place."""
+        """Return the share of some parts of the frame together at each coarse cell."""
         shares = sum(self.layers.shares[PARTS.index(name)] for name in names)
         return self.coarse(np.asarray(shares, np.float32))
 
     @cached_property
     def ground(self) -> np.ndarray:
-        """Share of ground and water, up to the outlines of figures: ``[H, W]``.
+        """Share of ground and water, up to the outlines of people: ``[H, W]``.
 
-        The parser leaves a gap around figures.
+        The parser leaves a gap around them.
         """
         layers = self.layers
-        front = self.coarse_parts("person", "animal", "vehicle")
+        front = self.coarse_parts(*FOREGROUND)
         if float(front.max()) < FOREGROUND_SHARE:
             return layers.ground
         around = (FOREGROUND_GAP, FOREGROUND_GAP)
@@ -237,27 +247,55 @@ class Scene:
         own = np.arange(height, dtype=np.float32)[:, None]
         ground = self.ground[:, :: self.layers.step]
         front = self.layers.front[:, :: self.layers.step]
-        # Along outlines and between legs, figures cover a share of the pixel, so ground needs half of the rest.
+        # Along outlines and between legs, people cover a share of the pixel, so ground needs half of the rest.
         seen = (ground > 0.5 * (1 - front)) & (front < 0.5)
         rows = np.where(seen, own, np.float32(height))
         return np.minimum.accumulate(rows[::-1], 0)[::-1]
 
+    def behind(self, row: float) -> np.ndarray:
+        """Return where something that stands on a row of the ground is not hidden by nearer people, animals and vehicles.
+
+        A vehicle inside a chosen region hides nothing, because the effect is meant for it.
+        """
+        if row not in self._behind:
+            foreground = self.layers.foreground
+            near = smoothstep(foreground.bottom - row, -25 * self.unit, -10 * self.unit)
+            near[0] = 0
+            square = np.ones((5, 5), np.uint8)
+            front = self.layers.of(*(LIVING if self.has_region else FOREGROUND))
+            front = cv2.morphologyEx(front, cv2.MORPH_CLOSE, square)  # no gaps between stripes
+            around = blur(cv2.dilate(near.take(foreground.labels), square), 1)
+            self._behind[row] = 1 - smoothstep(front, 0.5, 0.95) * self.enlarged(around)
+        return self._behind[row]
+
     @cached_property
     def close_up(self) -> float:
-        """Return 1 if the frame shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
+        """1 if the frame shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
         ground = float(self.coarse_parts("ground", "water").mean())
         return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)
 
     @cached_property
-    def coarse_places(self) -> tuple[np.ndarray, np.ndarray]:
-        """Row and column in the picture of each coarse place, pixels."""
-        height, width = self.coarse(self.matte).shape
+    def coarse_grid(self) -> tuple[np.ndarray, np.ndarray]:
+        """Row and column in the picture of each coarse cell, pixels."""
+        height, width = (max(2, side // COARSE_STEP) for side in self.size)
         rows, columns = np.mgrid[:height, :width].astype(np.float32) + np.float32(0.5)
         return rows * (self.size[0] / height), columns * (self.size[1] / width)
 
-    def enlarged(self, field: np.ndarray) -> np.ndarray:
+    def grid_size(self, spacing: float = 4) -> tuple[int, int]:
+        """Return the width and height of :meth:`grid`."""
+        step = max(1, spacing * self.unit)
+        return max(2, round(self.size[1] / step)), max(2, round(self.size[0] / step))
+
+    def grid(self, spacing: float) -> tuple[np.ndarray, np.ndarray]:
+        """Return rows and columns that are ``spacing`` units apart, and never closer than pixels."""
+        height, width = self.size
+        columns, rows = self.grid_size(spacing)
+        y, x = np.indices((rows, columns), np.float32)
+        return (y + 0.5) * (height / rows) - 0.5, (x + 0.5) * (width / columns) - 0.5
+
+    def enlarged(self, values: np.ndarray) -> np.ndarray:
         """Enlarge a field to the size of the picture."""
-        return cv2.resize(field, self.size[::-1])
+        return values if values.shape[:2] == self.size else cv2.resize(values, self.size[::-1])
 
     def draws(self, name: str, number: int = 0) -> Draws:
         """Return the random choices for one part of the effect."""
@@ -267,7 +305,7 @@ class Scene:
         self,
         name: str,
         cell: float | tuple[float, float],
-        at: tuple[np.ndarray, np.ndarray],
+        at: tuple[np.ndarray, np.ndarray] | None = None,
         *,
         speed: float = 0.0,
         period: float = 0.0,
@@ -278,22 +316,19 @@ class Scene:
         Args:
             name: another name gives another field.
             cell: pixels from one value to the next, or rows and columns.
-            at: rows and columns of the places to return.
+            at: rows and columns at which to read it, by default :attr:`coarse_grid`.
             speed: share of the effect's movement that the field makes.
             period: seconds in which it turns into another field; 0 for one that stays.
             octaves: 1 to 3. Each has half the cell and half the weight of the one before.
-
-        Shape:
-            returns the shape of ``at``.
         """
-        rows, columns = at
+        rows, columns = at or self.coarse_grid
         moved = self.moment.moved
         camera = self.moment.camera
         high, wide = cell if isinstance(cell, tuple) else (cell, cell)
         y = (rows - (speed * moved[1] + camera[1])) / high
         x = (columns - (speed * moved[0] + camera[0])) / wide
         total = np.zeros(rows.shape, np.float32)
-        parts = _OCTAVES[:octaves]
+        parts = OCTAVES[:octaves]
         for number, (frequency, weight) in enumerate(parts):
             values = self._values(f"{name}{number}", period)
             total += weight * read_lattice(values, frequency * y, frequency * x)
@@ -331,7 +366,7 @@ def matte_of(region: np.ndarray, seed: int) -> np.ndarray:
 @lru_cache(maxsize=2)
 def _rim_noise(seed: int, height: int, width: int) -> np.ndarray:
     """Return noise around 0, the same for all frames: ``[H, W]``."""
-    rows, columns = np.mgrid[:height, :width] * (_RIM_CELLS / max(height, width))
+    rows, columns = np.mgrid[:height, :width] * (RIM_CELLS / max(height, width))
     coarse = read_lattice(lattice(seed, "rim1", 0), rows, columns)
     fine = read_lattice(lattice(seed, "rim2", 0), 2 * rows, 2 * columns)
     return 0.7 * coarse + 0.3 * fine - 0.5

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from soundini.kit.ground import FARTHEST, nearness, nearness_below
 from soundini.kit.layout import WHITE
 from soundini.kit.pixels import (
     blend,
@@ -19,48 +20,26 @@ from soundini.kit.pixels import (
     grey,
     lerp,
     mirrored_rows,
+    read,
     smoothstep,
     tint,
 )
 from soundini.kit.scene import Scene
-from soundini.kit.waves import FARTHEST, nearness, nearness_below
+from soundini.parsing.layers import FOREGROUND
 from soundini.parsing.resize import shrink
 
-HAS_WATER = 0.2
-"""Share of the region that must be water for that water to change. Otherwise a flood comes."""
-
-HAS_GROUND = 0.1
-"""Share of the region that must be ground for water to cover it."""
-
-IN_FRONT = 0.38
-"""Share of a region without ground that water in front of it covers at 1."""
-
-CLOSE_UP_LEVEL = 0.88
-"""Row at which people stand in water in front, picture heights. The rest of it is behind them."""
-
-BELOW = 0.22
-"""Height below the picture from which waves can rise into it, picture heights."""
-
-ABOVE = 0.14
-"""Height above the end of water in front that its waves can reach, picture heights."""
-
-OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)
-"""Colour of a sky that is not seen, relative to the bright parts of the picture."""
-
-BROAD_STEP = 8
-"""Columns from one place to the next at which the places of breakers and rapids are computed."""
-
-SHAKE = (0.04, 0.16)
-"""Shift of reflections by waves, far away and at the picture's foot, picture heights."""
-
-SLIVER = 30.0
-"""Width below which ground outside the region does not push the water back, units."""
-
-WADE = 0.35
-"""Share of a figure that water covers at most."""
-
-WADE_GAP = 130.0
-"""Distance from a leg at which the water's level is looked up, units."""
+HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
+HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it
+IN_FRONT = 0.38  # fraction of a region without ground that water in front of it covers at 1
+CLOSE_UP_LEVEL = 0.88  # row at which people stand in water in front, picture heights
+BELOW = 0.22  # from how far below the picture waves can rise into it, picture heights
+ABOVE = 0.14  # how far waves reach above the end of water in front, picture heights
+OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to the highlights
+BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
+SHAKE = (0.04, 0.16)  # shift of reflections by waves, far away and near, picture heights
+SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
+WADE = 0.35  # fraction of a person that water covers at most
+WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
 @dataclass(frozen=True)
@@ -71,9 +50,9 @@ class Basin:
         first: row of the picture where it begins.
         near: size of things at each row from there on, relative to the lowest row of the picture: ``[R]``.
         own: whether the scene has water there.
-        in_front: whether no ground is seen, so that the water is in front of everything but figures.
+        in_front: whether no ground is seen, so that the water is in front of everything but people.
         end: row where water in front ends, counted from ``first``.
-        level: row of the picture at which figures stand in water in front.
+        level: row of the picture at which people stand in water in front.
     """
 
     first: int
@@ -107,7 +86,7 @@ def find_basin(scene: Scene) -> Basin:
     # A shore or a bank is in front of other water.
     below = np.arange(1, (own or in_front) * round(BELOW * height) + 1)
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
-    # In a chosen region, figures get wet like everything else.
+    # In a chosen region, people get wet like everything else.
     level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
     return Basin(first, near[first:], own, in_front, end, level)
 
@@ -136,7 +115,7 @@ def own_water(scene: Scene, basin: Basin) -> np.ndarray:
     height, width = scene.size
     size = len(range(0, width, scene.layers.step)), height
     # Spray and thin things make no holes in the water.
-    free = cv2.blur(1 - scene.coarse_parts("person", "animal", "vehicle"), (9, 3))
+    free = cv2.blur(1 - scene.coarse_parts(*FOREGROUND), (9, 3))
     water = cv2.blur(scene.coarse_parts("water"), (9, 3)) / np.maximum(free, 0.05)
     water = cv2.resize(np.clip(3 * water - 1.5, -1, 1), size)[basin.first :]
     return with_rows_below(water, basin)
@@ -163,7 +142,7 @@ def rim_height(scene: Scene, basin: Basin) -> np.ndarray | float:
     inside = cv2.morphologyEx(outside, cv2.MORPH_OPEN, np.ones((side, side))) == 0
     if inside.all():
         return 0.0
-    noise = scene.noise("rim", 60 * scene.unit, scene.coarse_places)
+    noise = scene.noise("rim", 60 * scene.unit)
     distance = distance_inside(inside) * scene.enlarged(0.1 + 1.8 * noise)
     reach = min(0.15 * min(scene.box_size), 0.5 * float((distance * region * ground).max()))
     distance = distance[basin.first :, :: scene.layers.step]
@@ -200,7 +179,7 @@ def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
         seen: which row of the field each pixel shows, see :func:`nearest_points`.
     """
     columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
-    return cv2.remap(field, columns, seen, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return read(field, seen, columns)
 
 
 def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np.ndarray:
@@ -213,21 +192,21 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
     size = scene.size[1], len(seen)
     if basin.in_front:
         behind = np.clip(basin.level - basin.first - seen, 0, 1)
-        figures = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
-        return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * figures)
+        people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
+        return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]
     ground = contact <= level + 1
     cover = cv2.resize(wet * np.where(ground, 1, np.clip(seen - contact + 1, 0, 1)), size)
-    figures = scene.layers.foreground
-    if len(figures.bottom) > 1:
+    people = scene.layers.foreground
+    if len(people.bottom) > 1:
         # A raised leg is as deep in the water as the foot next to it.
         gap = round(WADE_GAP * scene.unit / scene.layers.step)
         feet = cv2.dilate(contact, np.ones((1, 2 * gap + 1), np.uint8))
         feet = cv2.blur(feet, (gap | 1, 1))
-        highest = figures.bottom - WADE * (figures.bottom - figures.top) - basin.first
+        highest = people.bottom - WADE * (people.bottom - people.top) - basin.first
         hidden = wet * np.clip(seen - feet + 1, 0, 1)
-        hidden *= level >= highest.astype(np.float32)[figures.labels[basin.first :]]
+        hidden *= level >= highest.astype(np.float32)[people.labels[basin.first :]]
         cover += smoothstep(scene.layers.front[basin.first :], 0.35, 0.65) * (
             cv2.resize(hidden, size) - cover
         )
@@ -253,7 +232,7 @@ def reflection(scene: Scene, cover: np.ndarray, slopes: np.ndarray, sky: np.ndar
     rows += shake * slopes[..., 0]
     columns = np.linspace(0, width - 1, rows.shape[1], dtype=np.float32)
     columns = columns + 0.2 * shake * slopes[..., 1]
-    return cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return read(picture, rows, columns)
 
 
 def with_foam(

@@ -5,34 +5,19 @@ Each is a square tile that repeats without seams, ``[TILE, TILE, ...]``. :func:`
 
 from __future__ import annotations
 
-from copy import copy
 from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, wrap
+from soundini.kit.ground import Plane
+from soundini.kit.pixels import blur, read, wrap
 from soundini.kit.scene import Draws, Scene
 
 TILE = 256
-
-FOCAL_LENGTH = 1.5
-"""Heights of the picture."""
-
-MAX_TURN = 0.3
-"""Distance that the vanishing point can have from the middle, in picture widths."""
-
-FARTHEST = 0.02
-"""Nearness at the horizon, and of everything above it."""
-
-FOAM_HOLES = (90, 700)
-"""Large and small holes of the foam in a tile."""
-
-LIGHT_BEND = 9.0
-"""Places of the tile by which waves bend light aside on its way down."""
-
-_LEVELS = 5
-"""Sizes of a tile. Each has a quarter of the rows and half of the columns of the one before, for what is farther away."""
+FOAM_HOLES = (90, 700)  # large and small holes of the foam in a tile
+LIGHT_BEND = 9.0  # pixels of the tile by which waves bend light aside on its way down
+MIP_LEVELS = 5  # each has a quarter of the rows and half of the columns of the one before
 
 
 @lru_cache(maxsize=8)
@@ -120,9 +105,7 @@ def foam_texture(seed: int) -> np.ndarray:
         walls = cv2.Laplacian(cells.astype(np.float32), -1)[TILE:-TILE, TILE:-TILE] != 0
         net = _soft(walls.astype(np.float32), 14 / holes**0.5)
         y, x = (at + 3 * noise(8) + noise(2) for at in np.indices(net.shape, np.float32))
-        thick += (
-            3 * holes**-0.3 * cv2.remap(net, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
-        )
+        thick += 3 * holes**-0.3 * read(net, y, x, tiled=True)
     ranks = thick.argsort(None).argsort().reshape(thick.shape)
     return (ranks / ranks.size).astype(np.float32)
 
@@ -131,7 +114,7 @@ def upright_foam(scene: Scene, rows: np.ndarray, columns: np.ndarray) -> np.ndar
     """Read :func:`foam_texture` at rows and columns of the picture, for foam that faces the camera."""
     x = wrap(columns / scene.unit, TILE)
     y = wrap(rows / scene.unit, TILE)
-    return cv2.remap(foam_texture(scene.seed), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
+    return read(foam_texture(scene.seed), y, x, tiled=True)
 
 
 def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:
@@ -139,89 +122,6 @@ def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:
     margin = int(4 * sigma) + 1
     padded = cv2.copyMakeBorder(tile, margin, margin, margin, margin, cv2.BORDER_WRAP)
     return blur(padded, sigma)[margin:-margin, margin:-margin]
-
-
-def nearness(scene: Scene) -> np.ndarray:
-    """Return the size of things on the ground at each row, relative to the lowest row: ``[H]``, nearly 0 from the horizon up.
-
-    The horizon is at the height of the camera, which is above the row where the ground comes into sight.
-    """
-    height = scene.size[0]
-    horizon = vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
-    return nearness_below(horizon * height, height)
-
-
-def vanishing_row(horizon: float) -> float:
-    """Return the row of the vanishing point for ground that begins at a row, both in picture heights."""
-    return min(max(horizon - 0.04, 0.0), 0.6)
-
-
-def vanishing_shift(camera: float, width: float) -> float:
-    """Return how far the vanishing point follows a shift of the scene to the right. It never leaves the picture."""
-    return MAX_TURN * width * float(np.tanh(camera / (MAX_TURN * width)))
-
-
-def nearness_below(horizon: float, height: int) -> np.ndarray:
-    """Return :func:`nearness` for a given horizon."""
-    rows = np.arange(height, dtype=np.float32)
-    return np.clip((rows - horizon) / (height - horizon), FARTHEST, 1).astype(np.float32)
-
-
-class Plane:
-    """A level surface in perspective, which stays with the scene when the camera moves.
-
-    Args:
-        near: :func:`nearness` of each row that is drawn.
-        step: pixels from one column that is drawn to the next.
-
-    Attributes:
-        away: distance of each row beyond the lowest one, in pixels of the lowest row, like all lengths on the plane: ``[R]``.
-        across: how far to the right each place is: ``[R, W]``.
-        middle: how far away tiles begin at each place, if not at the lowest row: ``[R, W]``.
-        slid: how far the camera has left what was in the middle behind.
-        advanced: how far it has come forwards. ``away`` includes it.
-    """
-
-    def __init__(self, scene: Scene, near: np.ndarray, step: int = 1) -> None:
-        height, width = scene.size
-        camera = scene.moment.camera[0]
-        # A camera that turns moves near and far things alike.
-        turned = vanishing_shift(camera, width)
-        right, forwards = (0.0, 0.0) if scene.has_region else scene.layout.drift
-        self.near = near
-        self.step = step
-        self.slid = camera - turned - right * height
-        self.advanced = forwards * height
-        self.focal_length = np.float32(FOCAL_LENGTH * height)
-        self.away = (self.focal_length * (1 / near - 1) + self.advanced).astype(np.float32)
-        self.middle: np.ndarray | None = None
-        columns = np.arange(0, width, step, dtype=np.float32) - np.float32(width / 2 + turned)
-        self.across = columns / near[:, None].astype(np.float32) - np.float32(self.slid)
-
-    def project(self, away: np.ndarray, across: np.ndarray) -> tuple[np.ndarray, ...]:
-        """Return the row of the plane, the column of the picture and the nearness of places on the plane."""
-        near = self.focal_length / np.maximum(self.focal_length + away - self.advanced, 1)
-        last = self.near[-1]
-        rows = len(self.near) - 1 + (near - last) / (last - self.near[-2])
-        first_column = (self.across[-1, 0] + self.slid) * last
-        return rows, (across + self.slid) * near - first_column, near
-
-    def seen_at(self, rows: np.ndarray) -> Plane:
-        """Return the places that pixels show if each shows another row of the plane: ``[r, w]``."""
-        count = len(rows)
-        # Nearness is linear below the horizon.
-        last = self.near[-1]
-        near = (rows - np.float32(len(self.near) - 1)) * (last - self.near[-2])
-        near += last
-        np.maximum(near, FARTHEST, out=near)
-        own_near = self.near[:count, None]
-        seen = copy(self)
-        seen.near = self.near[:count]
-        seen.away = self.away[:count]
-        seen.across = (self.across[:count] + np.float32(self.slid)) * (own_near / near)
-        seen.across -= np.float32(self.slid)
-        seen.middle = self.focal_length * (1 / own_near - 1 / near)
-        return seen
 
 
 def project_tile(
@@ -244,9 +144,9 @@ def project_tile(
     rows_per_pixel = np.abs(np.gradient(away))
     columns_per_pixel = plane.step**0.5 * TILE / length[1] / plane.near
     level = np.maximum(np.log2(rows_per_pixel + 1e-6) / 2, np.log2(columns_per_pixel))
-    level = np.clip(level, 0, _LEVELS - 1)
+    level = np.clip(level, 0, MIP_LEVELS - 1)
     seen = np.zeros((*right.shape, *tile.shape[2:]), np.float32)
-    for k in range(_LEVELS):
+    for k in range(MIP_LEVELS):
         # Sizes are mixed in a third of the rows alone, which saves a third of the work.
         share = np.clip(2 - 3 * np.abs(level - k), 0, 1).astype(np.float32)
         rows = np.flatnonzero(share)
@@ -262,7 +162,7 @@ def project_tile(
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
             y = wrap(y / np.float32(4**k), high)
         x = wrap(right[part] / 2**k, wide)
-        read = cv2.remap(small, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_WRAP)
-        read *= share[part].reshape(-1, *[1] * (read.ndim - 1))
-        seen[part] += read
+        values = read(small, y, x, tiled=True)
+        values *= share[part].reshape(-1, *[1] * (values.ndim - 1))
+        seen[part] += values
     return seen

@@ -158,12 +158,16 @@ class Layers:
     def foreground(self) -> Foreground:
         """People, animals and vehicles as separate figures."""
         solid = (self.front[:, :: self.step] > FOREGROUND_SHARE).astype(np.uint8)
-        _, labels, boxes, _ = cv2.connectedComponentsWithStats(solid)
-        last_row = len(self.picture) - 1
-        # clipped, because OpenCV returns invalid values for the background if figures cover the whole picture
-        top = boxes[:, cv2.CC_STAT_TOP].astype(np.int64)
-        bottom = top + boxes[:, cv2.CC_STAT_HEIGHT] - 1
-        return Foreground(labels, top.clip(0, last_row), bottom.clip(0, last_row))
+        count, labels = cv2.connectedComponents(solid)
+        # The last pixel of each run marks its label in its row. This is faster than OpenCV's statistics.
+        rows, columns = np.divmod(
+            np.flatnonzero(np.diff(solid, append=np.uint8(0)) == 255), solid.shape[1]
+        )
+        present = np.zeros((len(labels), count), bool)
+        present[rows, labels[rows, columns].astype(int)] = True
+        top = present.argmax(0)
+        bottom = len(labels) - 1 - present[::-1].argmax(0)
+        return Foreground(labels, top, bottom)
 
     @cached_property
     def _guide(self) -> "_Guide":

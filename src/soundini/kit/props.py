@@ -1,4 +1,4 @@
-"""Stones in a river and along its banks."""
+"""Things that effects bring with them: logs for a fire, and stones for a river."""
 
 from __future__ import annotations
 
@@ -9,26 +9,77 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, scale, smoothstep, tint
+from soundini.kit.pixels import (
+    blur,
+    scale,
+    smoothstep,
+    tint,
+)
 from soundini.kit.scene import Draws, Scene, lattice, read_lattice
+from soundini.parsing.layers import LIVING
 
-SHAPES = 16
-"""Number of different stones."""
+LOGS = 14  # in a heap; their lengths are fractions of the flames' height
+LOG_LENGTH = 0.5
+LOG_THICKNESS = 0.04
+LOG_TILT = 0.3  # 1 for any angle
+HEAP_WIDTH = 0.65  # relative to the fire's
+HEAP_HEIGHT = 0.12
+CHARRED = (0.17, 0.11, 0.07)
+LOG_SIDES = ((0.0, 1.0, 0.6), (0.18, 0.6, 1.3), (0.3, 0.2, 2.2))
+"""Height, thickness and brightness of a log's shade, side and upper edge, relative to the log."""
 
-SIDE = 96
-"""Side in pixels of the picture of a stone. Its foot is in the middle."""
+SHAPES = 16  # different stones
+SIDE = 96  # of a stone's picture, pixels; its foot is in the middle
+REACH = 1.5  # half that side, in radii of the stone
+FACES = 22  # flat faces of a stone
+SUN = np.array([-0.4, -0.8, 0.45], np.float32)  # right, down, and towards the camera
+MOSS = np.array([-0.2, 0.08, -0.55])  # relative change of red, green and blue by the most moss
 
-REACH = 1.5
-"""Half the side of a stone's picture, in radii of the stone."""
 
-FACES = 22
-"""Flat faces of a stone."""
+def draw_wood(
+    picture: np.ndarray,
+    scene: Scene,
+    foot: tuple[float, float],
+    size: tuple[float, float],
+    number: int,
+) -> None:
+    """Draw the logs of a fire into a picture, behind people and animals.
 
-SUN = np.array([-0.4, -0.8, 0.45], np.float32)
-"""Direction of the light: right, down, and towards the camera."""
+    Args:
+        foot: row and column of the fire, pixels.
+        size: height of its flames and its width, pixels.
+        number: of the fire. Each has other logs.
+    """
+    high, wide = size
+    random = scene.draws(f"wood{number}").rng.random((LOGS, 4))
+    long = high * LOG_LENGTH * (0.6 + 0.4 * random[:, 0])
+    angle = np.pi * (random[:, 1] - 0.5) * LOG_TILT
+    column = foot[1] + HEAP_WIDTH * wide * (random[:, 2] - 0.5)
+    row = foot[0] + HEAP_HEIGHT * high * (random[:, 3] - 0.3)
+    top = max(0, int((row - long).min()))
+    part = slice(top, max(top, int((row + long).max()) + 1))
+    shape = picture[part].shape[:2]
+    if not shape[0]:
+        return
+    middle = np.stack([column, row - top], 1)
+    way = 0.5 * long[:, None] * np.stack([np.cos(angle), np.sin(angle)], 1)
+    cover = np.zeros(shape, np.uint8)
+    logs = np.zeros((*shape, 3), np.uint8)
 
-MOSS = np.array([-0.2, 0.08, -0.55])
-"""Relative change of red, green and blue on the stone with the most moss."""
+    def draw(field: np.ndarray, log: int, raised: float, thick: float, tone: list[float]) -> None:
+        ends = middle[log] - (0, raised) + np.outer((-1, 1), way[log])
+        start, end = np.round(8 * ends).astype(int).tolist()  # OpenCV takes eighths of a pixel
+        cv2.line(field, start, end, tone, max(1, round(thick)), cv2.LINE_AA, 3)
+
+    for log in np.argsort(row).tolist():
+        thick = LOG_THICKNESS * high * (0.5 + random[log, 1])
+        draw(cover, log, 0, thick, [255])
+        for raised, share, light in LOG_SIDES:
+            tone = 255 * light * (0.7 + random[log, 0]) * np.array(CHARRED)
+            draw(logs, log, raised * thick, share * thick, tone.tolist())
+    seen = min(1, 6 * scene.amount) * (1 - scene.layers.of(*LIVING)[part])
+    picture[part] = scale(picture[part], 1 - seen * (cover / np.float32(255)))
+    picture[part] += scale(logs.astype(np.float32), seen / 255)
 
 
 @dataclass(frozen=True)
@@ -75,7 +126,7 @@ def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:
     Args:
         downstream: 1 if the river runs to the right, -1 if it runs to the left.
     """
-    white = np.zeros(scene.coarse_places[0].shape, np.float32)
+    white = np.zeros(scene.coarse_grid[0].shape, np.float32)
     # OpenCV takes eighths of a place here.
     eighths = 8 * len(white) / scene.size[0]
     for stone in stones:
@@ -104,10 +155,10 @@ def _picture(shape: int, halvings: int) -> np.ndarray:
     sunny = (SUN[2] - SUN[0] * right - SUN[1] * down) / np.sqrt(1 + right**2 + down**2)
     lit = (0.2 + 0.62 * np.maximum(sunny, 0) ** 1.5) * (1 + 0.3 * (coarse + medium + fine))
     dry = 0.45 + 0.55 * smoothstep(above + 0.2 * coarse, 0.08, 0.3)
-    colour = rng.uniform(0.5, 1.0) * (1 - rng.uniform(0.3, 1.3) * np.array([0, 0.08, 0.2]))
-    colour *= 1 + rng.uniform(0, 1) ** 2 * MOSS
+    color = rng.uniform(0.5, 1.0) * (1 - rng.uniform(0.3, 1.3) * np.array([0, 0.08, 0.2]))
+    color *= 1 + rng.uniform(0, 1) ** 2 * MOSS
     shadow = 0.6 * smoothstep(np.hypot(x, 2.4 * (y - 0.14)), 1.3, 0.6)
-    return np.dstack([tint(lit * dry * cover, colour), cover + shadow * (1 - cover)])
+    return np.dstack([tint(lit * dry * cover, color), cover + shadow * (1 - cover)])
 
 
 def _block(rng: np.random.Generator, y: np.ndarray, x: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -1,0 +1,217 @@
+"""The canvas that an effect draws on."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from soundini.kit import camera, grade, particles, surfaces, volumes
+from soundini.kit.pixels import blend, screen, tint
+from soundini.kit.region import EDGES, Edge
+from soundini.kit.scene import Scene
+from soundini.kit.settings import RGB, rgb
+
+
+class Canvas:
+    """The picture while an effect is drawn into it. Each call goes on top of those before it.
+
+    Methods scale what they draw by :attr:`amount`, so their arguments describe the full effect. Lengths are pixels of a frame
+    that is 540 pixels high. A field is a number or an array of any size, which is stretched over the picture.
+
+    Attributes:
+        amount: starts as the scene's. Set it to respond to the sound in another way.
+        opacity: of the whole effect.
+    """
+
+    def __init__(self, scene: Scene) -> None:
+        self.amount = scene.amount
+        self.opacity = 1.0
+        self._scene = scene
+        self._picture = scene.picture
+        self._air: volumes.Air | None = None
+        self._shift = np.zeros(2)
+
+    @property
+    def picture(self) -> np.ndarray:
+        """What has been drawn so far, ``float32 [H, W, 3]``. An effect may change or replace it."""
+        if self._flattened() is self._scene.picture:
+            self._picture = self._picture.copy()
+        return self._picture
+
+    @picture.setter
+    def picture(self, picture: np.ndarray) -> None:
+        if picture.shape != self._picture.shape:
+            raise ValueError(f"the picture must be {self._picture.shape}, not {picture.shape}")
+        self._air = None
+        self._picture = picture.astype(np.float32, copy=False)
+
+    @cached_property
+    def sky(self) -> np.ndarray:
+        """Where the open sky is in :attr:`picture`, ``[H, W]`` in [0, 1]."""
+        return volumes.open_sky(self._scene)
+
+    def air(self, color: RGB) -> volumes.Air:
+        """Return the air in front of the picture, which ignores the amount. Successive layers of one colour share it."""
+        if self._air is None or not np.array_equal(self._air.color, rgb(color)):
+            self._flattened()
+            self._air = volumes.Air(self._scene.size, rgb(color))
+        return self._air
+
+    def paint(self, alpha: np.ndarray | float, color: RGB, *, row: float | None = None) -> None:
+        """Cover the picture with a colour, or with a picture of any size.
+
+        Args:
+            alpha: a field in [0, 1].
+            row: the row of the ground on which it stands. People, animals and vehicles that are nearer hide it: with 0 all of
+                them, with None none.
+        """
+        alpha = self._field(self.amount * alpha, row)
+        color = rgb(color)
+        if color.ndim == 1:
+            self.air(color).cover(alpha, 1.0)
+        else:
+            self._picture = blend(self._flattened(), self._scene.enlarged(color), alpha)
+
+    def light(
+        self,
+        light: np.ndarray | float,
+        color: RGB = "white",
+        *,
+        row: float | None = None,
+        amount: float | None = None,
+    ) -> None:
+        """Add a field of light in screen mode, so that it never burns out.
+
+        Args:
+            row: see :meth:`paint`.
+            amount: replaces the canvas's.
+        """
+        strength = self.amount if amount is None else amount
+        screen(self.picture, tint(self._field(light, row), strength * rgb(color)))
+
+    def grade(self, *, gain: RGB = "white", saturation: float = 1.0, contrast: float = 1.0) -> None:
+        """Change the daylight. Lamps and fires in a dark scene keep their light.
+
+        Args:
+            gain: factor on red, green and blue.
+            contrast: between sunlight and shadow. Fine structure keeps its own.
+        """
+        gain = 1 + self.amount * (rgb(gain) - 1)
+        fade = self.amount * (1 - saturation)
+        power = self.amount * (contrast - 1)
+        self._picture = grade.graded(self._flattened(), self._scene, gain, fade, power)
+
+    def fog(
+        self, color: RGB, density: float, *, brightness: float = 1.0, gusts: float = 0.0
+    ) -> None:
+        """Fill the air with a fog that thickens with distance. It leaves the sky to :meth:`clouds`.
+
+        Args:
+            density: its opacity at the horizon. Above 1, nearer things vanish too.
+            brightness: factor on the colour, such as ``scene.brightness``.
+            gusts: how uneven it is, in [0, 2]. Gusts move with the effect.
+        """
+        alpha = volumes.fog(self._scene, self.sky, self.amount * density, gusts)
+        self.air(color).cover(alpha, brightness)
+
+    def clouds(
+        self, color: RGB, *, brightness: float = 1.0, shade: float = 0.2, roughness: float = 0.5
+    ) -> None:
+        """Cover the sky with drifting clouds.
+
+        Args:
+            brightness: see :meth:`fog`.
+            shade: how much darker the thickest clouds are, in [0, 1].
+            roughness: how much fine structure they have.
+        """
+        if float(self.sky.max()) >= 0.01:
+            thick, _ = volumes.clouds(self._scene, self.sky, roughness, spacing=5)
+            light = brightness * (1 - shade * np.clip(thick, 0, 1))
+            self.air(color).cover(self.amount * self.sky, light)
+
+    def particles(
+        self,
+        layers: Sequence[particles.Particles],
+        color: RGB,
+        *,
+        brightness: float = 1.0,
+        density: float = 1.0,
+        size: float = 1.0,
+        wind: float = 0.0,
+        fall: float | None = None,
+        sheets: bool = False,
+    ) -> None:
+        """Draw drops, flakes or grains that move with the effect, in layers from far to near.
+
+        Args:
+            brightness: see :meth:`fog`.
+            density: factor on their number.
+            size: factor on their length and width.
+            wind: how far they are driven to the right for each step that they fall, in addition.
+            fall: frame heights per second at which they fall, instead of the effect's velocity.
+            sheets: whether they come in sheets, like rain.
+        """
+        if density > 0:
+            layers = [layer.scaled(density, size) for layer in layers]
+            alpha = particles.falling(self._scene, layers, self.amount, wind, fall, sheets)
+            self.air(color).cover(alpha, brightness)
+
+    def wet_ground(self, wetness: float = 1.0, *, rings: bool = False) -> None:
+        """Darken the ground, and let it mirror the scene where it is smooth.
+
+        Args:
+            rings: whether drops fall into puddles and water.
+        """
+        if wetness > 0 and float(self._scene.layers.ground.max()) > 0.3:
+            surfaces.wet_ground(self.picture, self._scene, self.amount * wetness, rings)
+
+    def settle(self, color: RGB, shadow: RGB) -> None:
+        """Let snow, ash or sand settle on the ground and on ledges, with one colour in the light and one in the shade."""
+        self._picture = surfaces.settled(
+            self._flattened(), self._scene, self.sky, self.amount, rgb(color), rgb(shadow)
+        )
+
+    def bend_plants(self, distance: float) -> None:
+        """Let gusts push trees and bushes to the right, their tops by up to a distance."""
+        if distance and self._scene.coverage("plants") >= 0.01:
+            grid = camera.bent_plants(self._scene, self.amount * distance)
+            self._picture = camera.warp(self._flattened(), *grid)
+            self.sky = camera.warp(self.sky, *grid)
+
+    def ripple(self, distance: float) -> None:
+        """Let the picture waver, as if seen through water. The distance is reached at half the amount."""
+        grid = camera.ripples(self._scene, distance * min(1, 2 * self.amount))
+        self._picture = camera.warp(self._flattened(), *grid)
+
+    def shake(self, distance: float, *, fade: float | None = None) -> None:
+        """Shake the camera, once all else is drawn. Under a mask nothing shakes, since the rest of the frame could not follow.
+
+        Args:
+            fade: seconds after each onset in which it falls to a third, for an effect that ``strikes``.
+        """
+        if distance and not self._scene.is_masked:
+            self._shift += camera.jolt(self._scene, self.amount * distance, fade)
+
+    def _finished(self, edge: Edge) -> np.ndarray:
+        """Return the picture, faded out towards the edge of the region."""
+        scene = self._scene
+        picture = camera.shifted(self.picture, self._shift)
+        if scene.is_masked:
+            return blend(scene.picture, picture, self.opacity * EDGES[edge](scene))
+        if self.opacity < 1:
+            return cv2.addWeighted(picture, self.opacity, scene.picture, 1 - self.opacity, 0)
+        return picture
+
+    def _flattened(self) -> np.ndarray:
+        """Merge the air into the picture, and return that. It may still be the scene's own."""
+        if self._air is not None:
+            self._picture = self._air.over(self._picture)
+            self._air = None
+        return self._picture
+
+    def _field(self, values: np.ndarray | float, row: float | None) -> np.ndarray:
+        field = self._scene.enlarged(np.atleast_2d(np.asarray(values, np.float32)))
+        return field if row is None else field * self._scene.behind(row)

@@ -1,0 +1,145 @@
+"""The ground as a level plane in perspective."""
+
+from __future__ import annotations
+
+from copy import copy
+
+import numpy as np
+
+from soundini.kit.pixels import (
+    blur,
+    lerp,
+    smoothstep,
+)
+from soundini.kit.scene import Scene
+from soundini.parsing.resize import shrink
+
+FOCAL_LENGTH = 1.5  # picture heights
+MAX_TURN = 0.3  # distance that the vanishing point can have from the middle, picture widths
+FARTHEST = 0.02  # nearness at the horizon, and of everything above it
+
+
+def nearness(scene: Scene) -> np.ndarray:
+    """Return the size of things on the ground at each row, relative to the lowest row: ``[H]``, nearly 0 from the horizon up.
+
+    The horizon is at the height of the camera, which is above the row where the ground comes into sight.
+    """
+    height = scene.size[0]
+    horizon = vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
+    return nearness_below(horizon * height, height)
+
+
+def vanishing_row(horizon: float) -> float:
+    """Return the row of the vanishing point for ground that begins at a row, both in picture heights."""
+    return min(max(horizon - 0.04, 0.0), 0.6)
+
+
+def vanishing_shift(camera: float, width: float) -> float:
+    """Return how far the vanishing point follows a shift of the scene to the right. It never leaves the picture."""
+    return MAX_TURN * width * float(np.tanh(camera / (MAX_TURN * width)))
+
+
+def nearness_below(horizon: float, height: int) -> np.ndarray:
+    """Return :func:`nearness` for a given horizon."""
+    rows = np.arange(height, dtype=np.float32)
+    return np.clip((rows - horizon) / (height - horizon), FARTHEST, 1).astype(np.float32)
+
+
+class Plane:
+    """A level surface in perspective, which stays with the scene when the camera moves.
+
+    Args:
+        near: :func:`nearness` of each row that is drawn.
+        step: pixels from one column that is drawn to the next.
+
+    Attributes:
+        away: distance of each row beyond the lowest one, in pixels of the lowest row, like all lengths on the plane: ``[R]``.
+        across: how far to the right each place is: ``[R, W]``.
+        middle: how far away tiles begin at each place, if not at the lowest row: ``[R, W]``.
+        slid: how far the camera has left what was in the middle behind.
+        advanced: how far it has come forwards. ``away`` includes it.
+    """
+
+    def __init__(self, scene: Scene, near: np.ndarray, step: int = 1) -> None:
+        height, width = scene.size
+        camera = scene.moment.camera[0]
+        # A camera that turns moves near and far things alike.
+        turned = vanishing_shift(camera, width)
+        right, forwards = (0.0, 0.0) if scene.has_region else scene.layout.drift
+        self.near = near
+        self.step = step
+        self.slid = camera - turned - right * height
+        self.advanced = forwards * height
+        self.focal_length = np.float32(FOCAL_LENGTH * height)
+        self.away = (self.focal_length * (1 / near - 1) + self.advanced).astype(np.float32)
+        self.middle: np.ndarray | None = None
+        columns = np.arange(0, width, step, dtype=np.float32) - np.float32(width / 2 + turned)
+        self.across = columns / near[:, None].astype(np.float32) - np.float32(self.slid)
+
+    def project(self, away: np.ndarray, across: np.ndarray) -> tuple[np.ndarray, ...]:
+        """Return the row of the plane, the column of the picture and the nearness of places on the plane."""
+        near = self.focal_length / np.maximum(self.focal_length + away - self.advanced, 1)
+        last = self.near[-1]
+        rows = len(self.near) - 1 + (near - last) / (last - self.near[-2])
+        first_column = (self.across[-1, 0] + self.slid) * last
+        return rows, (across + self.slid) * near - first_column, near
+
+    def seen_at(self, rows: np.ndarray) -> Plane:
+        """Return the places that pixels show if each shows another row of the plane: ``[r, w]``."""
+        count = len(rows)
+        # Nearness is linear below the horizon.
+        last = self.near[-1]
+        near = (rows - np.float32(len(self.near) - 1)) * (last - self.near[-2])
+        near += last
+        np.maximum(near, FARTHEST, out=near)
+        own_near = self.near[:count, None]
+        seen = copy(self)
+        seen.near = self.near[:count]
+        seen.away = self.away[:count]
+        seen.across = (self.across[:count] + np.float32(self.slid)) * (own_near / near)
+        seen.across -= np.float32(self.slid)
+        seen.middle = self.focal_length * (1 / own_near - 1 / near)
+        return seen
+
+
+def distance_of(scene: Scene, farthest: float) -> np.ndarray:
+    """Return how far away things are, by where they stand on the ground: from 1 at the lowest row to ``farthest``."""
+    layers = scene.layers
+    height, width = scene.size
+    ground = float(scene.coarse_parts("ground", "water").mean())
+    hidden = lerp(4.5, 1.8, min(1, 8 * ground))  # the distance of what stands on no ground
+    at = 1 / np.maximum(np.append(nearness(scene), 1 / hidden), 1 / farthest).astype(np.float32)
+    people = layers.foreground
+    # The place of contact is hidden behind and above people. It is taken from next to them.
+    own = np.where(people.labels > 0, np.arange(height, dtype=np.float32)[:, None], height)
+    visible = np.minimum.accumulate(own[::-1], 0)[::-1] >= scene.contact
+    small = (max(1, width // 8), max(1, height // 8))
+    soft = 0.004 * height
+    known = shrink(visible.astype(np.float32), small)
+    behind = shrink(at[scene.contact.astype(np.int32)], small)
+    nearby = blur(behind * known, 5 * soft) + 1e-4 * behind
+    behind = lerp(nearby / (blur(known, 5 * soft) + 1e-4), behind, known)
+    distance = scene.enlarged(blur(behind, soft))
+    if len(people.bottom) > 1:
+        own_distance = scene.enlarged(at[np.minimum(people.bottom, height - 1)][people.labels])
+        distance += (own_distance - distance) * smoothstep(layers.front, 0.6, 1.0)
+    return distance
+
+
+def ground_plane(scene: Scene, spacing: float = 2.5) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Place a coarse grid of the ground on a level plane, as coordinates for :meth:`Scene.noise`.
+
+    The plane ends where the ground would if it had no gaps. Unlike the ground's first row, that hardly changes between frames.
+
+    Shape:
+        how far away each place is, how far aside, and how far away without the camera's movement, 1 at the lowest row.
+    """
+    rows, columns = scene.grid(spacing)
+    height, width = scene.size
+    parts = ("ground", "water", "person", "animal", "vehicle")
+    covers = scene.coverage(*parts)
+    horizon = height * (1 - min(0.95, max(0.2, covers)))
+    near = (rows - horizon) / (height - horizon)
+    away = np.where(near > 0.25, 1 / np.maximum(near, 0.25), 4 + 16 * (0.25 - near))
+    right, down = scene.moment.camera
+    return away + down, (columns - width / 2 - right) / height * away + right, away

@@ -1,0 +1,125 @@
+"""The contract of every effect, for the tests of built-in effects and of plug-ins alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from soundini.kit.effect import Effect
+from soundini.kit.scene import Moment, Scene
+from soundini.parsing.layers import PARTS, Layers, unknown
+
+SIZE = (216, 384)
+
+SCENES = {
+    "street": (
+        ("sky", np.s_[:], (0.5, 0.65, 0.9)),
+        ("ground", np.s_[90:], (0.42, 0.4, 0.38)),
+        ("building", np.s_[30:100, :70], (0.6, 0.5, 0.4)),
+        ("plants", np.s_[40:120, 260:], (0.2, 0.35, 0.15)),
+        ("person", np.s_[70:180, 150:190], (0.7, 0.2, 0.2)),
+    ),
+    "car": (
+        ("mountain", np.s_[:], (0.3, 0.35, 0.4)),
+        ("ground", np.s_[70:], (0.5, 0.45, 0.3)),
+        ("vehicle", np.s_[100:160, 120:260], (0.2, 0.3, 0.7)),
+    ),
+    "lake": (
+        ("sky", np.s_[:], (0.7, 0.75, 0.85)),
+        ("water", np.s_[80:], (0.2, 0.35, 0.5)),
+    ),
+    "room": (
+        ("building", np.s_[:], (0.2, 0.17, 0.15)),
+        ("other", np.s_[30:70, 30:80], (1.0, 0.9, 0.6)),
+        ("person", np.s_[40:, 140:260], (0.5, 0.35, 0.3)),
+    ),
+}
+"""The parts of each sample scene from back to front, with their boxes and colours."""
+
+
+def sample_scene(name: str = "street") -> Scene:
+    """Return a small synthetic scene at the full amount, shortly after an onset: ``street``, ``car``, ``lake`` or ``room``."""
+    picture = np.zeros((*SIZE, 3))
+    labels = np.zeros(SIZE, int)
+    for part, box, color in SCENES[name]:
+        labels[box] = PARTS.index(part)
+        picture[box] = color
+    picture += 0.04 * (np.random.default_rng(0).random((*SIZE, 1)) - 0.5)
+    picture = picture.clip(0, 1).astype(np.float32)
+    shares = (np.arange(len(PARTS))[:, None, None] == labels[::2, ::2]).astype(np.float32)
+    moment = Moment(1.0, (6.0, 20.0), (0.15, 1.0), age=0.3)
+    return Scene(picture, Layers(shares, picture), np.ones(SIZE, np.float32), 1.0, 3, moment)
+
+
+def check_effect(effect: Effect) -> None:
+    """Raise an ``AssertionError`` unless an effect keeps the contract.
+
+    It has a description, and draws frames of any shape and content, with and without a region. A frame depends on its scene
+    alone, which it leaves as it was. A larger amount changes more, and a tiny one hardly anything. Each setting has a help
+    text, and changes the picture.
+    """
+
+    def require(condition: object, wish: str) -> None:
+        if not condition:
+            raise AssertionError(f"{effect.name}: {wish}")
+
+    def draw(scene: Scene) -> np.ndarray:
+        before = scene.picture.copy(), scene.matte.copy()
+        picture = effect(scene)
+        require(np.isfinite(picture).all(), "must draw finite values")
+        kept = map(np.array_equal, before, (scene.picture, scene.matte))
+        require(all(kept), "must leave the scene as it was")
+        return np.clip(picture, 0, 1)
+
+    require(effect.description, "needs a docstring")
+    for scene in _odd_scenes():
+        draw(scene)
+    scenes = [sample_scene(name) for name in SCENES]
+    pictures = [draw(scene) for scene in scenes]
+    with ThreadPoolExecutor(len(scenes)) as pool:
+        same = map(np.array_equal, pictures, pool.map(draw, scenes))
+        require(all(same), "must draw a scene the same way every time")
+    tiny, small, half, full = (
+        sum(np.abs(draw(replace(each, amount=amount)) - each.picture).mean() for each in scenes)
+        for amount in (0.02, 0.15, 0.5, 1.0)
+    )
+    require(tiny <= small < half < full, "must change more with a larger amount")
+    require(tiny < 0.15 * full, "must change hardly anything with a tiny amount")
+    for name, schema in effect.settings.model_json_schema()["properties"].items():
+        require(schema.get("description"), f"the setting {name} needs a docstring")
+        values = _other_values(schema)
+        require(values, f"the setting {name} must be a number, a switch, a choice or a colour")
+        for value in values:
+            settings = effect.settings.model_validate({name: value})
+            others = (draw(replace(scene, settings=settings)) for scene in scenes)
+            changes = (np.abs(a - b).max() > 0.01 for a, b in zip(others, pictures, strict=True))
+            require(any(changes), f"the setting {name}={value} must change the picture")
+
+
+def _odd_scenes() -> Iterator[Scene]:
+    """Yield small and narrow frames that were not parsed, or that the parser made nonsense of."""
+    rng = np.random.default_rng(0)
+    nonsense = rng.dirichlet(np.ones(len(PARTS)), (9, 12)).astype(np.float32).transpose(2, 0, 1)
+    for size in ((17, 96), (96, 17), (64, 64)):
+        picture = rng.random((*size, 3), np.float32)
+        whole = np.ones(size, np.float32)
+        for layers in (unknown(picture), Layers(nonsense, picture)):
+            for amount, matte in ((0.02, whole), (1.0, whole), (1.0, np.tril(whole))):
+                yield Scene(picture, layers, matte, amount, 3, Moment(1.0, age=0.2))
+
+
+def _other_values(schema: dict[str, Any]) -> list[Any]:
+    """Return values of a setting other than its default: its limits, if it has any."""
+    default = schema["default"]
+    if isinstance(default, int | float) and not isinstance(default, bool):
+        values = [schema[end] for end in ("minimum", "maximum") if end in schema]
+        values = [value for value in values if value != default] or [2 * default or 1]
+    elif schema.get("format") == "color":
+        values = ["#ff00ff", "#000000"]
+    else:
+        values = [True, False] if isinstance(default, bool) else schema.get("enum", [])
+    return [value for value in values if value != default]

@@ -1,0 +1,150 @@
+"""What fills the air: fog that thickens with distance, clouds, and smoke."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from soundini.kit.pixels import (
+    blur,
+    scale,
+    smoothstep,
+    tint,
+)
+from soundini.kit.scene import Scene
+from soundini.parsing.layers import PARTS
+from soundini.parsing.resize import shrink
+
+
+class Air:
+    """The air in front of a picture: the fraction of the picture that is kept, and light of one colour that is added."""
+
+    def __init__(self, size: tuple[int, int], color: np.ndarray) -> None:
+        self.color = color
+        self._kept = np.ones(size, np.float32)
+        self._added = np.zeros(size, np.float32)
+
+    def brighten(self, factor: np.ndarray) -> None:
+        """Multiply everything so far."""
+        self._kept *= factor
+        self._added *= factor
+
+    def add(self, light: np.ndarray) -> None:
+        """Add light without hiding anything."""
+        self._added += light
+
+    def cover(self, alpha: np.ndarray, light: np.ndarray | float) -> None:
+        """Put something of a given brightness in front."""
+        rest = 1 - alpha
+        self._kept *= rest
+        self._added *= rest
+        if isinstance(light, np.ndarray):
+            self._added += light * alpha
+        else:
+            cv2.scaleAdd(alpha, light, self._added, self._added)
+
+    def over(self, picture: np.ndarray) -> np.ndarray:
+        """Return the picture seen through the air."""
+        seen = scale(picture, self._kept)
+        seen += tint(self._added, self.color)
+        return seen
+
+
+def steady(amount: float) -> float:
+    """Return the amount of a weather that does not come and go with every gust and clap."""
+    return amount**0.72 * min(1.0, 8 * amount)
+
+
+def open_sky(scene: Scene) -> np.ndarray:
+    """Return the sky without darker things in front of it that are too fine for the layers, such as twigs."""
+    if scene.coverage("sky") < 0.001:
+        return np.zeros(scene.size, np.float32)
+    sky = scene.layers.sky
+    blue = cv2.extractChannel(scene.picture, 2)
+    size = scene.grid_size()
+    small = shrink(blue, size)
+    weight = shrink(sky, size) * small**3 + 1e-6
+    side = 2 * (min(size) // 6) + 1
+    usual = cv2.blur(weight * small, (side, side)) / cv2.blur(weight, (side, side))
+    blue /= scene.enlarged(np.maximum(usual, 0.02))
+    return sky * smoothstep(blue, 0.47, 0.74)
+
+
+def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarray:
+    """Return the opacity of fog in front of each thing: 0 close by, ``density`` at the horizon, and 0 in the sky."""
+    layers = scene.layers
+    mountain = layers.shares[PARTS.index("mountain")].astype(np.float32)
+    clear = 1 - sky
+    air = clear - layers.ground
+    air -= layers.front
+    np.clip(air, 0, 1, out=air)
+    air *= scene.enlarged(0.35 + 0.4 * mountain)
+    air += sky
+    air += (1 - layers.nearness) ** 2 * layers.ground
+    air *= clear
+    if gusts:
+        drifts = scene.noise(
+            "drifts", (60 * scene.unit, 200 * scene.unit), scene.grid(12), speed=0.6
+        )
+        air *= scene.enlarged(1 + gusts * (drifts - 0.5))
+    air *= density
+    return np.clip(air, 0, 1, out=air)
+
+
+def clouds(
+    scene: Scene, sky: np.ndarray, roughness: float, spacing: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return a ceiling of clouds that drift and shrink towards the horizon.
+
+    Args:
+        roughness: how much fine structure they have.
+        spacing: units between the places at which they are computed.
+
+    Shape:
+        how thick they are, and how much light falls on what is seen of them; each ``[H, W]``, around 0.5.
+    """
+    rows, columns = scene.grid(spacing)
+    seen = shrink(sky, rows.shape[::-1]).max(1) > 0.02
+    if not seen.any():
+        nothing = np.full(scene.size, 0.5, np.float32)
+        return nothing, nothing
+    below = len(rows) - int(np.flatnonzero(seen)[-1]) - 1
+    rows = rows[: len(rows) - below]
+    columns = columns[: len(rows)]
+    height, width = scene.size
+    right, down = scene.moment.camera
+    away = 1 / (np.clip((scene.layers.horizon - rows) / height, -0.12, None) + 0.36)
+    aside = (columns - width / 2 - right) / height * away
+    # The noise stays with the scene, and these coordinates already follow the camera.
+    at = (1.9 * away - 0.10 * scene.moment.time + down, aside + 0.04 * scene.moment.time + right)
+    far = np.exp(-0.16 * np.maximum(away - 1.5, 0))
+    bank = scene.noise("bank", (1.6, 1.9), at, period=20)
+    bent = (at[0] + 0.35 * bank, at[1] + 0.35 * bank)
+
+    def billows(name: str, cell: float, period: float) -> np.ndarray:
+        noise = scene.noise(name, (1.2 * cell, 0.8 * cell), bent, period=period, octaves=2)
+        return np.abs(2 * noise - 1)
+
+    bumps = 1.1 * billows("heaps", 0.55, 14)
+    bumps += 0.7 * far * billows("puffs", 0.22, 8)
+    bumps += 0.4 * far**2 * billows("wisps", 0.08, 5)
+    thick = 0.62 + 1.5 * (bank - 0.5) - roughness * (bumps - 0.55)
+    lit = 0.5 - 0.35 * far * cv2.Sobel(blur(bumps, 0.8), cv2.CV_32F, 0, 1, ksize=3)
+
+    def whole(field: np.ndarray) -> np.ndarray:
+        padded = np.pad(field, ((0, below), (0, 0)), mode="edge")
+        return scene.enlarged(padded.astype(np.float32))
+
+    return whole(thick), whole(lit)
+
+
+def rising_smoke(scene: Scene, source: np.ndarray) -> np.ndarray:
+    """Return the opacity of smoke that rises from a source and spreads. Both fields are coarse, in [0, 1]."""
+    rising = np.zeros_like(source)
+    row = np.zeros((1, source.shape[1]), np.float32)
+    for number in range(len(source) - 1, -1, -1):
+        row = cv2.blur(0.97 * row, (5, 1)) + 0.3 * source[number]
+        rising[number] = row
+    puffs = scene.noise("smoke", (70 * scene.unit, 90 * scene.unit), speed=0.25, period=2.5)
+    plume = 1 - np.exp(-rising)
+    return np.minimum(4 * plume, 1) * smoothstep(plume + puffs - 0.6, 0, 1)

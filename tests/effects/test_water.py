@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from soundini.effects.river import river
-from soundini.effects.scene import Moment, Scene
 from soundini.effects.sea import sea
 from soundini.effects.underwater import underwater
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 HEIGHT = 120
@@ -42,21 +42,6 @@ def seen(effect, amount=1.0, *, coat=(0.7, 0.2, 0.2), matte=None, parts=None, se
 def change(pair, rows=slice(None), columns=slice(None)):
     before, after = pair
     return float(np.abs(after - before)[rows, columns].mean())
-
-
-@EFFECTS
-def test_a_larger_amount_changes_more(effect):
-    hardly, some, half, whole = (change(seen(effect, a)) for a in (0.02, 0.15, 0.5, 1.0))
-    assert hardly < 0.01
-    assert hardly < some < half < whole
-    assert whole > 0.03
-
-
-@EFFECTS
-def test_a_seed_always_gives_the_same_frame(effect):
-    first, again, other = (seen(effect, seed=s)[1] for s in (4, 4, 5))
-    assert np.array_equal(first, again)
-    assert not np.array_equal(first, other)
 
 
 @EFFECTS

@@ -1,75 +1,39 @@
-"""The film of a flame, simulated once as hot gas."""
+"""Simulate the film of a flame as hot gas. Run this module to write it again.
+
+The film is shipped, because the simulation is chaotic: another processor would round its way to other flames.
+"""
 
 from __future__ import annotations
-
-from dataclasses import dataclass
-from functools import lru_cache
-from threading import Lock
 
 import cv2
 import numpy as np
 
-from soundini.effects.canvas import lerp, smoothstep
+from soundini.kit.flames import FILM, FLAME_COLUMNS, FLAME_FOOT, FLAME_ROWS, FLAME_STEPS
+from soundini.kit.pixels import lerp, smoothstep
 
-FLAME_ROWS = 192
-FLAME_COLUMNS = 128
-
-FLAME_FOOT = 18
-"""Rows below the foot of the flame."""
-
-FLAME_STEPS = 240
-"""Pictures after which the film repeats."""
-
-_WARM_UP = 45
-"""Steps before the film begins."""
-
-_OVERLAP = 12
-"""Steps in which the end of the film fades into its beginning."""
+WARM_UP = 45  # steps before the film begins
+OVERLAP = 12  # steps in which its end fades into its beginning
+DRAUGHT = 4.5  # pixels that all gas rises in a step
+BUOYANCY = 0.5
+COOLING = 0.031  # heat that is lost in a step
+VORTICITY = 0.6  # strength of the vorticity confinement
 
 
-@dataclass(frozen=True)
-class GasLook:
-    """The movement of hot gas. Lengths are pixels of the film, times are its steps.
-
-    Args:
-        draught: pixels that all gas rises in a step.
-        lift: how much heat speeds gas up.
-        cooling: heat that is lost in a step.
-        curl: how strongly eddies are sharpened.
-    """
-
-    draught: float = 4.5
-    lift: float = 0.5
-    cooling: float = 0.031
-    curl: float = 0.6
-
-
-GAS = GasLook()
-
-_lock = Lock()
-
-
-def flame_film() -> np.ndarray:
-    """Return the heat of a flame over time, ``uint8 [FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS]``."""
-    with _lock:  # frames are drawn in several threads, but one simulation is enough
-        return _simulated()
-
-
-@lru_cache(maxsize=1)
-def _simulated() -> np.ndarray:
+def simulate() -> np.ndarray:
+    """Return a new :func:`soundini.kit.flames.flame_film`."""
     gas = _Gas()
     rows = np.arange(FLAME_ROWS, dtype=np.float32)[:, None]
     foot = smoothstep(rows, 90, 140)
     shown = 255 * np.clip(rows / 50, 0, 1)
-    for number in range(_WARM_UP):
+    for number in range(WARM_UP):
         gas.step(number / 15)
-    film = np.empty((FLAME_STEPS + _OVERLAP, FLAME_ROWS, FLAME_COLUMNS), np.uint8)
+    film = np.empty((FLAME_STEPS + OVERLAP, FLAME_ROWS, FLAME_COLUMNS), np.uint8)
     for number in range(len(film)):
-        heat = gas.step((_WARM_UP + number) / 15)
+        heat = gas.step((WARM_UP + number) / 15)
         smooth = cv2.blur(heat, (1, 11))  # hides bands at the foot
         film[number] = cv2.convertScaleAbs(shown * lerp(heat, smooth, foot))
-    share = np.linspace(0, 1, _OVERLAP)[:, None, None]
-    film[:_OVERLAP] = np.round(share * film[:_OVERLAP] + (1 - share) * film[FLAME_STEPS:])
+    share = np.linspace(0, 1, OVERLAP)[:, None, None]
+    film[:OVERLAP] = np.round(share * film[:OVERLAP] + (1 - share) * film[FLAME_STEPS:])
     return film[:FLAME_STEPS]
 
 
@@ -94,20 +58,20 @@ class _Gas:
     def step(self, time: float) -> np.ndarray:
         """Carry, heat, cool and lift the gas. Then remove what would compress it from the flow."""
         flow = cv2.resize(self.flow, (FLAME_COLUMNS, FLAME_ROWS)) * 2
-        heat = _carry(self.heat, flow, GAS.draught, cv2.INTER_CUBIC)
-        self.heat = np.clip(heat - GAS.cooling, 0, 1)
+        heat = _carry(self.heat, flow, DRAUGHT, cv2.INTER_CUBIC)
+        self.heat = np.clip(heat - COOLING, 0, 1)
         burning = sum(
             np.sin(6.28 * (self.across * (k + 1.5) + (-1) ** k * time * (0.6 + 0.5 * k)) + 2 * k)
             for k in range(5)
         )
         self.heat += 0.75 * np.maximum(self.bed * (0.95 + 0.16 * burning) - self.heat, 0)
-        flow = _carry(self.flow, self.flow, GAS.draught / 2, cv2.INTER_LINEAR)
+        flow = _carry(self.flow, self.flow, DRAUGHT / 2, cv2.INTER_LINEAR)
         curl = _slope(flow[..., 1], 1, 0) - _slope(flow[..., 0], 0, 1)
         right = _slope(np.abs(curl), 1, 0)
         down = _slope(np.abs(curl), 0, 1)
-        sharper = GAS.curl * curl / (np.hypot(right, down) + 1e-3)
+        sharper = VORTICITY * curl / (np.hypot(right, down) + 1e-3)
         flow[..., 0] += sharper * down
-        flow[..., 1] -= sharper * right + GAS.lift * cv2.resize(self.heat, flow.shape[1::-1])
+        flow[..., 1] -= sharper * right + BUOYANCY * cv2.resize(self.heat, flow.shape[1::-1])
         self.flow = self._incompressible(flow * self.held)
         return np.clip(self.heat, 0, 1)
 
@@ -132,3 +96,7 @@ def _carry(values: np.ndarray, flow: np.ndarray, draught: float, how: int) -> np
 
 def _slope(field: np.ndarray, right: int, down: int) -> np.ndarray:
     return cv2.Sobel(field, -1, right, down, scale=1 / 8)
+
+
+if __name__ == "__main__":
+    cv2.imwrite(str(FILM), np.vstack([*simulate()]), (cv2.IMWRITE_PNG_COMPRESSION, 9))

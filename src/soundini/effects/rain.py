@@ -1,0 +1,62 @@
+"""Rain: a grey sky, wet ground, and drops."""
+
+from __future__ import annotations
+
+from soundini.config.recipe import DriftConfig
+from soundini.kit import (
+    Canvas,
+    Factor,
+    Particles,
+    Scene,
+    Settings,
+    Size,
+    Wind,
+    effect,
+)
+
+AIR = (0.95, 1.0, 1.04)
+DROPS = (
+    Particles("far", 5.5, 16, 0.32, speed=0.45, opacity=0.24, hidden=0.95),
+    Particles("middle", 15, 36, 0.45, speed=0.8, opacity=0.36, hidden=0.5),
+    Particles("near", 55, 75, 0.8, speed=1.3, opacity=0.38),
+)
+
+
+class RainSettings(Settings):
+    """Settings of rain."""
+
+    density: Factor = 1.0
+    """Factor on the number of drops."""
+    size: Size = 1.0
+    """Factor on the size of the drops."""
+    wind: Wind = 0.0
+    """How far the wind drives drops to the right for each step that they fall."""
+    wetness: Factor = 1.0
+    """Factor on how dark and glossy the ground gets."""
+
+
+@effect(
+    "rain",
+    words=("raining", "drizzle", "shower", "downpour", "rainfall"),
+    labels={"ko": "비"},
+    color="#60a5fa",
+    velocity=DriftConfig().rain,
+    settings=RainSettings,
+)
+def rain(scene: Scene[RainSettings], canvas: Canvas) -> None:
+    """Let it rain, from a drizzle to a downpour on wet ground."""
+    settings = scene.settings
+    day = scene.brightness
+    canvas.grade(gain=(0.70, 0.74, 0.78), saturation=0.7)
+    canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
+    canvas.wet_ground(settings.wetness, rings=True)
+    canvas.fog(AIR, 0.22, brightness=0.6 * day)
+    canvas.particles(
+        DROPS,
+        AIR,
+        brightness=0.84 * day,
+        density=settings.density,
+        size=settings.size,
+        wind=settings.wind,
+        sheets=True,
+    )

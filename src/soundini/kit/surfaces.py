@@ -1,0 +1,148 @@
+"""What weather does to surfaces: wet ground, and snow that settles."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from soundini.kit import particles
+from soundini.kit.camera import warp
+from soundini.kit.ground import (
+    ground_plane,
+)
+from soundini.kit.pixels import (
+    blur,
+    grey,
+    mirrored_rows,
+    scale,
+    smoothstep,
+    tint,
+)
+from soundini.kit.scene import Scene
+from soundini.parsing.layers import FOREGROUND, PARTS
+from soundini.parsing.resize import shrink
+
+WET_DARK = 0.22  # fraction of the light that wet ground absorbs
+PUDDLE_DARK = 0.15  # that puddles absorb in addition
+GLOSS = 0.16  # reflectance of smooth ground near the camera
+FAR_GLOSS = 0.25  # in addition, far away (Fresnel)
+PUDDLE_GLOSS = 0.38  # in addition, of puddles
+GRASS = (0.01, 0.05)  # how much greener than red or blue smooth ground can be, and grass always is
+SMOOTH = (0.04, 0.13)  # roughness up to which ground mirrors fully, and from which not at all
+
+SNOW_DEPTH = 1.7  # at the full amount; 0.45 covers smooth ground
+ON_LEAVES = 0.32  # fraction of it that plants and slopes hold
+ON_WALLS = 0.08  # that other things hold
+
+
+def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) -> None:
+    """Wet the ground of a picture in place. It gets darker and mirrors what stands on it, most where it is smooth."""
+    water = _water(scene)
+    ground = np.clip(scene.ground - water, 0, 1)
+    size = scene.grid_size(2.5)
+    level = shrink(ground, size)
+    smooth = _smoothness(scene, level)
+    if float(smooth.max()) < 0.05 and not rings:
+        picture[:] = scale(picture, scene.enlarged(1 - amount * WET_DARK * level))
+        return
+    rows, columns, _ = ground_plane(scene, 5)
+    puddles = cv2.resize(scene.noise("puddles", (0.5, 0.55), (rows, columns)), size)
+    puddle = smooth * smoothstep(puddles + 0.12 * amount, 0.48, 0.72)
+    far = 1 - cv2.resize(scene.layers.nearness, (1, size[1]), interpolation=cv2.INTER_AREA)
+    gloss = smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle
+    gloss = ground * scene.enlarged(np.minimum(amount * gloss, 1))
+    puddle = ground * scene.enlarged(puddle)
+    wet = 1 - min(amount, 2) * (WET_DARK * ground + PUDDLE_DARK * puddle)
+    lit = 1 + (0.3 * puddle + 0.5 * water) * particles.rings(scene, amount) if rings else 1
+    wet *= lit
+    below = slice(int(np.argmax((ground + water).max(1) > 0.01)), None)
+    if float(gloss.max()) <= 0.01:
+        picture[below] = scale(picture[below], wet[below])
+        return
+    mirror = scene.enlarged(_mirror_image(shrink(picture, size), level))
+    kept = scale(picture[below], wet[below] * (1 - gloss[below]))
+    np.add(kept, scale(mirror[below], (gloss * lit)[below]), out=picture[below])
+
+
+def _water(scene: Scene) -> np.ndarray | float:
+    """Return where open water is, ``[H, W]``, or 0 if there is hardly any."""
+    return scene.layers.of("water") if scene.coverage("water") > 0.01 else 0.0
+
+
+def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
+    """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
+    size = ground.shape[::-1]
+    green = cv2.extractChannel(scene.picture, 1)
+    colors = shrink(scene.picture, size)
+    mean = cv2.blur(np.ascontiguousarray(colors[..., 1]), (3, 3))
+    spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
+    # Ignore people's edges.
+    front = scene.coarse_parts(*FOREGROUND)
+    free = 1.001 - cv2.resize(cv2.dilate(front, np.ones((3, 3), np.uint8)), size)
+    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (13, 13))
+    rough /= cv2.blur(free, (13, 13))
+    smooth = 1 - smoothstep(rough, *SMOOTH)
+    grass = colors[..., 1] - np.maximum(colors[..., 0], colors[..., 2])
+    smooth *= 1 - smoothstep(cv2.blur(grass, (7, 7)), *GRASS)
+    # Slopes and meadows are rough nearly everywhere. What is smooth on them, such as a rock, is not a mirror.
+    flat = float((smooth * ground).sum() / max(float(ground.sum()), 1))
+    return smooth * float(np.clip(2.8 * flat - 1, 0, 1))
+
+
+def _mirror_image(picture: np.ndarray, ground: np.ndarray) -> np.ndarray:
+    """Return the blurred image that wet ground shows of what stands on it."""
+    columns = np.broadcast_to(np.arange(ground.shape[1], dtype=np.float32), ground.shape)
+    image = warp(picture, mirrored_rows(ground), columns)
+    return cv2.GaussianBlur(image, (0, 0), 1, sigmaY=1.4)
+
+
+def settled(
+    picture: np.ndarray,
+    scene: Scene,
+    sky: np.ndarray,
+    amount: float,
+    color: np.ndarray,
+    shadow: np.ndarray,
+) -> np.ndarray:
+    """Cover a picture with snow. What is rough comes through, and the scene's light and shadows stay in it."""
+    layers = scene.layers
+    unit = scene.unit
+    base = scene.base_light
+    light = grey(scene.picture)
+    fine = blur(light, 0.8 * unit) - scene.enlarged(blur(scene.coarse(light), 0.6 * unit))
+    ground = np.clip(scene.ground - _water(scene), 0, 1)
+    rows, columns, away = ground_plane(scene)
+    mounds = scene.noise("mounds", (0.35, 0.4), (rows, columns))
+    growing = layers.shares[[PARTS.index("plants"), PARTS.index("mountain")]].sum(0)
+    solid = 1 - sky
+    solid -= scene.ground
+    np.clip(solid, 0, 1, out=solid)
+    holds = np.clip(solid - layers.front, 0, 1)
+    holds *= scene.enlarged(ON_WALLS + (ON_LEAVES - ON_WALLS) * growing.astype(np.float32))
+    holds += ground
+    # Light places face the sky, so they are covered first. Blades, stones and twigs stand out of thin snow.
+    grain = np.clip(fine / np.maximum(base, 0.2), -0.35, 0.35)
+    # Ignore people's edges.
+    near_front = blur(scene.coarse_parts(*FOREGROUND), 1)
+    grain *= scene.enlarged(np.clip(1 - 4 * near_front, 0, 1))
+    steep = cv2.blur(np.abs(grain), (2 * round(10 * unit) + 1,) * 2)
+    steep *= -2.4
+    steep += scene.enlarged(0.7 * (mounds - 0.5))
+    steep *= ground
+    depth = SNOW_DEPTH * amount**2 * holds - 0.35 + steep + 1.1 * grain
+    cover = blur(smoothstep(depth, -0.1, 0.45), 0.6)
+    cover *= holds > 0.03
+    up = max(1, round(2.5 * unit))
+    ledges = amount * solid[up:] * (1 - solid[:-up])
+    np.maximum(cover[up:], ledges, out=cover[up:])
+    relief = cv2.Sobel(mounds, cv2.CV_32F, 1, 0, ksize=3) / away
+    usual = max(0.05, float((base * ground).sum() + 4) / float(ground.sum() + 10))
+    shine = 0.4 * np.clip(base / usual, 0.2, 1.8)
+    shine += scene.enlarged(0.32 + 0.8 * relief.astype(np.float32))
+    shine += 0.6 * fine
+    np.clip(shine, 0, 1.12, out=shine)
+    shine *= cover
+    snow = scale(picture, 1 - cover)
+    snow += tint(shine, color)
+    snow += tint(cover - shine, shadow)
+    return snow

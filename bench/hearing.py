@@ -27,7 +27,7 @@ from soundini.lab.metrics import Confusion
 from soundini.lab.recordings import Recording, coloured_noise, load_recordings
 from soundini.lab.report import markdown_table
 from soundini.media.sound import load_sound, resample
-from soundini.packs.pack import embedded_folder
+from soundini.packs.config import embedded_folder
 
 SURE = 0.6
 """Share from which an effect that is heard in a recording without one counts as a false alarm."""

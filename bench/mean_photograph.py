@@ -15,7 +15,7 @@ from PIL import Image
 from safetensors.torch import load_file, save_file
 
 from soundini.joint.paper import ClipTowers
-from soundini.packs.pack import clip_file
+from soundini.packs.files import clip_file
 from soundini.surfaces.looks import MEAN_PHOTOGRAPH
 
 PER_LABEL = 16

@@ -19,7 +19,7 @@ from torch import Tensor
 
 from soundini.baselines.vqgan import VQGAN, load_vqgan
 from soundini.lab.photographs import LabelledImages, centre_squares
-from soundini.packs.pack import embedded_folder
+from soundini.packs.config import embedded_folder
 from soundini.perceptual.distances import ImageNetDistance
 
 CHUNK = 25

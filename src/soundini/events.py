@@ -143,7 +143,7 @@ class EditDone:
     """All frames are finished.
 
     Args:
-        seconds: wall time of drawing and sampling, including windows that were finished in an earlier run.
+        seconds: wall time of sampling, or else of drawing, including windows that were finished in an earlier run.
         temporal: coherence figures, or None for a single frame and for a file that is only drawn into.
         losses: means of the guidance terms at the last guided step of the last window.
         seams: how visible the borders of windows are, or None for a single window and without sampling.

@@ -4,7 +4,7 @@ import pytest
 from PIL import Image
 
 from soundini.demo.sounds import crackle, write_wav
-from soundini.packs.loading import sound_classes
+from soundini.packs.files import sound_classes
 
 from .conftest import BOX, QUICK
 

@@ -2,7 +2,7 @@
 
 import re
 
-from soundini.packs.loading import sound_classes
+from soundini.packs.files import sound_classes
 from soundini.soundtrack.names import SYNONYMS, class_of
 
 from .pages import ROOT

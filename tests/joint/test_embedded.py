@@ -25,7 +25,7 @@ from soundini.joint.protocol import (
 )
 from soundini.joint.spectrogram import log_power, mel_power
 from soundini.media.sound import resample
-from soundini.packs.pack import embedded_folder
+from soundini.packs.config import embedded_folder
 
 
 @pytest.fixture(scope="module")

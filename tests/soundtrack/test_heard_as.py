@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from soundini.errors import ConfigError
-from soundini.packs.loading import sound_classes
+from soundini.packs.files import sound_classes
 from soundini.soundtrack.names import CROSS_FADE, SYNONYMS, class_of, labelled_shares, named_classes
 
 CLASSES = sound_classes("embedded")

@@ -19,7 +19,7 @@ from soundini.baselines.vqgan import (
 from soundini.errors import ModelError
 from soundini.packs.debug import debug_pack
 from soundini.packs.loading import vqgan_folder, vqgan_weights
-from soundini.packs.pack import embedded_folder
+from soundini.packs.config import embedded_folder
 from soundini.weights.files import read_checkpoint
 from soundini.weights.formats import recognise, vqgan_format
 from soundini.weights.importing import import_checkpoint

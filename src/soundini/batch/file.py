@@ -18,7 +18,6 @@ from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message
-from soundini.weights.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
     SELF,
@@ -32,6 +31,7 @@ from soundini.request.paths import keyed_path
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
 from soundini.settings_files import parse_table, parse_yaml, read_text
+from soundini.weights.store import PACKS
 
 MAX_EDITS = 10_000
 _PACKS = ("embedded", "debug", *PACKS)
@@ -443,7 +443,9 @@ def _videos(settings: RowSettings, place: Place) -> list[Path]:
     return found
 
 
-def _sounds(settings: SoundSettings, place: Place, video: str, recipes: Sequence[Recipe]) -> list[str]:
+def _sounds(
+    settings: SoundSettings, place: Place, video: str, recipes: Sequence[Recipe]
+) -> list[str]:
     if not settings.sound and all(recipe.effect.name for recipe in recipes):
         return [NO_SOUND]
     if not settings.sound:

@@ -20,11 +20,10 @@ from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
-from soundini.files import sync_folder, write_error
+from soundini.files import file_hash, sync_folder, write_error
 from soundini.generators import finish, map_events
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder
 from soundini.media.layer import layer_files
-from soundini.files import file_hash
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
@@ -302,7 +301,9 @@ class Manifest:
             "row": row.number,
             "state": outcome.state,
             "video": self._near(request.video),
-            "sound": request.sound if request.sound in (SELF, NO_SOUND) else self._near(request.sound),
+            "sound": request.sound
+            if request.sound in (SELF, NO_SOUND)
+            else self._near(request.sound),
             "output": self._near(request.output),
             "recipe": self._near(sidecar_path(request.output)) if succeeded else None,
             "seconds": None if outcome.seconds is None else round(outcome.seconds, 2),

@@ -35,7 +35,9 @@ class Doctor:
         _codecs()
         if find_spec("torch") is None and self.models == "embedded":
             print("compute")
-            _print_row("torch", "none, so effects are only drawn; to sample, run: pip install soundini")
+            _print_row(
+                "torch", "none, so effects are only drawn; to sample, run: pip install soundini"
+            )
             return 0
         from soundini.compute import pick_device, pick_dtype
         from soundini.packs.loading import load_pack
@@ -132,8 +134,8 @@ def _chosen(found: object, otherwise: str) -> str:
 def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
     from soundini.config.presets import load_preset, preset_of
-    from soundini.sampling.cost import forecast
     from soundini.memory import free_bytes
+    from soundini.sampling.cost import forecast
 
     preset = preset_of(pack.name)
     recipe = load_preset(preset)

@@ -35,7 +35,9 @@ class Effects:
                 print(f"{'':<16}{given:<18} {setting.description} ({setting.values})")
             print()
         if not self.json:
-            print("For example: soundini edit in.mp4 --effect fire --set effect.settings.size=1.5 -o out.mp4")
+            print(
+                "For example: soundini edit in.mp4 --effect fire --set effect.settings.size=1.5 -o out.mp4"
+            )
         for why in broken_effects().values():
             print(f"warning: {shown(why)}", file=sys.stderr)
         return 0

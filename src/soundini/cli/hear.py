@@ -132,7 +132,9 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         figure.subfigures(len(sounds), 1, squeeze=False)[:, 0], sounds, strict=True
     ):
         wave, shares = part.subplots(2, 1, sharex=True)
-        best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:2])
+        best = ", ".join(
+            f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:2]
+        )
         part.suptitle(f"{title}: {best}", fontsize="medium")
         assert heard.sound is not None
         times, loud = peaks(heard.sound, _POINTS)

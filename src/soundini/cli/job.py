@@ -33,7 +33,9 @@ if TYPE_CHECKING:
     from soundini.request.edit import EditRequest
 
 
-def prepare(request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None) -> FileEdit:
+def prepare(
+    request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None
+) -> FileEdit:
     """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time

@@ -49,8 +49,7 @@ class Measure:
         """Measure the edit and print the figures."""
         if self.json is not None and not self.force:
             keep_other_files([self.json])
-        from soundini.files import write_whole
-        from soundini.files import file_hash
+        from soundini.files import file_hash, write_whole
         from soundini.request.paths import sidecar_path
         from soundini.request.record import Record
 

@@ -113,10 +113,12 @@ class EditProgress(_Bars):
         elif isinstance(event, FrameDone) and self._frames:
             done = event.index + 1
             self._bar.update(self._task, completed=done, total=self._frames)
-            if done > 1 and self._is_due():
-                now = time.perf_counter() - self._began
+            now = time.perf_counter() - self._began
+            if now > _SECONDS_BETWEEN_LINES and self._is_due():
                 left = now / done * (self._frames - done)
-                print(f"frame {done}/{self._frames}, {now:.0f} s, about {left:.0f} s left", flush=True)
+                print(
+                    f"frame {done}/{self._frames}, {now:.0f} s, about {left:.0f} s left", flush=True
+                )
         elif isinstance(event, FitStepDone | StepDone):
             fits = isinstance(event, FitStepDone)
             losses = format_losses(event.losses)

@@ -1,11 +1,9 @@
 """``soundini settings``: every setting of a recipe, from the place where it is declared."""
 
 from dataclasses import dataclass
-from types import UnionType
-from typing import Annotated, Literal, Union, get_args, get_origin
+from typing import Annotated
 
 import tyro
-from pydantic.fields import FieldInfo
 
 from soundini.config.help import describe, values_of
 from soundini.config.presets import load_preset, preset_names, setting

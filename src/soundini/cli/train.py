@@ -248,8 +248,8 @@ class TrainSceneParser(RunOptions):
     def run(self) -> int:
         from soundini.lab.loop import write_half
         from soundini.lab.recipes import SceneRecipe
-        from soundini.lab.scenes import LabelledScenes, begin_parser, train_parser
-        from soundini.parsing.parser import WEIGHTS_FILE, SceneNetwork
+        from soundini.lab.scenes import LabelledScenes, SceneNetwork, begin_parser, train_parser
+        from soundini.parsing.parser import WEIGHTS_FILE
 
         recipe = self.settings(SceneRecipe)
         scenes = LabelledScenes(self.data)

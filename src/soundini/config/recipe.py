@@ -457,9 +457,9 @@ class Recipe(Section):
     seed: int = Field(default=0, ge=0, lt=2**63)
     """Seed of the noise and the augmentations, which depend on it and on the frame index alone."""
     method: Method = "soundini"
-    """Method of editing. ``soundini`` draws the effect and refines it by sampling. If ``sampling.draft`` is 0 or the models draw
-    no effects, it only samples, as in the paper. ``drawn`` only draws, without a diffusion model. ``auto`` is ``drawn`` with
-    the embedded models, until a setting of sampling or guidance is given, and otherwise ``soundini``. The others are baselines."""
+    """``soundini`` draws the effect and refines it by sampling. If ``sampling.draft`` is 0 or the models draw no effects, it only
+    samples, as in the paper. ``drawn`` only draws, without a diffusion model. ``auto`` is ``drawn`` with the embedded models,
+    until a setting of sampling or guidance is given, and otherwise ``soundini``. The others are baselines."""
     effect: EffectConfig = EffectConfig()
     sampling: SamplingConfig = SamplingConfig()
     guidance: GuidanceConfig = GuidanceConfig()

@@ -164,7 +164,9 @@ def write_cues(
     strikes = sound is not None and any(effect.strikes for effect in effects)
     onsets = _last_onsets(times - times[0], onset_times(sound) if sound and strikes else [])
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
-    highest = np.maximum(np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets])
+    highest = np.maximum(
+        np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets]
+    )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)
     camera = footage.camera
@@ -213,7 +215,9 @@ def _last_onsets(times: np.ndarray, onsets: Sequence[float]) -> np.ndarray:
     return np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
 
 
-def _motion(names: Sequence[str], times: np.ndarray, drift: DriftConfig) -> tuple[np.ndarray, np.ndarray]:
+def _motion(
+    names: Sequence[str], times: np.ndarray, drift: DriftConfig
+) -> tuple[np.ndarray, np.ndarray]:
     """Return the velocities of effects, and their positions at some times."""
     velocities = np.zeros((len(names), 2))
     positions = np.zeros((len(times), len(names), 2))

@@ -81,7 +81,9 @@ class Drawing:
         height, width = self.size
         return PIXEL_BYTES * height * width * self.threads
 
-    def run(self, stream: Stream, cues: Cues, spent: Callable[[float], None]) -> Stream:
+    def run(
+        self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
+    ) -> Stream:
         """Draw into the frames, in groups that end where the scene is parsed.
 
         Args:
@@ -95,7 +97,8 @@ class Drawing:
             began = time.perf_counter()
             follows = start > 0 and cues.frames[start] == cues.frames[start - 1] + 1
             drawn = self._draw(frames, cues[start:stop], before if follows else None, start)
-            spent(time.perf_counter() - began)
+            if spent is not None:
+                spent(time.perf_counter() - began)
             before = frames[-1].source
             del frames  # so that each is freed when the next stage is done with it
             while drawn:
@@ -141,7 +144,12 @@ class Drawing:
         recipe = self.recipe
         strength = float(cue.strength[0])
         takes = [
-            Take(effect, self.settings[effect.name], amount, self._moments(cue, column, effect.strikes))
+            Take(
+                effect,
+                self.settings[effect.name],
+                amount,
+                self._moments(cue, column, effect.strikes),
+            )
             for column, effect in cue.effects.items()
             if (amount := strength * float(cue.shares[0, column])) >= SMALLEST_AMOUNT
         ]
@@ -149,11 +157,19 @@ class Drawing:
             return frame
         mask = self._resized(frame.mask)
         drawn = draw_effects(
-            picture, parts, mask, takes, seed=recipe.seed, spread=recipe.region.spread, layout=layout
+            picture,
+            parts,
+            mask,
+            takes,
+            seed=recipe.seed,
+            spread=recipe.region.spread,
+            layout=layout,
         )
         if drawn.shape != frame.source.shape:
             drawn = _add_enlarged_change(frame.source, picture, drawn)
-        return replace(frame, edited=blend(frame.source, drawn, opacity(strength, frame.mask, recipe)))
+        return replace(
+            frame, edited=blend(frame.source, drawn, opacity(strength, frame.mask, recipe))
+        )
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""

@@ -117,7 +117,7 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
 def _read(edit: FileEdit, one: Pass, frames: range) -> list[Frame]:
     few = replace(edit, passes=(one,)).cut(frames, neighbours=False)
     masks = few.passes[0].region.masks
-    return [Frame(f.rgb, mask, f.rgb) for f, mask in zip(few.sources(), masks, strict=True)]
+    return [Frame(f.rgb, masks[i], f.rgb) for i, f in enumerate(few.sources())]
 
 
 def _time_drawing(one: Pass, read: Callable[[range], Sequence[Frame]]) -> float:
@@ -127,7 +127,7 @@ def _time_drawing(one: Pass, read: Callable[[range], Sequence[Frame]]) -> float:
     timed = range(start, min(len(one.cues), start + KEYFRAME_STEP))
     frames = read(timed)
     cues = replace(one.cues[list(timed)], strength=np.ones(len(timed), np.float32))
-    list(one.drawing.run(iter(frames[:1]), cues[:1], lambda _: None))
+    list(one.drawing.run(iter(frames[:1]), cues[:1]))
     began = time.perf_counter()
-    list(one.drawing.run(iter(frames), cues, lambda _: None))
+    list(one.drawing.run(iter(frames), cues))
     return (time.perf_counter() - began) / len(frames)

@@ -58,7 +58,7 @@ class EditResult:
 
     Args:
         frames: ``uint8``.
-        seconds: wall time of drawing and sampling.
+        seconds: wall time of sampling, or else of drawing.
         temporal: coherence figures, or None for a single frame. Without sampling, they are computed when they are read.
         losses: the guidance terms at their last step.
 
@@ -468,7 +468,14 @@ def edit_file(
     if written is None:
         raise ConfigError("edit_file: name an output, a layer, or both")
     settings = _settings(
-        models, preset, recipe, seed=seed, amount=amount, strength=strength, heard_as=heard_as, effect=effect
+        models,
+        preset,
+        recipe,
+        seed=seed,
+        amount=amount,
+        strength=strength,
+        heard_as=heard_as,
+        effect=effect,
     )
     first = _effect(
         settings,
@@ -544,7 +551,9 @@ def _effect(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
         mask=settings_from({"paths": tuple(map(str, paths)), **place}, MaskRequest),
-        recipe=_settings("", None, recipe, amount=amount, strength=strength, heard_as=heard_as, effect=effect),
+        recipe=_settings(
+            "", None, recipe, amount=amount, strength=strength, heard_as=heard_as, effect=effect
+        ),
     )
 
 

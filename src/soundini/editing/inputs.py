@@ -201,7 +201,9 @@ def _spool_masks(
     ends = [end for end in (part.reader.info.frame_count, part.stop) if end is not None]
     total = max(1, min(ends) - part.first) if ends else None
     bounds = part.first, part.stop
-    for made in make_masks(mask, recipe.region, part.reader, frames, *bounds, notes, part.frame_size):
+    for made in make_masks(
+        mask, recipe.region, part.reader, frames, *bounds, notes, part.frame_size
+    ):
         spool.add(made)
         yield MaskMade(len(spool), total)
 

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any
 
 import cv2
 import numpy as np
 
-from soundini.sampling.plan import Window
 from soundini.errors import needing_torch
-from soundini.parsing.resize import fit_within
 from soundini.events import SeamFigures, TemporalFigures
+from soundini.parsing.resize import fit_within
+from soundini.sampling.plan import Window
 
 
 def border_pairs(windows: Sequence[Window]) -> frozenset[int]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import count
 from typing import TYPE_CHECKING
@@ -139,11 +139,17 @@ class Pass:
                 {"until": until, "total": float(self.cues.durations.sum())},
             )
 
-    def run(self, stream: Iterator[np.ndarray | Frame | EditEvent], progress: Progress, first_window: int) -> Stream:
+    def run(
+        self,
+        stream: Iterator[np.ndarray | Frame | EditEvent],
+        progress: Progress,
+        first_window: int,
+    ) -> Stream:
         """Edit source frames, or the results of the pass before."""
         frames = _with_masks(stream, self.region.masks)
         if self.drawing is not None:
-            frames = self.drawing.run(frames, self.cues, progress.spend)
+            spent = None if self.sampler else progress.spend
+            frames = self.drawing.run(frames, self.cues, spent)
         if self.sampler is not None:
             frames = self.sampler.run(frames, progress, first_window)
         return frames
@@ -200,7 +206,9 @@ def plan_pass(
         SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
     """
     track = track_of(pack, recipe, _along(sound, footage))
-    driving, strength = (track.sound, track.strength) if driver is None else _along(driver, footage).strength()
+    driving, strength = (
+        (track.sound, track.strength) if driver is None else _along(driver, footage).strength()
+    )
     cues = write_cues(footage, track.meant, strength, driving, recipe)
     sampler = None
     if _is_sampled(pack, recipe, cues, has_terms=bool(terms)):
@@ -226,11 +234,19 @@ def plan_pass(
         size = region_size(region.bounds, region.frame_size, recipe.region)
         drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size)
     track = replace(track, strength=cues.strength)
-    return Pass(recipe=recipe, track=track, cues=cues, region=region, drawing=drawing, sampler=sampler, is_driven=driver is not None)
+    return Pass(
+        recipe=recipe,
+        track=track,
+        cues=cues,
+        region=region,
+        drawing=drawing,
+        sampler=sampler,
+        is_driven=driver is not None,
+    )
 
 
 def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
-    """Say what a sound is: the effect that the recipe names, what it says the sound is, what its text describes, or what is heard."""
+    """Listen to a sound. The effect, the kind of sound or the text of the recipe count before what is heard, in this order."""
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
         track = listen(sound, None)

@@ -84,7 +84,9 @@ def _load(
 def _are_cut_alike(request: EditRequest) -> bool:
     """Return whether a part of the sound is used, and the driver is another file of the same length."""
     config = request.recipe.sound
-    if {SELF, NO_SOUND} & {request.sound, request.driven_by or SELF} or not (config.begin or config.end):
+    if {SELF, NO_SOUND} & {request.sound, request.driven_by or SELF} or not (
+        config.begin or config.end
+    ):
         return False
     files = (request.sound_path, Path(request.driven_by or ""))
     lengths = [contents_of(path).seconds or 0 for path in files]

@@ -24,7 +24,9 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
             return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
         # Releases 0.3.2 to 0.4.0 stored only the layouts.
-        layouts = unpack_layouts(*(read_sealed(folder / f"places-{number}.safetensors") or ({}, {})))
+        layouts = unpack_layouts(
+            *(read_sealed(folder / f"places-{number}.safetensors") or ({}, {}))
+        )
         if len(layouts) == len(cues):
             cues = replace(cues, layouts=layouts)
     arrays, facts = pack_layouts([cues.layouts[i] for i in range(len(cues.layouts))])

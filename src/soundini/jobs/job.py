@@ -21,16 +21,16 @@ from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
-from soundini.request.plugins import require_plugins
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.files import files_in, home_folder, take_lock, write_durably, write_error
-from soundini.jobs.moved import Moves
 from soundini.jobs.cues import stored_cues
+from soundini.jobs.moved import Moves
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
 from soundini.packs.files import Pack
 from soundini.request.edit import EditRequest
+from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs, versions
 from soundini.settings_files import read_json
 

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import csv
-import hashlib
 import io
 import json
 import re
 import stat
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import asdict
 from datetime import UTC, datetime
 from pathlib import Path
@@ -18,11 +17,11 @@ from typing import Any, TextIO
 import cv2
 import numpy as np
 
-from soundini.jobs.sealed import read_sealed, write_sealed
-from soundini.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
 from soundini.errors import ConfigError
 from soundini.events import StepDone
 from soundini.files import open_to_append, write_durably, write_error
+from soundini.jobs.sealed import read_sealed, write_sealed
+from soundini.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
 
 WINDOWS = "windows"
 STATE = "state.safetensors"

@@ -15,7 +15,7 @@ from torch import Tensor
 from soundini.diffusion.denoiser import seen_channels
 from soundini.effects.registry import builtin_effects
 from soundini.errors import MediaError
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
 from soundini.kit.pixels import blur
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.lab.data import IMAGE_CLASS

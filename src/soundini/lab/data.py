@@ -16,7 +16,17 @@ from soundini.files import is_of_system, write_whole
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.sound import load_sound
 
-CLASSES = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "snow_wind", "underwater", NO_EFFECT)
+CLASSES = (
+    "fire",
+    "explosion",
+    "thunderstorm",
+    "rain",
+    "sea",
+    "river",
+    "snow_wind",
+    "underwater",
+    NO_EFFECT,
+)
 """Classes of the models. The last one has no effect, such as landscapes and people, or speech, music and silence."""
 
 _PICTURES = {

@@ -22,9 +22,9 @@ from soundini.config.section import Section
 from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, MediaError, Option
 from soundini.events import EditDone, ItemMeasured
+from soundini.hearing.listener import NO_EFFECT
 from soundini.joint.embedded import EmbeddedJointSpace
-from soundini.joint.listening import mean_names
-from soundini.kinds import NO_EFFECT
+from soundini.joint.listener import JointListener
 from soundini.lab.composites import CompositeCrops
 from soundini.lab.data import CLASSES, IMAGE_CLASS, Side
 from soundini.lab.judge import Judge
@@ -41,7 +41,6 @@ from soundini.media.sound import Sound, fit_sound, load_sound
 from soundini.packs.pack import ModelPack
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
-from soundini.joint.listener import JointListener
 
 Part = Literal["judge", "spaces", "edits", "loudness", "coherence", "prior"]
 Item = tuple[dict[str, Any], Callable[[], dict[str, Any]]]
@@ -99,7 +98,9 @@ class EvaluationSettings(Section):
 
     def recipe(self, *more: str) -> Recipe:
         """Return the settings of an edit."""
-        return override(load_preset(self.preset), ["method=soundini", *self.edit, f"seed={self.seed}", *more])
+        return override(
+            load_preset(self.preset), ["method=soundini", *self.edit, f"seed={self.seed}", *more]
+        )
 
 
 class Results:
@@ -375,7 +376,9 @@ def _ramp(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dic
     edited = subject.editor(frames, swelling, mask=masks, frame_rate=rate, recipe=recipe).frames
     difference = np.abs(edited.astype(np.float32) - frames).mean(-1) / 255
     times = (np.arange(count) + 0.5) / rate
-    _, strength = PlacedSound.alone(swelling, recipe.sound).along(times, (0, RAMP_SECONDS)).strength()
+    _, strength = (
+        PlacedSound.alone(swelling, recipe.sound).along(times, (0, RAMP_SECONDS)).strength()
+    )
     judge = subject.judge
     probabilities = judge.probabilities(judge.region(edited, masks)) if judge else None
     return {

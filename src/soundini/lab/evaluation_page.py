@@ -10,7 +10,7 @@ import torch
 from PIL import Image, ImageDraw
 from safetensors.numpy import load_file
 
-from soundini.editing.figures import rank_correlation
+from soundini.editing.metrics import rank_correlation
 from soundini.files import write_whole
 from soundini.lab.data import CLASSES
 from soundini.lab.evaluation import LOUD, PROTOTYPE_PICTURES, QUIET, RAMP_SECONDS, Subject

@@ -28,8 +28,8 @@ from soundini.errors import ConfigError
 from soundini.files import PartialFile, make_folder_of, write_whole
 from soundini.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.lab.recipes import TrainRecipe
-from soundini.packs.config import PACK_FILE
-from soundini.packs.pack import ModelPack, embedded_folder
+from soundini.packs.config import PACK_FILE, embedded_folder
+from soundini.packs.pack import ModelPack
 from soundini.settings_files import read_json
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field
 from functools import cache
 from itertools import islice, pairwise
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 import torch
@@ -21,24 +21,24 @@ from soundini.compute import pick_device
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import reading_edit
 from soundini.editing.metrics import rank_correlation
-from soundini.sampling.coherence import warp_sums
-from soundini.sampling.store import WarpSums
-from soundini.sampling.targets import embed_track
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.flow.pairs import estimate_pairs
 from soundini.generators import finish
-from soundini.joint.listening import mean_names
 from soundini.joint.protocol import EmbedsText
 from soundini.lab.data import CLASSES
 from soundini.lab.features import PooledFeatures, region_crops
 from soundini.lab.judge import SENTENCES, Judge, class_columns
 from soundini.lab.metrics import FidelityMeter, MotionMeter, peak_alignment
 from soundini.media.video import Video
+from soundini.packs.files import Pack
 from soundini.packs.loading import load_encoders
-from soundini.packs.pack import Encoders, ModelPack
+from soundini.packs.pack import Encoders
 from soundini.perceptual.distances import load_perceptual
 from soundini.request.edit import EditRequest
+from soundini.sampling.coherence import warp_sums
+from soundini.sampling.store import WarpSums
+from soundini.sampling.targets import embed_track
 
 _CHUNK_FRAMES = 8
 """Frames that are in memory at a time, in addition to the last one before them."""
@@ -387,7 +387,7 @@ class _Meter:
         ]
 
 
-def find_clip(encoders: Encoders) -> EmbedsText | None:
+def find_clip(encoders: Pack) -> EmbedsText | None:
     """Return the CLIP of the models, or the installed one, or None."""
     try:
         return encoders.text_space

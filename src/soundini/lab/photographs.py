@@ -15,7 +15,7 @@ from torch import Tensor
 
 from soundini.boxes import Box
 from soundini.geometry import to_model
-from soundini.kinds import NO_EFFECT
+from soundini.hearing.listener import NO_EFFECT
 from soundini.lab.data import (
     IMAGE_CLASS,
     IMAGE_SHARES,

@@ -27,11 +27,9 @@ from soundini.config.section import Section
 from soundini.demo.sounds import write_wav
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.models import ModelCache, weight_hashes
-from soundini.sampling.methods import METHODS
-from soundini.sampling.plan import place_keyframes
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import EditDone, SeamFigures
-from soundini.files import is_of_system, write_whole
+from soundini.files import file_hash, is_of_system, write_whole
 from soundini.lab.judge import TURNS, Judge, class_columns
 from soundini.lab.measure import EditMeasures, find_clip, measure_edit
 from soundini.lab.peak_memory import high_water, reset_high_water
@@ -40,11 +38,12 @@ from soundini.masks.requested import make_masks
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.video import Video
 from soundini.memory import return_memory
-from soundini.files import file_hash
 from soundini.packs.files import Pack
 from soundini.packs.pack import Encoders
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.paths import sidecar_path
+from soundini.sampling.methods import METHODS
+from soundini.sampling.plan import place_keyframes
 from soundini.settings_files import read_json
 
 _NAME = re.compile(r"[\w][\w.-]{0,60}")
@@ -217,7 +216,9 @@ class Suite(Section):
 
     def _recipe(self, variant: str, settings: list[str]) -> Recipe:
         try:
-            return override(load_preset(self.preset), ["method=soundini", f"seed={self.seed}", *settings])
+            return override(
+                load_preset(self.preset), ["method=soundini", f"seed={self.seed}", *settings]
+            )
         except ConfigError as error:
             raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
 

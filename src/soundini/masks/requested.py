@@ -134,7 +134,9 @@ def _unrefined(
                 # Frames come first: when they end, no mask is asked for.
                 return (mask for _, mask in zip(frames, masks.frames(first), strict=False))
             known = _carried(masks, part, region.track, notes)
-            return track_masks(known, lambda n: fit(masks.at(n)), frames, first, strayed=report_drift)
+            return track_masks(
+                known, lambda n, at=masks.at: fit(at(n)), frames, first, strayed=report_drift
+            )
         else:
             raise MaskError(
                 "{file}: with several masks, each is a still image at a frame, such as {option}",

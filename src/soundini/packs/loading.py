@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 import torch
-from safetensors import SafetensorError, safe_open
 from torch import nn
 
 from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE
@@ -17,10 +16,10 @@ from soundini.errors import ModelError
 from soundini.flow.dis import DISFlow
 from soundini.flow.protocol import FlowEstimator
 from soundini.flow.raft import RAFTFlow
-from soundini.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
+from soundini.joint.embedded import EmbeddedJointSpace
 from soundini.joint.paper import PaperJointSpace
 from soundini.packs.config import embedded_folder, read_config
-from soundini.packs.debug import DEBUG_CLASSES, debug_pack
+from soundini.packs.debug import debug_pack
 from soundini.packs.files import VQGAN_FOLDER, find_pack, joint_folder
 from soundini.packs.pack import Encoders, ModelPack, check_sound_encoder
 from soundini.settings_files import read_json

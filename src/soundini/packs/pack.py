@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from importlib import resources
 from pathlib import Path
 from typing import TypeGuard
 
@@ -13,19 +12,15 @@ from safetensors.torch import load_file
 from soundini.diffusion.denoiser import UNetDenoiser
 from soundini.diffusion.secondary import SecondaryDenoiser
 from soundini.errors import ModelError, Option
-from soundini.files import file_hash, is_of_system
 from soundini.flow.protocol import FlowEstimator
-from soundini.joint.paper import ClipTowers
 from soundini.hearing.listener import Listener, embedded_listener
 from soundini.joint.embedded import EmbeddedJointSpace
 from soundini.joint.listener import JointListener
 from soundini.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.packs.config import embedded_folder
 from soundini.packs.files import Pack, joint_folder
-from soundini.state_files import read_state
 from soundini.surfaces.looks import Looks
 from soundini.surfaces.prior import MaterialDecoder
-from soundini.weights.importing import converted_file
 
 
 @dataclass(frozen=True)

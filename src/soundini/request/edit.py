@@ -254,7 +254,9 @@ def change_paths(settings: dict[str, Any], change: Callable[[str], str]) -> dict
     """Change every path in the settings of a request, or of one of its effects."""
     paths = ("video", "output", "layer", "sound", "driven_by")
     changed: dict[str, Any] = {
-        name: change(settings[name]) for name in paths if settings.get(name) not in (None, SELF, NO_SOUND)
+        name: change(settings[name])
+        for name in paths
+        if settings.get(name) not in (None, SELF, NO_SOUND)
     }
     models = settings.get("models", "embedded")
     if "/" in models or "\\" in models:

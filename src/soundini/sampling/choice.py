@@ -35,7 +35,13 @@ def plan_sampling(
         SoundiniError: the models cannot do what the recipe asks for.
     """
     check_settings(pack, recipe)
-    common = {"pack": pack, "recipe": recipe, "cues": cues, "frame_size": frame_size, "terms": terms}
+    common = {
+        "pack": pack,
+        "recipe": recipe,
+        "cues": cues,
+        "frame_size": frame_size,
+        "terms": terms,
+    }
     if not paints(pack):
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)

@@ -11,12 +11,12 @@ from torch import Tensor, nn
 
 from soundini.config.recipe import ComputeConfig, Recipe
 from soundini.diffusion.denoiser import UNetDenoiser
-from soundini.sampling.window import WindowInputs, guidance_terms
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.guidance.terms import GuidanceContext
 from soundini.joint.protocol import ParksTowers
 from soundini.packs.pack import ModelPack
+from soundini.sampling.window import WindowInputs, guidance_terms
 
 _WORKING = 3
 """Copies of the largest activation that a pass without a gradient holds."""

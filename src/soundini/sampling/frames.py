@@ -102,8 +102,8 @@ class _WindowEditor:
             changes = torch.from_numpy(finished.result)
             edited = self._paste(drawn, changes)
         return [
-            _Sampled(frame.source, frame.mask, *results, self._box)
-            for frame, *results in zip(frames, edited, drawn, changes, strict=True)
+            _Sampled(frame.source, frame.mask, edited[i], drawn[i], changes[i], self._box)
+            for i, frame in enumerate(frames)
         ]
 
     @property

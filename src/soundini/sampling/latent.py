@@ -15,10 +15,10 @@ from torch import Tensor
 from soundini.config.recipe import Recipe
 from soundini.diffusion.noise import FrameNoise
 from soundini.diffusion.sampling import SamplingState, SamplingStep, sample
-from soundini.sampling.window import WindowInputs, guidance_terms, sampling_plan, set_up_models
 from soundini.flow.pairs import FlowPairs
 from soundini.guidance.compose import Decoded, GuidedDenoiser
 from soundini.packs.pack import ModelPack
+from soundini.sampling.window import WindowInputs, guidance_terms, sampling_plan, set_up_models
 from soundini.surfaces.canvas import Canvas
 from soundini.surfaces.plane import Orientation, Plane, survey
 from soundini.surfaces.prior import GUIDANCE_GAIN

@@ -23,20 +23,17 @@ from soundini.compute import pick_dtype
 from soundini.config.recipe import Recipe
 from soundini.diffusion.noise import stable_seed
 from soundini.diffusion.sampling import SamplingState, SamplingStep
+from soundini.guidance.compose import WeightedTerm
+from soundini.guidance.terms import region_similarity
+from soundini.packs.loading import vqgan_folder, vqgan_weights
+from soundini.packs.pack import ModelPack, paints
 from soundini.sampling.latent import sample_frames
 from soundini.sampling.window import (
     WindowInputs,
     guidance_terms,
     sample_window,
     sampling_plan,
-    starts_at_drawing,
 )
-from soundini.guidance.compose import WeightedTerm
-from soundini.guidance.terms import region_similarity
-from soundini.joint.protocol import EmbedsText
-from soundini.packs.config import read_config
-from soundini.packs.loading import vqgan_folder, vqgan_weights
-from soundini.packs.pack import ModelPack, paints
 
 
 @dataclass(frozen=True)

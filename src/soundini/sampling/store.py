@@ -92,7 +92,7 @@ class Progress:
     Args:
         total: steps of all passes.
         steps: those that are done.
-        seconds: wall time of drawing and sampling.
+        seconds: wall time of sampling, or else of drawing.
         losses: of each pass, by the number of its first window.
         warp: likewise.
     """

@@ -15,9 +15,6 @@ from soundini.diffusion.noise import FrameNoise
 from soundini.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
 from soundini.diffusion.transfer import send
-from soundini.sampling.motion import EffectMotion, carry_noise, moving_noise, pairs_of_effect
-from soundini.sampling.paste import detail_gain
-from soundini.sampling.plan import Window
 from soundini.errors import ConfigError
 from soundini.flow.pairs import FlowPairs, carry_between, estimate_pairs, smooth_along
 from soundini.flow.protocol import FlowEstimator
@@ -34,9 +31,12 @@ from soundini.guidance.terms import (
     TextGuidance,
 )
 from soundini.joint.paper import ClipTowers
-from soundini.joint.protocol import EmbedsText, NamesSounds, ParksTowers
-from soundini.packs.pack import Encoders, ModelPack
+from soundini.joint.protocol import NamesSounds, ParksTowers
+from soundini.packs.pack import ModelPack
 from soundini.perceptual.distances import load_perceptual
+from soundini.sampling.motion import EffectMotion, carry_noise, moving_noise, pairs_of_effect
+from soundini.sampling.paste import detail_gain
+from soundini.sampling.plan import Window
 
 _LEAST_SIGNAL = 5e-4
 """abar below which the normalised rule does not guide."""

@@ -178,7 +178,9 @@ class AlignedSound:
             after = min(after, offset + self.sound.duration - self.duration)
         length = max(before + self.duration + after, SHORTEST_PART)
         full = _normalised(self.sound)
-        around = fit_sound(full, length, offset_s=offset + before, gain=config.gain, loop=config.loop)
+        around = fit_sound(
+            full, length, offset_s=offset + before, gain=config.gain, loop=config.loop
+        )
         margin = min(half, length / 2) if inside else 0
         times = (self.times + before).clip(margin, length - margin)
         return resample(around.mono(), sample_rate).samples[0], times, config.window or None

@@ -120,7 +120,7 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
         named = tuple(named_classes(called, listener.classes))
         if named:
             weights = dict.fromkeys(named, 1.0) | {NO_EFFECT: NO_EFFECT_WEIGHT}
-            shares = shares * np.float32([weights.get(n, UNNAMED_WEIGHT) for n in listener.classes])
+            shares = shares * [weights.get(name, UNNAMED_WEIGHT) for name in listener.classes]
             shares /= shares.sum(1, keepdims=True)
         heard = Classes(listener.classes, shares)
     meant = heard

@@ -9,10 +9,10 @@ from collections.abc import Iterable, Sequence
 import numpy as np
 
 from soundini.config.written import SaidSound, parse_heard_as
-from soundini.errors import ConfigError
-from soundini.joint.protocol import EmbedsText
 from soundini.effects.registry import all_effects, broken_effects, find_effect
+from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
+from soundini.joint.protocol import EmbedsText
 
 NEUTRAL_WORDS = """
 a an and as at before behind below between by during from in inside into near of off on onto or outside over
@@ -60,7 +60,9 @@ def synonyms(name: str) -> tuple[str, ...]:
 def sayable(classes: Sequence[str]) -> tuple[str, ...]:
     """Add the other effects to the classes of a pack that knows any effect. Users may say that a sound is one of these."""
     effects = all_effects()
-    return tuple(classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects)))
+    return tuple(
+        classes if effects.keys().isdisjoint(classes) else dict.fromkeys((*classes, *effects))
+    )
 
 
 def class_of(word: str, classes: Iterable[str]) -> str:
@@ -97,7 +99,9 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
 
 def _named_in(words: list[str]) -> set[str]:
     """Return the kinds that a phrase names. It is read from its end."""
-    known = [(name, _plain(word).split()) for name in all_effects() for word in (name, *synonyms(name))]
+    known = [
+        (name, _plain(word).split()) for name in all_effects() for word in (name, *synonyms(name))
+    ]
     named: set[str] = set()
     neutral = set(NEUTRAL_WORDS.split())
     counts = {

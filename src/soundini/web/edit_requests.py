@@ -3,22 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from fractions import Fraction
-from itertools import islice
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.errors import ConfigError, MaskError
+from soundini.errors import ConfigError
 from soundini.files import write_whole
 from soundini.masks.masks import read_mask_image
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.media.video import Video
-from soundini.request.edit import SELF, EditRequest, Effect, MaskRequest
-from soundini.request.part import is_quick_to_read, part_bounds
+from soundini.request.edit import EditRequest, Effect, MaskRequest
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile

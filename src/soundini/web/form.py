@@ -155,7 +155,11 @@ class EditForm(Section):
     def each(self) -> tuple[EditForm, ...]:
         """The forms of edits by each sound alone, in their order."""
         first = self.model_copy(update={"also": ()})
-        shared = tuple(line for line in self.settings if not line.lstrip().startswith(("sound.", "effect.settings")))
+        shared = tuple(
+            line
+            for line in self.settings
+            if not line.lstrip().startswith(("sound.", "effect.settings"))
+        )
         nowhere = {"box": None, "ellipse": None, "whole_frame": False}
         others = (
             first.model_copy(
@@ -186,7 +190,9 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
     recipe = override(preset_for(models, form.preset), form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
-    recipe = with_values(recipe, {name: v for name, v in values.items() if v not in (None, "", "auto")})
+    recipe = with_values(
+        recipe, {name: v for name, v in values.items() if v not in (None, "", "auto")}
+    )
     _refuse_excess(recipe, limits)
     return recipe
 

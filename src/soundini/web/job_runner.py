@@ -12,18 +12,16 @@ from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
 from soundini.editing.preview import Overview
-from soundini.parsing.resize import fit_within
-from soundini.web.edit_requests import preview_frames
-from soundini.web.form import EditForm
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
 from soundini.jobs.job import Job, read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from soundini.packs.pack import ModelPack
+from soundini.parsing.resize import fit_within
 from soundini.request.edit import SELF, EditRequest
-from soundini.soundtrack.align import UNSEEN
+from soundini.web.edit_requests import preview_frames
+from soundini.web.form import EditForm
 from soundini.web.jobs import SOURCE, WORK, JobStep, WindowShown
 
 _PREVIEW_SIDE = 480
@@ -108,7 +106,9 @@ def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
 
 def _position_of(edit: FileEdit, number: int) -> WindowShown:
     """Return which frame a window's previews show, and their position in it."""
-    windows = [w for p in edit.passes for w in (p.sampler.windows if p.sampler else [None] * p.windows)]
+    windows = [
+        w for p in edit.passes for w in (p.sampler.windows if p.sampler else [None] * p.windows)
+    ]
     window = windows[number]
     assert window is not None
     assert window.box is not None

@@ -43,9 +43,9 @@ from soundini.web.uploads import ID, Uploads, owner_folder
 from soundini.web.views import Heard, Price, Restored, Result, VideoFacts
 
 if TYPE_CHECKING:
+    from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
-    from soundini.drawing.catalog import EffectEntry
     from soundini.web.overlays import Drawing
     from soundini.web.playing import FramePlayer
     from soundini.web.things import Things
@@ -178,9 +178,7 @@ class EditService(JobQueue):
         with about("settings"):
             return facts, part, recipe_of(form, self.limits, self.models)
 
-    def edit_request(
-        self, owner: str, form: EditForm, folder: Path
-    ) -> EditRequest:
+    def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
         """Return the request of a form's edit, see :func:`soundini.web.edit_requests.edit_request`."""
         from soundini.web.edit_requests import edit_request
 
@@ -295,7 +293,9 @@ class EditService(JobQueue):
 
         labels = {**self._labels(owner, form), folder: ""}
         with suppress(UnheardError), in_labels(labels):
-            yield from self._player.play(folder, form, lambda: self.edit_request(owner, form, folder))
+            yield from self._player.play(
+                folder, form, lambda: self.edit_request(owner, form, folder)
+            )
 
     @cached_property
     def _player(self) -> FramePlayer:

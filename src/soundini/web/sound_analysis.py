@@ -1,7 +1,6 @@
 """Analyse a sound along the part of a video, as an edit hears it: for the page's timeline."""
 
 from collections.abc import Mapping
-from fractions import Fraction
 from pathlib import Path
 
 import numpy as np

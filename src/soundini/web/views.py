@@ -172,7 +172,7 @@ class Summary(View, Generic[Words]):
     frames: int
     """Frames of the video."""
     seconds: float
-    """Wall time of drawing and sampling, over all attempts."""
+    """Wall time of sampling, or else of drawing, over all attempts."""
     temporal: float | None
     """Warp error of the edit over that of the source, inside the mask: 1 is as steady as the source; None without sampling."""
     flicker: float | None = None

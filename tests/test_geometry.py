@@ -6,9 +6,10 @@ import torch
 
 import media_factory as make
 from soundini.boxes import Box, edit_size, roi_box
-from soundini.sampling.paste import add_smooth_change, blend, paste_change
+from soundini.drawing.draw import blend
 from soundini.errors import ModelError
 from soundini.geometry import mask_to_model, to_model
+from soundini.sampling.paste import add_smooth_change, paste_change
 
 
 def random_box(rng, rows, columns):

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.editing.camera import CameraPath
+from soundini.cues.camera import CameraPath
 from soundini.editing.preview import EXCERPT_FRAMES
 
 FRAMES = 240

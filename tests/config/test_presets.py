@@ -29,8 +29,8 @@ def test_the_presets_load():
         assert isinstance(load_preset(name), Recipe)
 
 
-def test_fast_is_the_default():
-    assert load_preset("fast") == Recipe()
+def test_fast_has_the_defaults_but_chooses_whether_to_sample():
+    assert load_preset("fast") == Recipe(method="auto")
 
 
 @pytest.mark.parametrize(

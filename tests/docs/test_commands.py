@@ -53,7 +53,7 @@ def shortened(arguments):
 def loaded_once():
     """Share loaded models between commands; loading is tested elsewhere."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("soundini.editing.files.load_pack", functools.cache(load_pack))
+        patch.setattr("soundini.packs.loading.load_pack", functools.cache(load_pack))
         yield
 
 

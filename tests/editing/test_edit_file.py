@@ -46,8 +46,8 @@ def test_what_is_wrong_is_said_in_one_line(files, arguments, words):
 
 
 def test_a_missing_argument_is_said_in_one_line(files):
-    with pytest.raises(SoundiniError, match="'sound'"):
-        edit_file(files[0])
+    with pytest.raises(SoundiniError, match="'video'"):
+        edit_file(sound=files[1])
 
 
 def test_numbers_are_frames_and_seconds(files):

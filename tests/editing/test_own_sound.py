@@ -63,7 +63,7 @@ def test_a_part_is_as_loud_as_in_the_whole(ask):
     ):
         inside = whole.track.strength[24:48]
         later = slice(14, None)  # what rang before the part has died away
-        assert (part.track.strength[later] - inside[later]).abs().max() < 0.01
+        assert np.abs(part.track.strength[later] - inside[later]).max() < 0.01
         assert (part.track.heard[6:-6] - whole.track.heard[30:42]).abs().max() < 1e-3
 
 

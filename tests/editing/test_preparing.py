@@ -43,7 +43,7 @@ def open_files():
 def test_every_mask_is_told_of_and_the_last_makes_all(request_of, part, frames):
     told = []
     with closing(finish(preparing_edit(request_of(**part)), told.append)) as edit:
-        assert len(edit.frames) == len(edit.masks) == frames
+        assert len(edit.frames) == len(edit.spools[0]) == frames
     assert told == [MaskMade(i + 1, frames) for i in range(frames)]
 
 

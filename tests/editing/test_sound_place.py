@@ -61,7 +61,7 @@ def test_a_part_of_a_recording_is_as_a_file_of_it(lay, tmp_path, recording, begi
     make.write_sound(tmp_path / "cut.wav", cut)
     ours, theirs = lay(f"sound.begin={begin}", f"sound.end={end}"), lay(sound="cut.wav")
     assert np.array_equal(ours.sound.samples, theirs.sound.samples)
-    assert ours.strength.equal(theirs.strength)
+    assert np.array_equal(ours.strength, theirs.strength)
 
 
 @pytest.mark.parametrize("at", ["1.5s", "0:01.5", "36"])

@@ -33,8 +33,7 @@ class SharedWords:
 @pytest.fixture
 def prepared(tmp_path, monkeypatch):
     """Prepare an edit of a clip by a crackling, with the given text and settings."""
-    for module in ("window", "inputs"):
-        monkeypatch.setattr(f"soundini.editing.{module}.text_space", lambda _: SharedWords())
+    monkeypatch.setattr("soundini.packs.files.Pack.text_space", SharedWords())
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     video = make.write_video(tmp_path / "in.mp4", 3)
     sound = make.write_sound(tmp_path / "rain.wav", noise)
@@ -59,7 +58,7 @@ def test_a_text_describes_the_kind_whose_words_it_is_like(text, kind):
 
 def drawn(edit):
     """The effect with the largest share."""
-    return edit.motion.names[int(edit.motion.shares.mean(0).argmax())]
+    return next(iter(edit.track.mean_meant))
 
 
 def test_the_text_chooses_what_is_drawn(prepared):
@@ -75,13 +74,13 @@ def test_a_kind_that_the_user_names_counts_more(prepared):
 
 def test_a_text_without_weight_changes_nothing(prepared):
     with prepared("burning flames", guidance__lambda_text=0.0) as edit, prepared("") as plain:
-        assert torch.equal(edit.track.embeds, plain.track.embeds)
+        assert np.array_equal(edit.passes[0].cues.shares, plain.passes[0].cues.shares)
         assert edit.doubts == plain.doubts
 
 
 def test_a_text_of_something_else_leaves_the_choice_to_the_sound_and_says_so(prepared):
     with prepared("purple elephants") as edit, prepared("") as plain:
-        assert torch.equal(edit.track.embeds, plain.track.embeds)
+        assert np.array_equal(edit.passes[0].cues.shares, plain.passes[0].cues.shares)
         assert "the text describes no effect that can be drawn" in str(edit.doubts[-1])
 
 

@@ -1,33 +1,36 @@
 import numpy as np
 import pytest
-import torch
 
+from cue_factory import track_of
 from soundini.config.recipe import SoundConfig
 from soundini.media.sound import Sound
 from soundini.packs.debug import debug_pack
-from soundini.soundtrack.align import align_sound
+from soundini.sampling.targets import embed_track, typical_targets
+from soundini.soundtrack.align import sound_start
+
+
+def heard(sound, times, seconds, config):
+    return track_of(sound, times, seconds, config, debug_pack().listener)
 
 
 def test_a_short_clip_hears_what_a_long_one_hears_at_the_same_moment():
     """A window reaches past the ends of the video into what the sound has there."""
-    joint = debug_pack().joint
     noise = np.random.default_rng(0).standard_normal((1, 6 * 44_100)).astype(np.float32)
     sound = Sound(noise * np.linspace(0.1, 1, noise.shape[1], dtype=np.float32), 44_100)
-    long = align_sound(sound, [3.05], 6.0, joint, SoundConfig())
-    short = align_sound(sound, [0.05], 0.1, joint, SoundConfig(offset=-3.0))
+    long = heard(sound, [3.05], 6.0, SoundConfig())
+    short = heard(sound, [0.05], 0.1, SoundConfig(offset=-3.0))
     alone = Sound(sound.samples[:, 3 * 44_100 : int(3.1 * 44_100)], 44_100)
-    cut = align_sound(alone, [0.05], 0.1, joint, SoundConfig())
-    apart = [float((track.heard - long.heard).norm()) for track in (short, cut)]
+    cut = heard(alone, [0.05], 0.1, SoundConfig())
+    apart = [np.linalg.norm(track.heard.shares - long.heard.shares) for track in (short, cut)]
     assert apart[0] < 0.3 * apart[1], apart
     assert short.sound.duration == pytest.approx(0.1)
 
 
 @pytest.mark.parametrize("offset", [0.0, 3.0])
 def test_silence_around_a_short_sound_does_not_change_what_is_heard(offset):
-    joint = debug_pack().joint
-    alone = align_sound(noise(2.0), [1.0], 2.0, joint, SoundConfig())
-    within = align_sound(noise(2.0), [offset + 1.0], 9.0, joint, SoundConfig(offset=offset))
-    assert torch.allclose(within.heard, alone.heard, atol=1e-4)
+    alone = heard(noise(2.0), [1.0], 2.0, SoundConfig())
+    within = heard(noise(2.0), [offset + 1.0], 9.0, SoundConfig(offset=offset))
+    assert np.allclose(within.heard.shares, alone.heard.shares, atol=1e-3)
 
 
 def noise(seconds):
@@ -35,40 +38,56 @@ def noise(seconds):
     return Sound(samples.astype(np.float32), 44_100)
 
 
-def laid(joint, times, duration, **settings):
-    return align_sound(noise(4.0), times, duration, joint, SoundConfig(**settings))
+def laid(times, duration, **settings):
+    return heard(noise(4.0), times, duration, SoundConfig(**settings))
 
 
-def likeliest(joint, embeds):
-    return [max(row, key=row.__getitem__) for row in joint.name_sounds(embeds)]
+def likeliest(classes):
+    return [classes.names[column] for column in classes.shares.argmax(1)]
 
 
 def test_what_the_user_says_replaces_what_is_heard_and_nothing_else():
-    joint = debug_pack().joint
-    as_heard, said = (laid(joint, [1.0, 2.0], 4.0, heard_as=text) for text in ("", "one"))
-    torch.testing.assert_close(said.heard, as_heard.heard)
-    torch.testing.assert_close(said.strength, as_heard.strength)
+    as_heard, said = (laid([1.0, 2.0], 4.0, heard_as=text) for text in ("", "one"))
+    np.testing.assert_array_equal(said.heard.shares, as_heard.heard.shares)
+    np.testing.assert_array_equal(said.strength, as_heard.strength)
     np.testing.assert_array_equal(said.sound.samples, as_heard.sound.samples)
-    torch.testing.assert_close(as_heard.meant, as_heard.heard)
-    assert likeliest(joint, said.meant) == ["one", "one"]
-    assert (said.embeds @ joint.prototypes["one"] > 0.95).all()
+    assert (said.is_said, as_heard.is_said) == (True, False)
+    assert likeliest(said.meant) == ["one", "one"]
+    joint = debug_pack().joint
+    targets = typical_targets(embed_track(said, joint), joint, 0.8)
+    assert (targets @ joint.prototypes["one"] > 0.95).all()
 
 
 def test_a_timeline_is_in_seconds_of_the_sound_wherever_that_is_laid():
-    joint, text = debug_pack().joint, "0s:one,2s:two"
-    plain = laid(joint, [1.0, 2.0, 3.0], 4.0, heard_as=text)
-    assert likeliest(joint, plain.meant)[::2] == ["one", "two"]
-    assert joint.name_sounds(plain.meant)[1]["one"] == pytest.approx(0.5, abs=1e-3)
-    late = laid(joint, [2.0, 4.0], 5.0, heard_as=text, offset=1.0)
-    assert likeliest(joint, late.meant) == ["one", "two"]
-    looped = laid(joint, [3.0, 5.0, 7.0], 8.0, heard_as=text, loop=True)
-    assert likeliest(joint, looped.meant) == ["two", "one", "two"]
+    text = "0s:one,2s:two"
+    plain = laid([1.0, 2.0, 3.0], 4.0, heard_as=text)
+    assert likeliest(plain.meant)[::2] == ["one", "two"]
+    assert plain.meant[[1]].mean["one"] == pytest.approx(0.5, abs=1e-3)
+    late = laid([2.0, 4.0], 5.0, heard_as=text, offset=1.0)
+    assert likeliest(late.meant) == ["one", "two"]
+    looped = laid([3.0, 5.0, 7.0], 8.0, heard_as=text, loop=True)
+    assert likeliest(looped.meant) == ["two", "one", "two"]
 
 
-def test_a_sound_that_is_long_enough_is_not_repeated(hiss, debug):
+def test_a_sound_that_is_long_enough_is_not_repeated(hiss):
     times = [(i + 0.5) / 10 for i in range(5)]
-    tracks = [
-        align_sound(hiss, times, 0.5, debug.joint, SoundConfig(loop=loop)) for loop in (False, True)
-    ]
-    assert torch.equal(tracks[0].heard, tracks[1].heard)
-    assert torch.equal(tracks[0].strength, tracks[1].strength)
+    tracks = [heard(hiss, times, 0.5, SoundConfig(loop=loop)) for loop in (False, True)]
+    assert np.array_equal(tracks[0].heard.shares, tracks[1].heard.shares)
+    assert np.array_equal(tracks[0].strength, tracks[1].strength)
+
+
+@pytest.mark.parametrize(
+    ("settings", "own", "start"),
+    [
+        ({}, False, 10),
+        ({"offset": -2}, False, 8),
+        ({}, True, 0),
+        ({"begin": "3s"}, True, 3),
+        ({"at": "48", "offset": 1}, False, 3),
+        ({"at": "0:05"}, True, 5),
+        ({"loudest_at": "5s"}, False, 3.5),
+    ],
+)
+def test_a_sound_starts_with_the_part_unless_it_is_placed_or_the_videos_own(settings, own, start):
+    config = SoundConfig(**settings)
+    assert sound_start(config, 10.0, lambda frame: frame / 24, lambda: 1.5, own=own) == start

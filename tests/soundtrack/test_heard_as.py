@@ -3,14 +3,14 @@ import pytest
 
 from soundini.errors import ConfigError
 from soundini.packs.files import sound_classes
-from soundini.soundtrack.names import CROSS_FADE, SYNONYMS, class_of, labelled_shares, named_classes
+from soundini.soundtrack.names import CROSS_FADE, class_of, labelled_shares, named_classes, synonyms
 
 CLASSES = sound_classes("embedded")
 
 
 def test_common_words_stand_for_classes_the_pack_knows():
-    assert set(SYNONYMS) == set(CLASSES)
-    words = [word for words in SYNONYMS.values() for word in words]
+    assert all(map(synonyms, CLASSES))
+    words = [word for name in CLASSES for word in synonyms(name)]
     assert len(set(words)) == len(words)
     for word, name in {
         "Storm": "thunderstorm",

@@ -3,11 +3,11 @@
 import numpy as np
 import pytest
 
+from cue_factory import aligned
 from soundini import ConfigError, Sound
 from soundini.cli.files import write_curve
 from soundini.config.recipe import Recipe
 from soundini.config.written import with_points
-from soundini.soundtrack.align import align_strength
 
 RATE = 8000
 TIMES = np.arange(0.05, 3, 0.1)
@@ -15,7 +15,7 @@ TIMES = np.arange(0.05, 3, 0.1)
 
 def strength(sound, **settings):
     named = {f"sound__{name}": value for name, value in settings.items()}
-    return align_strength(sound, TIMES.tolist(), 3.0, Recipe().replace(**named).sound)[1]
+    return aligned(sound, TIMES, 3.0, Recipe().replace(**named).sound).strength()[1]
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ def test_a_curve_that_was_written_gives_the_same_curve_again(tmp_path, offset):
     sound = Sound(fading[None].astype(np.float32), 44100)
     times = [(i + 0.5) / 10 for i in range(10)]
     config = Recipe().sound.replace(offset=offset)
-    _, strengths = align_strength(sound, times, 1.0, config)
+    _, strengths = aligned(sound, times, 1.0, config).strength()
     write_curve(tmp_path / "used.csv", times, strengths.tolist(), [t - offset for t in times])
     again = config.replace(envelope=with_points(str(tmp_path / "used.csv")))
-    assert align_strength(sound, times, 1.0, again)[1] == pytest.approx(strengths, abs=1e-4)
+    assert aligned(sound, times, 1.0, again).strength()[1] == pytest.approx(strengths, abs=1e-4)

@@ -4,10 +4,9 @@ import cv2
 import numpy as np
 import pytest
 
+from cue_factory import steady
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.config.recipe import DriftConfig
-from soundini.sampling.motion import effect_position
 from soundini.lab.metrics import detail_kept
 from soundini.media.sound import Sound
 
@@ -74,7 +73,7 @@ def test_an_effect_moves_at_its_own_velocity(whole, scene, what):
     window = cv2.createHanningWindow((SIDE, SIDE), cv2.CV_64F)
     shifts = [cv2.phaseCorrelate(moving[i], moving[i + 1], window)[0] for i in range(COUNT - 1)]
     right, down = np.median(shifts, 0)
-    positions = [effect_position(what, i / RATE, DriftConfig()) for i in range(COUNT)]
+    positions = steady(what, COUNT).positions[:, 0]
     wanted = np.median(np.diff(positions, axis=0), 0) * SIDE
     assert 0.15 < (right * wanted[0] + down * wanted[1]) / np.square(wanted).sum() < 1.5
 
@@ -84,8 +83,8 @@ def test_an_effect_moves_at_its_own_velocity(whole, scene, what):
     [
         ("rain", 0.5),
         ("snow_wind", 0.5),
-        pytest.param("thunderstorm", 0.3, marks=pytest.mark.long),
-        pytest.param("underwater", 0.5, marks=pytest.mark.long),
+        ("thunderstorm", 0.3),
+        ("underwater", 0.5),
     ],
 )
 def test_the_scene_is_kept(whole, scene, what, least):

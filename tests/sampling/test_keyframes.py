@@ -7,17 +7,19 @@ import pytest
 import torch
 
 import media_factory as make
+from cue_factory import footage, track_of
 from soundini import SoundEditor
 from soundini.boxes import Box
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.sampling import SamplingStep
-from soundini.sampling.plan import Window, plan_windows
-from soundini.editing.windows import Edit
+from soundini.editing.edit import run_passes
+from soundini.editing.passes import Region, plan_pass
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.masks.shapes import bounds
 from soundini.media.sound import Sound
-from soundini.soundtrack.align import align_sound
+from soundini.sampling.plan import Window
+from soundini.soundtrack.align import PlacedSound
 
 SIZE = (64, 96)
 QUICK = ("sampling.steps=3", "region.size=64", "window.frames=4", "window.overlap=1")
@@ -44,11 +46,15 @@ def panning(count, step=2):
     return np.stack(make.moving_frames(count, SIZE, motion=(0, step)))
 
 
-def edited(pack, frames, mask, recipe, **plan):
-    """The frames of an edit that is planned by hand."""
+def planned(pack, frames, sound, mask, recipe):
     count = len(frames)
-    edit = Edit(pack=pack, recipe=recipe, frames=range(count), masks=[mask] * count, **plan)
-    return np.stack([e.rgb for e in edit.run(frames) if isinstance(e, FrameDone)])
+    region = Region([mask] * count, [bounds(mask)] * count, mask.shape)
+    placed = PlacedSound.alone(sound, recipe.sound)
+    return plan_pass(pack, recipe, footage(count), region, placed)
+
+
+def edited(one, frames):
+    return np.stack([e.rgb for e in run_passes([one], frames) if isinstance(e, FrameDone)])
 
 
 def paint(monkeypatch, change_of):
@@ -60,7 +66,7 @@ def paint(monkeypatch, change_of):
         x = inputs.source + change_of(inputs)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.editing.windows.edit_window", edit)
+    monkeypatch.setattr("soundini.sampling.frames.edit_window", edit)
     return asked
 
 
@@ -68,15 +74,13 @@ def test_stride_1_is_an_edit_of_all_frames(editor, clip, hiss):
     mask = np.zeros((48, 64), np.float32)
     mask[8:40, 12:52] = 1
     recipe = recipe_of(1)
-    track = align_sound(
-        hiss, [(i + 0.5) / 24 for i in range(8)], 8 / 24, editor.pack.joint, recipe.sound
-    )
+    one = planned(editor.pack, clip, hiss, mask, recipe)
     windows = [
         Window(n, a, b, Box(8, 4, 48, 40), (32, 48)) for n, (a, b) in enumerate([(0, 4), (3, 8)])
     ]
     every = [Window(w.index, w.start, w.stop, w.box, w.size, tuple(range(len(w)))) for w in windows]
     plain, named = (
-        edited(editor.pack, clip, mask, recipe, track=track, windows=plan)
+        edited(replace(one, sampler=replace(one.sampler, windows=plan)), clip)
         for plan in (windows, every)
     )
     assert np.array_equal(plain, named)
@@ -155,7 +159,7 @@ def test_frames_between_keep_their_own_loudness(editor, mask, monkeypatch):
     frames = np.full((13, *SIZE, 3), 100, np.uint8)
     result = editor(frames, sound, mask=mask, frame_rate=13, recipe=recipe).frames
     times = [(i + 0.5) / 13 for i in range(13)]
-    strength = align_sound(sound, times, 1.0, editor.pack.joint, recipe.sound).strength.numpy()
+    strength = track_of(sound, times, 1.0, recipe.sound).strength
     assert np.ptp(strength) > 0.4
     seen = (result[:, 32, 48].astype(float) - 100).mean(1)
     assert seen == pytest.approx(64 * strength, abs=1)
@@ -166,14 +170,9 @@ def test_frames_that_hear_nothing_stay_to_the_bit_and_a_crackle_between_keyframe
 ):
     frames, heard = panning(12), (4, 5, 8)
     recipe = recipe_of(3)
-    times = [(i + 0.5) / 24 for i in range(12)]
-    track = align_sound(hiss, times, 0.5, editor.pack.joint, recipe.sound)
-    strength = torch.tensor([float(i in heard) for i in range(12)])  # keyframes hear nothing
-    windows = plan_windows(
-        [bounds(mask)] * 12, SIZE, recipe.region, recipe.window, editor.pack.denoiser.stride
-    )
-    track = replace(track, strength=strength)
-    result = edited(editor.pack, frames, mask, recipe, track=track, windows=windows)
+    one = planned(editor.pack, frames, hiss, mask, recipe)
+    strength = np.float32([i in heard for i in range(12)])  # keyframes hear nothing
+    result = edited(one.cued(replace(one.cues, strength=strength)), frames)
     for i in range(12):
         changed = (result[i] != frames[i])[20:44, 30:60].mean()
         assert changed > 0.5 if i in heard else np.array_equal(result[i], frames[i]), i

@@ -14,9 +14,6 @@ from soundini import SoundEditor, edit_file, load_preset
 from soundini.cli import main
 from soundini.config.recipe import RegionConfig, WindowConfig
 from soundini.editing import files
-from soundini.sampling.latent import LatentWindow
-from soundini.sampling.plan import plan_windows
-from soundini.sampling.window import WindowInputs
 from soundini.events import MasksReady, StepDone
 from soundini.flow.pairs import FlowPairs
 from soundini.masks.shapes import bounds
@@ -24,6 +21,9 @@ from soundini.media.sound import Sound
 from soundini.media.video import Video
 from soundini.packs.loading import load_pack
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.sampling.latent import LatentWindow
+from soundini.sampling.plan import plan_windows, within_shots
+from soundini.sampling.window import WindowInputs
 from soundini.surfaces import looks
 from soundini.surfaces.plane import FLOOR, UPRIGHT, VEIL
 from soundini.surfaces.prior import MaterialDecoder
@@ -178,9 +178,9 @@ def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
         monkeypatch.setattr("soundini.sampling.painting.survey", lambda *_: (orientation, False))
         return edit(pack, still(1))
 
-    monkeypatch.setattr("soundini.sampling.painting.look_of", lambda *_: "clouds")
+    monkeypatch.setattr("soundini.sampling.painting._look_of", lambda *_: "clouds")
     np.testing.assert_array_equal(edited(FLOOR), edited(VEIL))
-    monkeypatch.setattr("soundini.sampling.painting.look_of", lambda *_: "waves")
+    monkeypatch.setattr("soundini.sampling.painting._look_of", lambda *_: "waves")
     assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
 
 
@@ -193,7 +193,9 @@ def test_a_cut_starts_afresh(pack):
 @pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])
 def test_windows_cover_every_frame_and_cross_no_cut(count, cuts):
     config = WindowConfig(frames=3, overlap=1, stride=32)
-    windows = plan_windows([bounds(MASK)] * count, (64, 96), RegionConfig(), config, 8, cuts)
+    windows = plan_windows(
+        within_shots([0, *cuts, count], config), [bounds(MASK)] * count, (64, 96), RegionConfig(), 8
+    )
     assert {i for w in windows for i in range(w.start, w.stop)} == set(range(count))
     for window in windows:
         assert not any(window.start < cut < window.stop for cut in cuts)

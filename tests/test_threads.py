@@ -6,9 +6,8 @@ import cv2
 import torch
 
 import media_factory as make
-from soundini.boxes import Box
 from soundini.config.recipe import Recipe
-from soundini.editing.drawn import drawing_bytes
+from soundini.drawing.draw import Drawing
 from soundini.media.video import Video
 from soundini.threads import one_thread
 
@@ -18,7 +17,7 @@ def test_each_thread_draws_one_frame(monkeypatch):
     taken = []
     for threads in (1, 3):
         monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
-        taken.append(drawing_bytes(Recipe(), Box(0, 0, 96, 64), (64, 96)))
+        taken.append(Drawing(Recipe(), {}, (64, 96), (64, 96)).bytes)
     assert taken[1] == 3 * taken[0]
 
 

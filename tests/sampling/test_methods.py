@@ -5,16 +5,16 @@ from typing import get_args
 import numpy as np
 import pytest
 
+from cue_factory import track_of
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
-from soundini.sampling.methods import METHODS, evaluations
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.packs.debug import debug_pack
-from soundini.soundtrack.align import align_sound
+from soundini.sampling.methods import METHODS
 
-SAMPLED = [name for name, method in METHODS.items() if method.samples]
+SAMPLED = list(METHODS)
 RATE = 16000
 QUICK = (
     "sampling.steps=3",
@@ -52,7 +52,7 @@ def stream(method, *more):
 
 
 def test_every_method_that_a_recipe_knows_is_in_the_table():
-    assert set(get_args(Recipe.model_fields["method"].annotation)) == set(METHODS)
+    assert set(get_args(Recipe.model_fields["method"].annotation)) == {"auto", "drawn", *METHODS}
 
 
 @pytest.mark.parametrize("method", SAMPLED)
@@ -60,7 +60,7 @@ def test_silent_frames_and_what_is_outside_the_mask_stay_to_the_bit(method):
     frames, mask, sound = clip()
     editor, recipe = SoundEditor(debug_pack()), recipe_of(method)
     times = [(i + 0.5) / 10 for i in range(10)]
-    track = align_sound(Sound(sound[None], RATE), times, 1.0, editor.pack.joint, recipe.sound)
+    track = track_of(Sound(sound[None], RATE), times, 1.0, recipe.sound)
     silent = np.asarray(track.strength == 0)
     assert 0 < silent.sum() < 8
     result = editor(frames, sound, mask=mask, frame_rate=10, sample_rate=RATE, recipe=recipe)
@@ -77,7 +77,7 @@ def test_as_many_steps_are_told_as_were_promised(method, init):
     promised = next(e.steps for e in events if isinstance(e, MasksReady))
     steps = [e.step for e in events if isinstance(e, StepDone)]
     assert steps == list(range(1, promised + 1))
-    assert promised % evaluations(recipe_of(method), debug_pack()) == 0
+    assert promised % METHODS[method].evaluations(recipe_of(method), debug_pack()) == 0
 
 
 @pytest.mark.parametrize("method", SAMPLED)
@@ -90,7 +90,7 @@ def test_every_method_samples_keyframes_alone_where_it_is_told_to(method):
     assert np.abs(edited.astype(int) - frames)[:, 15:35, 20:40].mean((1, 2, 3)).min() > 1
     promised = next(e.steps for e in events if isinstance(e, MasksReady))
     assert sum(isinstance(e, StepDone) for e in events) == promised
-    assert promised == 2 * evaluations(
+    assert promised == 2 * METHODS[method].evaluations(
         recipe_of(method), debug_pack()
     )  # six keyframes, four a window
 

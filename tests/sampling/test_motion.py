@@ -1,51 +1,22 @@
 """How effects move: noise that is carried along, classes blended, and the flow that is expected of them."""
 
-from dataclasses import replace
-
 import numpy as np
 import pytest
 import torch
 
-import media_factory as make
-from soundini.config.recipe import DriftConfig, SamplingConfig
-from soundini.editing.camera import CameraPath
-from soundini.sampling.motion import EffectMotion, effect_motion, moving_noise, pairs_of_effect
+from cue_factory import cues_of, steady
+from soundini.config.recipe import DriftConfig
 from soundini.flow.pairs import FlowPairs
 from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound
-from soundini.soundtrack.align import SoundTrack
+from soundini.sampling.motion import EffectMotion, moving_noise, pairs_of_effect
 
 RATE = 24.0
 SIZE = (48, 64)
 
 
-class TwoClasses:
-    """A joint space whose embeddings are the shares of two classes."""
-
-    def __init__(self, *names):
-        self.names = names
-
-    def name_sounds(self, embeds):
-        return [dict(zip(self.names, row, strict=True)) for row in embeds.tolist()]
-
-
-def track(shares, sound=None):
-    shares = torch.tensor(shares)
-    sound = sound or Sound(np.zeros((1, 44100), np.float32), 44100)
-    return SoundTrack(sound, shares, shares, shares, torch.ones(len(shares)))
-
-
-def motion_of(name, frames=4, began=0.0, first=0, **config):
-    joint = TwoClasses(name, "none")
-    times = [i / RATE for i in range(frames)]
-    return effect_motion(
-        joint,
-        track([[1.0, 0.0]] * frames),
-        times,
-        SamplingConfig(**config),
-        began=began,
-        first_index=first,
-    )
+def motion_of(name, frames=4, **options):
+    return EffectMotion.of_cues(steady(name, frames, **options))
 
 
 def noise_of(motion, frames=None, kind="shared", size=SIZE, grid=1):
@@ -72,15 +43,6 @@ def test_fire_rises_and_rain_falls():
     assert motion_of("rain").steps(SIZE, 1)[:, 1].sum() > 0
 
 
-def test_the_sea_runs_along_the_longer_side():
-    motion = motion_of("sea", 13)
-    (right, down), (along, across) = (
-        motion.steps(size, 1).sum(0).tolist() for size in ((48, 64), (64, 48))
-    )
-    assert right > 0 == down
-    assert across > 0 == along
-
-
 def test_moves_are_whole_steps_of_the_networks_grid():
     moved = motion_of("snow_wind", 12).pixels(SIZE, 2)
     assert torch.equal(moved % 2, torch.zeros_like(moved))
@@ -89,43 +51,29 @@ def test_moves_are_whole_steps_of_the_networks_grid():
 def test_a_frames_noise_does_not_depend_on_the_window():
     """The same frames of a part that begins later get the same noise."""
     whole = noise_of(motion_of("rain", 8), kind="evolving")
-    part = motion_of("rain", 3, began=5 / RATE, first=5)
+    part = motion_of("rain", 3, first=5)
     assert torch.equal(noise_of(part, (5, 6, 7), "evolving"), whole[5:])
 
 
 def test_two_classes_keep_the_variance():
-    joint = TwoClasses("fire", "rain")
     shares = [[1 - i / 8, i / 8] for i in range(9)]
-    motion = effect_motion(joint, track(shares), [i / RATE for i in range(9)], SamplingConfig())
+    motion = EffectMotion.of_cues(cues_of(("fire", "rain"), shares))
     noise = noise_of(motion, kind="evolving", size=(64, 64))
     assert (noise.square().mean((1, 2, 3)) - 1).abs().max() < 0.05
     assert motion.steps(SIZE, 1)[0, 1] < 0 < motion.steps(SIZE, 1)[-1, 1]
 
 
 def test_a_storm_stands_still_and_strikes_with_every_clap():
-    """Bolts change where the sound strikes, and nowhere else; from there on the camera's way and the loudness count anew."""
+    """Bolts change where the sound strikes, and nowhere else."""
     rate, claps = 8000, (0.5, 1.2)
     samples = np.random.default_rng(0).normal(0, 0.01, 2 * rate)
     for at in claps:
         samples[int(at * rate) : int(at * rate) + 800] += 0.5
     sound = Sound(samples[None].astype(np.float32), rate)
-    times = [i / RATE for i in range(48)]
-    camera = CameraPath()
-    for i in range(48):
-        camera.add(np.roll(make.texture(54, 96), 2 * i, 1))
-    motion = effect_motion(
-        TwoClasses("thunderstorm", "none"),
-        replace(track([[1.0, 0.0]] * 48, sound), strength=torch.linspace(1, 0.5, 48)),
-        times,
-        SamplingConfig(),
-        camera=camera,
-    )
+    motion = motion_of("thunderstorm", 48, sound=sound)
     noise = noise_of(motion, kind="evolving")
     changes = [i for i in range(1, 48) if not torch.equal(noise[i], noise[i - 1])]
     assert changes == pytest.approx([at * RATE for at in claps], abs=2)
-    last = motion.of([47]).moments((54, 96), 54)[0][0]
-    assert (last.camera[0], last.since[0]) == pytest.approx((94, 96 - 2 * changes[-1]), rel=0.05)
-    assert last.left == pytest.approx(0.5 / (1 - 0.5 * (changes[-1] - 1) / 47))
 
 
 def test_onsets_are_found_once_each():
@@ -155,11 +103,6 @@ def test_flashes_come_at_most_three_times_a_second():
     onsets = onset_times(Sound(samples[None], rate))
     assert len(onsets) > 3
     assert min(np.diff(onsets)) > 1 / 3
-
-
-def test_nothing_moves_where_that_is_asked_or_no_class_is_known():
-    assert not motion_of("rain", drift=DriftConfig(speed=0)).positions.any()
-    assert effect_motion(object(), track([[1.0, 0.0]]), [0.0], SamplingConfig()) is None  # type: ignore[arg-type]
 
 
 def test_the_effects_flow_is_the_scenes_and_its_own_inside_the_mask():

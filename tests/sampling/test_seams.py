@@ -8,9 +8,9 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.sampling import SamplingStep
 from soundini.editing.metrics import SeamMeter, border_pairs, rank_correlation
-from soundini.sampling.plan import Window
-from soundini.editing.windows import fade_from
 from soundini.flow.pairs import FlowPairs
+from soundini.sampling.frames import fade_from
+from soundini.sampling.plan import Window
 
 SIZE = (8, 8)
 
@@ -90,7 +90,7 @@ def jumps(monkeypatch, hiss, fade, overlap=1):
         x = inputs.source + sign * 0.5 * inputs.mask
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.editing.windows.edit_window", opposite)
+    monkeypatch.setattr("soundini.sampling.frames.edit_window", opposite)
     mask = np.zeros((48, 64), np.float32)
     mask[8:40, 12:52] = 1
     settings = [

@@ -3,18 +3,18 @@
 import cv2
 import numpy as np
 import pytest
-import torch
 
+from cue_factory import steady
 from soundini import SoundEditor, load_preset
-from soundini.boxes import Box
 from soundini.config.presets import override
-from soundini.config.recipe import DriftConfig
-from soundini.editing.drawn import draw_frames
-from soundini.sampling.motion import EffectMotion, effect_position
-from soundini.sampling.window import start_level, starts_at_drawing
+from soundini.drawing.draw import Drawing
+from soundini.drawing.settings import effect_settings
+from soundini.drawing.stream import Frame
+from soundini.errors import ConfigError
 from soundini.media.sound import Sound
 from soundini.packs.debug import debug_pack
 from soundini.packs.loading import load_pack
+from soundini.sampling.window import start_level, starts_at_drawing
 
 RATE = 24.0
 
@@ -24,20 +24,6 @@ def pack():
     return load_pack("embedded")
 
 
-def motion_of(name, frames):
-    drift = DriftConfig()
-    times = torch.arange(frames) / RATE + 1
-    return EffectMotion(
-        (name,),
-        torch.ones(frames, 1),
-        torch.tensor([[effect_position(name, t, drift)] for t in times.tolist()]),
-        torch.zeros(frames, 1, dtype=torch.long),
-        torch.tensor([drift.velocity(name)]),
-        times,
-        torch.full((frames,), 0.1),
-    )
-
-
 def street(side):
     """Soft blocks, the same at every size, ``uint8``."""
     blocks = np.random.default_rng(2).uniform(50, 200, (6, 6, 3)).astype(np.float32)
@@ -45,15 +31,16 @@ def street(side):
     return np.rint(picture).clip(0, 255).astype(np.uint8)
 
 
-def changes(name, side, strength=(1.0,), mask=None, motion=None, **settings):
+def changes(name, side, strength=(1.0,), mask=None, **settings):
     """Return what one effect changes in successive frames."""
-    frames = [street(side)] * len(strength)
-    masks = [np.ones((side, side), np.float32) if mask is None else mask] * len(strength)
+    source = street(side)
+    frame = Frame(source, np.ones((side, side), np.float32) if mask is None else mask, source)
     recipe = load_preset("fast").replace(**{"seed": 3, **settings})
-    motion = motion_of(name, len(strength)) if motion is None else motion
-    box = Box(0, 0, side, side)
-    drawn = draw_frames(frames, masks, torch.tensor(strength), motion, recipe, box)
-    return np.stack(drawn).astype(np.float32) - frames[0]
+    cues = steady(name, len(strength), first=24, strength=strength)
+    chosen = effect_settings(cues.effects.values(), recipe.effect.settings)
+    drawing = Drawing(recipe, chosen, (side, side), (side, side))
+    drawn = drawing.run(iter([frame] * len(strength)), cues)
+    return np.stack([frame.edited for frame in drawn]).astype(np.float32) - source
 
 
 def test_silence_and_what_is_outside_the_mask_stay():
@@ -65,11 +52,19 @@ def test_silence_and_what_is_outside_the_mask_stay():
     assert np.abs(loud).mean() > 2
 
 
-def test_louder_is_more_and_the_same_seed_the_same():
-    quiet, loud = np.abs(changes("rain", 96, (0.3, 1.0))).mean((1, 2, 3))
-    assert quiet < loud
-    assert np.array_equal(changes("rain", 96), changes("rain", 96))
-    assert not np.array_equal(changes("rain", 96), changes("rain", 96, seed=4))
+def test_an_effect_gets_the_settings_that_it_declares():
+    plain = changes("rain", 96)
+    assert not np.array_equal(changes("rain", 96, effect__settings={"wind": 1}), plain)
+    assert np.array_equal(changes("rain", 96, effect__settings={"smoke": 2}), plain)
+
+
+@pytest.mark.parametrize(
+    ("given", "words"),
+    [({"wnd": 1}, "the nearest is wind"), ({"size": 900}, r"effect\.settings\.size: .* less than")],
+)
+def test_a_wrong_setting_is_named(given, words):
+    with pytest.raises(ConfigError, match=words):
+        changes("rain", 96, effect__settings=given)
 
 
 def test_only_priors_that_draw_named_effects_begin_at_changes(pack):

@@ -5,9 +5,9 @@ import torch
 
 from soundini.config.presets import load_preset, override
 from soundini.diffusion.schedule import NoiseSchedule
-from soundini.sampling.window import WindowInputs, noisiest_guided, sample_window
 from soundini.flow.pairs import FlowPairs
 from soundini.packs.loading import load_pack
+from soundini.sampling.window import WindowInputs, noisiest_guided, sample_window
 
 
 def window_inputs(pack):

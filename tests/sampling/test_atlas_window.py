@@ -4,12 +4,11 @@ import pytest
 from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.sampling.methods import (
-    METHODS,
-    evaluations,
-)
 from soundini.events import FitStepDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
+from soundini.sampling.methods import (
+    METHODS,
+)
 
 QUICK = override(
     Recipe(),
@@ -91,6 +90,6 @@ def test_a_single_frame_is_its_own_picture(editor, clip, hiss, mask):
 )
 def test_methods_say_what_they_cost(editor, settings, runs, sampled):
     recipe = override(Recipe(), ["sampling.steps=10", *settings])
-    assert evaluations(recipe, editor.pack) == runs
+    assert METHODS[recipe.method].evaluations(recipe, editor.pack) == runs
     assert METHODS[recipe.method].pictures(14) == sampled
     assert METHODS[recipe.method].pictures(0) == 0

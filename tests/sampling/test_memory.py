@@ -5,8 +5,8 @@ import pytest
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
-from soundini.editing.cost import ways_to_compute
 from soundini.errors import ConfigError
+from soundini.sampling.cost import ways_to_compute
 
 
 @pytest.mark.parametrize(

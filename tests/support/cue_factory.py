@@ -1,0 +1,40 @@
+"""Cue sheets and sound tracks, without a video."""
+
+import numpy as np
+
+from soundini.config.recipe import Recipe, SoundConfig
+from soundini.cues.camera import CameraPath
+from soundini.cues.sheet import Footage, write_cues
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import Classes, listen
+
+RATE = 24.0
+GREY = np.full((18, 32, 3), 128, np.uint8)
+
+
+def footage(count, first=0, pictures=None):
+    camera = CameraPath()
+    for picture in [GREY] * count if pictures is None else pictures:
+        camera.add(picture)
+    return Footage(range(first, first + count), (first + np.arange(count + 1)) / RATE, camera)
+
+
+def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None, recipe=None):
+    """Write the cues of effects whose shares are given for each frame."""
+    count = len(shares)
+    strength = np.ones(count, np.float32) if strength is None else np.float32(strength)
+    classes = Classes(tuple(names), np.float32(shares))
+    return write_cues(footage(count, first, pictures), classes, strength, sound, recipe or Recipe())
+
+
+def steady(name, count=4, **options):
+    return cues_of([name], [[1.0]] * count, **options)
+
+
+def aligned(sound, times, seconds, config=None):
+    return PlacedSound.alone(sound, config or SoundConfig()).along(times, (0, seconds))
+
+
+def track_of(sound, times, seconds, config=None, listener=None):
+    config = config or SoundConfig()
+    return listen(aligned(sound, times, seconds, config), listener, config.heard_as)

@@ -40,14 +40,14 @@ test: $(VENV)/.installed-test $(PRETTIER_HOME)/.installed
 	$(BIN)/ruff format --check $(CHECKED)
 	$(BIN)/ruff check $(CHECKED)
 	$(PYRIGHT) Linux
-	files=$$(grep -rlE '^ *(import|from) ($(SYSTEM_MODULES))( |$$)' src --include='*.py') \
-		&& $(PYRIGHT) Windows $$files && $(PYRIGHT) Darwin $$files
 	$(PYTEST) -m "not long"
 
 # Also the long tests: kills, a full disk, whole edits on real weights, installations, 2,000 damaged files.
 test-all: test test-long
 
 test-long: $(VENV)/.installed-test
+	files=$$(grep -rlE '^ *(import|from) ($(SYSTEM_MODULES))( |$$)' src --include='*.py') \
+		&& $(PYRIGHT) Windows $$files && $(PYRIGHT) Darwin $$files
 	SOUNDINI_FUZZ_CASES=2000 $(PYTEST) -m "long or fuzz"
 
 # Test with other versions than constraints.txt, each in its own environment: the newest ones, and the lowest that

@@ -58,6 +58,7 @@ nav:
       - The page: web.md
       - Masks and regions: masks.md
       - Sounds: sounds.md
+      - Effects: effects.md
       - Settings: settings.md
       - Other programs: layers.md
       - Long videos: long-videos.md
@@ -67,7 +68,6 @@ nav:
       - HTTP: http-api.md
       - Serving others: serving.md
       - Commands: cli.md
-      - All settings: settings-all.md
   - Research:
       - The models: model-cards.md
       - The paper's method: paper-scale.md

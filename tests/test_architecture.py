@@ -17,7 +17,7 @@ TOP = {"cli", "demo", "__init__", "__main__", "_version"}
 """What may import everything, and what everything may import."""
 MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
-BASE = {"errors", "kinds", "boxes", "files", "threads"}
+BASE = {"errors", "boxes", "files", "threads"}
 """What every package may import."""
 BORDER_NAMES = {"editing": 16}
 """Most names of a package that other packages import, without the laboratory."""

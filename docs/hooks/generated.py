@@ -16,6 +16,7 @@ from soundini.config.help import describe, values_of
 from soundini.config.presets import load_preset, setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
+from soundini.drawing.catalog import catalog
 
 ROOT = Path(__file__).parents[2]
 CARDS = ("src/soundini/packs/embedded/MODEL_CARD.md",)
@@ -44,11 +45,22 @@ def settings_table() -> str:
     for name, field in walk_settings(Recipe):
         if (here := name.rpartition(".")[0]) != section:
             section = here
-            lines += ["", f"## {section or 'The edit'}", ""]
+            lines += ["", f"### {section or 'The edit'}", ""]
             lines += ["| setting | what it does | values | in the presets |", "|---|---|---|---|"]
         values = html.escape(values_of(field)).replace("|", " &#124; ")
         shown = f"<code>{name.replace('.', '.<wbr>')}</code>"
         lines.append(f"| {shown} | {describe(field)} | {values} | {_in_presets(name)} |")
+    return "\n".join(lines)
+
+
+def effects_table() -> str:
+    """Write a table of the built-in effects and their settings."""
+    lines = ["| effect | what it does | other words for it | settings |", "|---|---|---|---|"]
+    for effect in catalog():
+        if not effect.package:
+            settings = "<br>".join(f"`{one.name}`: {one.description}" for one in effect.settings)
+            words = ", ".join(effect.words)
+            lines.append(f"| `{effect.name}` | {effect.description} | {words} | {settings} |")
     return "\n".join(lines)
 
 
@@ -68,6 +80,7 @@ def model_cards() -> str:
 
 GENERATED: dict[str, Callable[[], str]] = {
     "settings": settings_table,
+    "effects": effects_table,
     "commands": commands,
     "model cards": model_cards,
 }

@@ -99,7 +99,7 @@ def test_every_public_name_is_in_the_reference(site):
 
 
 def test_every_setting_is_in_its_table(site):
-    rows = "".join(Page(site / "settings-all.html").text)
+    rows = "".join(Page(site / "settings.html").text)
     quality = load_preset("quality")
     for name, _field in walk_settings(Recipe):
         assert name in rows

@@ -144,13 +144,18 @@ def test_the_light_installation_has_no_torch_and_takes_under_500_mb(light: Envir
     [
         ("edit in.mp4 --sound x.wav", "heard.mp4"),
         ("edit in.mp4 --effect rain --region sky", "chosen.mp4"),
-        ("preview in.mp4 --sound x.wav", "preview.mp4"),
     ],
 )
 def test_the_light_installation_draws(light: Environment, command: str, output: str) -> None:
     light.run("soundini", *command.split(), "-o", output)
     with Video(light.folder / output) as video:
         assert any(make.psnr(frame.rgb, make.field()) < 35 for frame in video.frames())
+
+
+@pytest.mark.long
+def test_the_light_installation_previews(light: Environment) -> None:
+    light.run("soundini", "preview", "in.mp4", "--sound", "x.wav", "-o", "preview.png")
+    assert (light.folder / "preview.png").read_bytes().startswith(b"\x89PNG")
 
 
 @pytest.mark.long
@@ -169,9 +174,12 @@ def test_the_light_installation_says_what_sampling_needs(light: Environment) -> 
     assert not (light.folder / "sampled.mp4").exists()
 
 
-def play_and_render_an_example(client: httpx.Client) -> None:
-    assert client.get("examples").raise_for_status().json()
-    form = client.post("examples/rain").raise_for_status().json()
+def play_and_render(client: httpx.Client, folder: Path) -> None:
+    form = {"whole_frame": True}
+    for kind, name in (("video", "in.mp4"), ("sound", "x.wav")):
+        content = (folder / name).read_bytes()
+        answer = client.post("files", params={"kind": kind, "label": name}, content=content)
+        form[kind] = answer.raise_for_status().json()["id"]
     for route in ("heard", "price"):
         client.post(route, json=form).raise_for_status()
     first_picture = client.post("plays", json=form).raise_for_status().content[8:]
@@ -191,7 +199,8 @@ def test_the_light_installation_serves_the_web_app(light: Environment) -> None:
             addresses = [word for word in server.stdout.readline().split() if "http://" in word]
             assert addresses, server.stderr.read()
             with httpx.Client(base_url=f"{addresses[0]}api/v1", timeout=120) as client:
-                play_and_render_an_example(client)
+                assert client.get("examples").raise_for_status().json()
+                play_and_render(client, light.folder)
         finally:
             server.terminate()
             _, errors = server.communicate(timeout=60)

@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
+from itertools import cycle, islice
 from pathlib import Path
 
 import av
@@ -23,7 +24,7 @@ from measuring import machine, run_measured, write_section
 from soundini.config.recipe import Recipe
 from soundini.demo import demo_clip
 from soundini.demo.sounds import bubbles, crackle, shower, surf, thunder, wind, write_wav
-from soundini.kinds import KINDS
+from soundini.effects.registry import all_effects
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
 
@@ -39,6 +40,8 @@ SOUNDS = {
 }
 SIZE = (960, 540)
 FRAME_RATE = 24
+PREVIEWED_SECONDS = 16
+SOUNDINI = (sys.executable, "-m", "soundini")
 X264 = """
 import sys, av
 with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
@@ -52,15 +55,13 @@ with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
 
 
 def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] = SIZE) -> None:
-    """Write the first frames of a clip at another size."""
+    """Write a clip at another size, repeated if it is too short."""
     with av.open(str(source)) as clip, av.open(str(path), "w") as out:
+        pictures = [frame.reformat(*size, "yuv420p") for frame in islice(clip.decode(video=0), frames)]
         stream = out.add_stream("libx264", rate=FRAME_RATE, options={"crf": "14"})
         stream.width, stream.height = size
         stream.pix_fmt = "yuv420p"
-        for number, frame in enumerate(clip.decode(video=0)):
-            if number == frames:
-                break
-            resized = frame.reformat(*size, "yuv420p")
+        for number, resized in enumerate(islice(cycle(pictures), frames)):
             resized.pts = number
             resized.time_base = Fraction(1, FRAME_RATE)
             out.mux(stream.encode(resized))
@@ -90,6 +91,18 @@ def busy_program() -> Iterator[None]:
         program.wait()
 
 
+def time_preview(clip: Path, folder: Path) -> float:
+    """Return the mean processor seconds of a preview of a longer clip."""
+    longer, sound = folder / "longer.mp4", folder / "longer.wav"
+    write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
+    seconds = []
+    for name, make in SOUNDS.items():
+        write_wav(sound, make(PREVIEWED_SECONDS))
+        command = [*SOUNDINI, "preview", str(longer), "--sound", str(sound), "--heard-as", name]
+        seconds.append(run_measured([*command, "-o", str(folder / f"{name}.png")]).cpu_seconds)
+    return sum(seconds) / len(seconds)
+
+
 def main() -> None:
     """Measure all effects, print the table and write it to the page."""
     parser = argparse.ArgumentParser(description=__doc__)
@@ -100,7 +113,6 @@ def main() -> None:
     count = arguments.frames
     rows = []
     processor_seconds = []
-    sampling_seconds = []
     encoding_seconds = []
     start_seconds = []
     x264_seconds = []
@@ -110,10 +122,10 @@ def main() -> None:
         write_resized(arguments.clip or demo_clip(), clip, count)
         sizes = tuple(map(str, SIZE))
         x264 = [sys.executable, "-c", X264, str(clip), str(folder / "x.mp4"), *sizes]
-        for kind in KINDS:
+        for kind in all_effects():
             sound = folder / f"{kind}.wav"
-            write_wav(sound, SOUNDS[kind](count / FRAME_RATE))
-            command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
+            write_wav(sound, SOUNDS.get(kind, thunder)(count / FRAME_RATE))
+            command = [*SOUNDINI, "edit", str(clip), "--sound", str(sound)]
             command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
             # The speed of a shared machine varies, so each edit has its own reference.
             x264_seconds.append(run_measured(x264).cpu_seconds)
@@ -121,8 +133,6 @@ def main() -> None:
             encoding_seconds.append(time_encoding(folder / f"{kind}.mp4"))
             one_frame = [*command, "--end", "1", "--set", "sound.envelope=off"]
             start_seconds.append(run_measured(one_frame).cpu_seconds)
-            drawn = run_measured([*command, "--method", "drawn"])
-            sampling_seconds.append(alone.cpu_seconds - drawn.cpu_seconds)
             with busy_program():
                 beside = run_measured(command)
             processor_seconds.append(alone.cpu_seconds)
@@ -134,11 +144,11 @@ def main() -> None:
                 f"{alone.peak_gb:.2f}",
             )
             rows.append(f"| {kind} | {' | '.join(figures)} |")
+        preview = time_preview(clip, folder)
     mean = sum(processor_seconds) / len(processor_seconds)
-    sampling_ms = 1000 * sum(sampling_seconds) / len(KINDS) / count
-    encoding_ms = 1000 * sum(encoding_seconds) / len(KINDS) / count
-    start = sum(start_seconds) / len(KINDS)
-    x264_ms = 1000 * sum(x264_seconds) / len(KINDS) / count
+    encoding_ms = 1000 * sum(encoding_seconds) / len(rows) / count
+    start = sum(start_seconds) / len(rows)
+    x264_ms = 1000 * sum(x264_seconds) / len(rows) / count
     table = "\n".join(rows)
     write_section(
         arguments.output,
@@ -153,9 +163,9 @@ the processor time with what x264 takes to decode and encode the same frames jus
 |---|---:|---:|---:|---:|---:|
 {table}
 
-The mean is {1000 * mean / count:.0f} ms of processor time a frame, of which encoding takes {encoding_ms:.0f} ms.
+The mean is {1000 * mean / count:.0f} ms of processor time a frame, or {1000 * mean / count / x264_ms:.1f} times x264, of which encoding takes {encoding_ms:.0f} ms.
 An edit of one frame takes {start:.1f} s, mostly to start, and each further frame {1000 * (mean - start) / (count - 1):.0f} ms.
-`--method drawn` takes {sampling_ms:.0f} ms less: it does not load the diffusion model or sample.
+A preview of a clip of {PREVIEWED_SECONDS} seconds takes {preview:.1f} s, as long as x264 takes for {1000 * preview / x264_ms:.0f} frames.
 """,
     )
 

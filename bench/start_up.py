@@ -27,32 +27,18 @@ IMPORTED = re.compile(r"import time:\s+(\d+) \|\s+\d+ \|\s+(\S+)")
 ENVIRONMENT = os.environ | {"PYTHONDONTWRITEBYTECODE": ""}
 
 
-def until(command: Sequence[str], word: str) -> tuple[float, float]:
-    """Return the seconds on the clock and on the processors until a line of output begins with a word, or until the end."""
+def timed(command: Sequence[str]) -> tuple[float, float]:
+    """Return the seconds that a command takes on the clock and on the processors."""
     before = _spent()
     began = time.perf_counter()
-    process = subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=ENVIRONMENT
-    )
-    assert process.stdout is not None
-    met = not word
-    for line in process.stdout:
-        if word and line.startswith(word):
-            met = True
-            break
-    seconds = time.perf_counter() - began
-    if word:
-        process.kill()
-    process.wait()
-    if not met or (not word and process.returncode):
-        raise SystemExit(f"{' '.join(command)} did not do what is measured")
-    return seconds, _spent() - before
+    subprocess.run(command, capture_output=True, check=True, env=ENVIRONMENT)
+    return time.perf_counter() - began, _spent() - before
 
 
 def by_library(command: Sequence[str]) -> list[tuple[str, float]]:
     """Return the seconds of importing by library, including its own modules."""
-    timed = [command[0], "-X", "importtime", *command[1:]]
-    done = subprocess.run(timed, capture_output=True, text=True, check=True, env=ENVIRONMENT)
+    counted = [command[0], "-X", "importtime", *command[1:]]
+    done = subprocess.run(counted, capture_output=True, text=True, check=True, env=ENVIRONMENT)
     spent: Counter[str] = Counter()
     for own, name in IMPORTED.findall(done.stderr):
         spent[name.partition(".")[0]] += int(own) / 1e6
@@ -76,20 +62,16 @@ def main() -> None:
         write_clip(clip, 12, 128, 96)
         options = ["--sound", "self", "--box", "32,16,64,64", "--heard-as", "fire"]
         soundini = [sys.executable, "-m", "soundini"]
+        edit = [*soundini, "edit", str(clip), *options, "-o", str(folder / "out.mp4")]
+        preview = [*soundini, "preview", str(clip), *options, "-o", str(folder / "strip.png")]
         cases = {
-            "`soundini --help`": ([*soundini, "--help"], ""),
-            "`soundini edit`, 12 frames, to the first step": (
-                [*soundini, "edit", str(clip), *options, "-o", str(folder / "out.mp4")],
-                "step 1",
-            ),
-            "`soundini preview` of one frame": (
-                [*soundini, "preview", str(clip), *options, "-o", str(folder / "strip.png")],
-                "",
-            ),
+            "`soundini --help`": [*soundini, "--help"],
+            "`soundini edit` of 12 small frames": edit,
+            "`soundini preview` of one frame": preview,
         }
-        for label, (command, word) in cases.items():
-            until(command, word)
-            seconds, processor = until(command, word)
+        for label, command in cases.items():
+            timed(command)
+            seconds, processor = timed(command)
             spent = ", ".join(f"{library} {s:.2f}" for library, s in by_library(command))
             rows.append(f"| {label} | {seconds:.1f} | {processor:.1f} | {spent} |")
             print(rows[-1], flush=True)

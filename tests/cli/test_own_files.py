@@ -8,7 +8,7 @@ import pytest
 
 import media_factory as make
 from soundini.config.presets import override
-from soundini.editing.preview import preview_requests
+from soundini.editing.preview import Overview
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
 
@@ -143,10 +143,13 @@ def lecture(tmp_path):
 
 
 def test_a_preview_reads_only_what_is_around_the_loudest_moment(lecture):
-    from soundini.editing.files import prepare_edit
+    from soundini.editing.files import prepare_edit, preparing_edit
+    from soundini.editing.inputs import Reading
+    from soundini.generators import finish
 
-    (part,) = preview_requests(lecture("sound.at=10s"), 1)
-    with closing(prepare_edit(part)) as edit:
+    request = lecture("sound.at=10s")
+    (excerpt,) = Overview.of(request).around_loudest(1)
+    with closing(finish(preparing_edit(request, reading=Reading(excerpt)))) as edit:
         assert len(edit.frames) < 50
         loudest = edit.frames[0] + int(edit.track.strength.argmax())
         assert loudest == pytest.approx(120, abs=1)
@@ -159,7 +162,7 @@ def test_the_videos_own_sound_drives_the_effect_wherever_the_other_one_starts(le
 
     def strengths(*settings):
         with closing(prepare_edit(lecture(*settings, driven_by="self"))) as edit:
-            return edit.track.strength.numpy()
+            return edit.track.strength
 
     still = strengths()
     assert still.argmax() == pytest.approx(40, abs=10)

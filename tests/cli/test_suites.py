@@ -108,7 +108,7 @@ def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, f
 
 
 def test_the_builtin_suite_is_always_the_same(tmp_path):
-    from soundini.sampling.methods import evaluations
+    from soundini.sampling.methods import METHODS
     from soundini.lab.builtin import make_builtin
     from soundini.lab.suite import load_suite
     from soundini.packs.debug import debug_pack
@@ -126,6 +126,7 @@ def test_the_builtin_suite_is_always_the_same(tmp_path):
         p: time for p, time in kept.items() if p != lost
     }
     pack = debug_pack()
-    steps = {name: evaluations(suite.recipe(name), pack) for name in suite.variants}
+    recipes = {name: suite.recipe(name) for name in suite.variants}
+    steps = {name: METHODS[one.method].evaluations(one, pack) for name, one in recipes.items()}
     assert len(set(steps.values())) == 1, "equal budgets"
     assert suite.recipe("soundini") == load_preset("fast").replace(sampling__steps=8)

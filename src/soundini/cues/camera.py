@@ -15,6 +15,7 @@ COMPARED_SIZE = (192, 108)
 """Width and height at which frames are compared."""
 GRID = (16, 18)
 """Columns and rows of the movements that are kept of each frame."""
+MIDDLE = slice(GRID[0] * GRID[1] // 2 - 1, GRID[0] * GRID[1] // 2 + 1)
 CONTRAST = 45.0
 """Deviation of the light in compared frames. It is made equal, so that a flash is no cut."""
 MAX_DIFFERENCE = 26
@@ -79,7 +80,8 @@ class CameraPath:
         else:
             shot = self.shots[-1]
             moves = shrink(self._flow, GRID) / COMPARED_SIZE * (shot.aspect, 1)
-            right, down = np.median(moves, (0, 1)).tolist()
+            middle = np.sort(moves.reshape(-1, 2), 0)[MIDDLE]  # much faster than np.median
+            right, down = middle.mean(0).tolist()
             shot.flows.append(moves.astype(np.float16))
             self.moved.append((self.moved[-1][0] + right, self.moved[-1][1] + down))
         if len(self.shots[-1].flows) % VIEW_STEP == 0:

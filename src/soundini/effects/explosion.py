@@ -161,11 +161,18 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     cloud = cv2.resize(cloud, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
     down = (CLOUD_BOTTOM - CLOUD_TOP) * size / len(cloud)
     right = 2 * CLOUD_SIDE * size / cloud.shape[1]
-    way = np.array(
-        [[right, 0, column - CLOUD_SIDE * size], [0, down, burst.row + CLOUD_TOP * size]]
+    corner = np.array([column - CLOUD_SIDE * size, burst.row + CLOUD_TOP * size])
+    left, top = np.maximum(corner - 1, 0).astype(int)
+    end = np.maximum(corner + np.array([right, down]) * cloud.shape[1::-1] + 2, 0).astype(int)
+    box = np.s_[top : end[1], left : end[0]]
+    picture = picture[box]
+    visible = visible[box]
+    if not picture.size:
+        return
+    way = np.column_stack(
+        [np.diag([right, down]), corner + np.array([right / 2 - left, down / 2 - top])]
     )
-    way[:, 2] += 0.5 * np.array([right, down])
-    cloud = cv2.warpAffine(cloud, way, scene.size[::-1])
+    cloud = cv2.warpAffine(cloud, way, picture.shape[1::-1])
     cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1)
     colors = scale(cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)
     np.add(scale(picture, 1 - cover * visible), colors, out=picture)

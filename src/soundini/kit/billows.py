@@ -158,17 +158,17 @@ def _fill_space(
     ]
     solid = np.full(shape, -1, np.float32)
     total, weights = np.full((2, *shape), 1e-4, np.float32)
-    for place, size, heat in zip(centres, sizes, heats, strict=True):
-        box = []
-        distances = []
-        for axis, at in zip(axes, place, strict=True):
-            box.append(slice(*np.searchsorted(axis, (at - 1.5 * size, at + 1.5 * size))))
-            distances.append(((axis[box[-1]] - at) / size) ** 2)
-        part = tuple(box)
-        down, right, back = distances
+    offsets = [
+        (axis - at[:, None]) / sizes[:, None] for axis, at in zip(axes, centres.T, strict=True)
+    ]
+    spans = [np.stack([(each < end).sum(1) for end in (-1.5, 1.5)], 1).tolist() for each in offsets]
+    squares = [each**2 for each in offsets]
+    for number, (size, heat) in enumerate(zip(sizes.tolist(), heats.tolist(), strict=True)):
+        part = tuple(slice(*span[number]) for span in spans)
+        down, right, back = (each[number, at] for each, at in zip(squares, part, strict=True))
         depth = np.sqrt(down[:, None, None] + right[:, None] + back)
         np.subtract(1, depth, out=depth)
-        depth *= np.minimum(1, size / np.float32(0.3))
+        depth *= min(1, size / 0.3)
         np.maximum(depth, solid[part], out=solid[part])
         depth += np.float32(0.5)
         np.maximum(depth, 0, out=depth)

@@ -14,6 +14,9 @@ from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
 
+UNSEEN = 1e-3  # light that changes no grey level
+SPARSE = 0.03  # fraction of lit pixels below which it is faster to pick them
+
 
 class Canvas:
     """The picture while an effect is drawn into it. Each call goes on top of those before it.
@@ -46,7 +49,7 @@ class Canvas:
         if picture.shape != self._picture.shape:
             raise ValueError(f"the picture must be {self._picture.shape}, not {picture.shape}")
         self._air = None
-        self._picture = picture.astype(np.float32, copy=False)
+        self._picture = np.ascontiguousarray(picture, np.float32)
 
     @cached_property
     def sky(self) -> np.ndarray:
@@ -90,7 +93,15 @@ class Canvas:
             amount: replaces the canvas's.
         """
         strength = self.amount if amount is None else amount
-        screen(self.picture, tint(self._field(light, row), strength * rgb(color)))
+        color = strength * rgb(color)
+        field = self._field(light, row)
+        lit = field > UNSEEN
+        if np.count_nonzero(lit) > SPARSE * lit.size:
+            screen(self.picture, tint(field, color))
+            return
+        pixels = np.flatnonzero(lit)
+        colors = self.picture.reshape(-1, 3)
+        colors[pixels] += np.clip(field.take(pixels)[:, None] * color, 0, 1) * (1 - colors[pixels])
 
     def grade(self, *, gain: RGB = "white", saturation: float = 1.0, contrast: float = 1.0) -> None:
         """Change the daylight. Lamps and fires in a dark scene keep their light.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
@@ -106,18 +107,23 @@ def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
         flame = flame * flame
         flame *= flame
         total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    heat = np.sqrt(np.sqrt(total, out=total), out=total)
-    np.minimum(heat, 1, out=heat)
+    left, top, wide, high = cv2.boundingRect((total > 0).view(np.uint8))
+    if not wide:
+        return total
+    reach = math.ceil(BEND * unit) + 1
+    box = np.s_[
+        max(0, top - reach) : top + high + reach, max(0, left - reach) : left + wide + reach
+    ]
+    heat = np.minimum(np.sqrt(np.sqrt(total[box])), 1)
 
     def bend(name: str) -> np.ndarray:
         noise = scene.noise(name, 26 * unit, speed=0.7, period=0.7)
-        return scene.enlarged(BEND * unit * (noise - 0.5))
+        return scene.enlarged(BEND * unit * (noise - 0.5))[box]
 
-    rows = bend("drawn out")
-    rows += np.arange(height, dtype=np.float32)[:, None]
-    columns = bend("bent")
-    columns += np.arange(width, dtype=np.float32)
-    return read(heat, rows, columns)
+    rows = bend("drawn out") + np.arange(len(heat), dtype=np.float32)[:, None]
+    columns = bend("bent") + np.arange(heat.shape[1], dtype=np.float32)
+    total[box] = read(heat, rows, columns)
+    return total
 
 
 def draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:

@@ -220,6 +220,8 @@ def debris(scene: Scene, row: float, column: float, size: float, count: int) -> 
     starts = points(max(age - 0.05, 0))
     glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
     glowing *= ends[:, 1] < row + 0.3 * size * random[:, 2]  # until it lands
+    if not (glowing >= 1).any():
+        return np.zeros(scene.size, np.float32)
     field = np.zeros(scene.size, np.uint8)
     for number in np.flatnonzero(glowing >= 1):
         start, end = np.round(8 * np.array([starts[number], ends[number]])).astype(int).tolist()

@@ -56,12 +56,13 @@ def draw_wood(
     angle = np.pi * (random[:, 1] - 0.5) * LOG_TILT
     column = foot[1] + HEAP_WIDTH * wide * (random[:, 2] - 0.5)
     row = foot[0] + HEAP_HEIGHT * high * (random[:, 3] - 0.3)
-    top = max(0, int((row - long).min()))
-    part = slice(top, max(top, int((row + long).max()) + 1))
+    top, left = (max(0, int((at - long).min())) for at in (row, column))
+    bottom, right = (max(0, int((at + long).max()) + 1) for at in (row, column))
+    part = np.s_[top:bottom, left:right]
     shape = picture[part].shape[:2]
-    if not shape[0]:
+    if not all(shape):
         return
-    middle = np.stack([column, row - top], 1)
+    middle = np.stack([column - left, row - top], 1)
     way = 0.5 * long[:, None] * np.stack([np.cos(angle), np.sin(angle)], 1)
     cover = np.zeros(shape, np.uint8)
     logs = np.zeros((*shape, 3), np.uint8)
@@ -114,10 +115,10 @@ class Stone:
         corner = size / 2 - reach
         way = np.array([[size, 0, self.column + corner - left], [0, size, self.row + corner - top]])
         stone = cv2.warpAffine(source, way, behind.shape[1::-1])
-        stone = cv2.copyTo(stone, (depth[part] <= self.row).view(np.uint8))
         stone = cv2.multiply(stone, (*light.tolist(), 1), scale=opacity)
-        shown = scale(behind, 1 - cv2.extractChannel(stone, 3))
-        behind[:] = cv2.add(shown, cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB), shown)
+        shown = scale(behind, 1 - stone[..., 3])
+        shown += cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB)
+        cv2.copyTo(shown, (depth[part] <= self.row).view(np.uint8), behind)
 
 
 def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:

@@ -69,6 +69,9 @@ EVIDENCE = (-6.0, 2.5)
 
 FIT_ROUNDS = 3
 
+ABSENT = 0.01
+"""Largest share of a part that the frame does not show at all."""
+
 LEAST_SHARE = 0.1
 """Share of a part below which its edges are not fitted by colour."""
 
@@ -189,6 +192,8 @@ class Layers:
         This is done by colour, and then by a guided filter. In the fast guided filter (He and Sun, arXiv 1505.00996), a part is
         locally a linear function of the luminance.
         """
+        if coarse.max() < ABSENT:
+            return np.zeros(self.picture.shape[:2], np.float32)
         guide = self._guide
         part = cv2.resize(coarse, guide.small.shape[::-1])
         box = _surroundings(part)

@@ -8,18 +8,7 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit import (
-    Canvas,
-    Color,
-    Factor,
-    Scene,
-    Settings,
-    Size,
-    blend,
-    effect,
-    lerp,
-    recolor,
-)
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, blend, effect, lerp, recolor
 from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, draw_billows
 from soundini.kit.flames import FIRE
 from soundini.kit.particles import debris

@@ -3,16 +3,7 @@
 from __future__ import annotations
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit import (
-    Canvas,
-    Factor,
-    Particles,
-    Scene,
-    Settings,
-    Size,
-    Wind,
-    effect,
-)
+from soundini.kit import Canvas, Factor, Particles, Scene, Settings, Size, Wind, effect
 
 AIR = (0.95, 1.0, 1.04)
 DROPS = (

@@ -3,18 +3,7 @@
 from __future__ import annotations
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit import (
-    Canvas,
-    Color,
-    Factor,
-    Particles,
-    Scene,
-    Settings,
-    Size,
-    Wind,
-    effect,
-    rgb,
-)
+from soundini.kit import Canvas, Color, Factor, Particles, Scene, Settings, Size, Wind, effect, rgb
 from soundini.kit.volumes import steady
 
 AIR = (0.97, 1.0, 1.03)

@@ -76,7 +76,7 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> None:
     height = scene.size[0]
     bottom, top, surface, shafts, floating = recolor(np.array(PALETTE), WATER, settings.color)
     passing = recolor(np.exp(np.negative(ABSORPTION)), WATER, settings.color)
-    sky = _open_sky(scene)
+    sky = canvas.sky
     way = distance_of(scene, FAR)
     way += sky * (FAR - way)
     way *= amount**2
@@ -102,16 +102,6 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> None:
     shine += tint(_floating(scene), light * floating)
     screen(drawn, shine)
     canvas.opacity = min(1.0, 6 * amount)
-
-
-def _open_sky(scene: Scene) -> np.ndarray:
-    """Return the sky without things that have much less blue than the sky, such as trees that were taken for it."""
-    if float(scene.coarse_parts("sky").max()) < 0.01:
-        return np.zeros(scene.size, np.float32)
-    sky = scene.layers.sky
-    blue = cv2.extractChannel(scene.picture, 2)
-    usual = float((blue * sky).sum()) / max(float(sky.sum()), 1)
-    return sky * smoothstep(blue, 0.6 * max(usual, 0.05), 0.85 * max(usual, 0.05))
 
 
 def _surface(scene: Scene, count: int) -> np.ndarray:

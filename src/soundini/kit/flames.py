@@ -11,11 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.particles import dots
-from soundini.kit.pixels import (
-    blend,
-    read,
-    smoothstep,
-)
+from soundini.kit.pixels import blend, read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.parsing.resize import shrink

@@ -5,15 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    LUMA,
-    blend,
-    blur,
-    grey,
-    scale,
-    smoothstep,
-    tint,
-)
+from soundini.kit.pixels import LUMA, blend, blur, grey, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import LIVING, PARTS
 

@@ -4,19 +4,18 @@ from __future__ import annotations
 
 from copy import copy
 
+import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    blur,
-    lerp,
-    smoothstep,
-)
+from soundini.kit.pixels import blur, lerp, smoothstep
 from soundini.kit.scene import Scene
+from soundini.parsing.layers import FOREGROUND
 from soundini.parsing.resize import shrink
 
 FOCAL_LENGTH = 1.5  # picture heights
 MAX_TURN = 0.3  # distance that the vanishing point can have from the middle, picture widths
 FARTHEST = 0.02  # nearness at the horizon, and of everything above it
+RESOLVED = 0.25  # nearness down to which noise on the ground is in true perspective
 
 
 def nearness(scene: Scene) -> np.ndarray:
@@ -25,8 +24,11 @@ def nearness(scene: Scene) -> np.ndarray:
     The horizon is at the height of the camera, which is above the row where the ground comes into sight.
     """
     height = scene.size[0]
-    horizon = vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
-    return nearness_below(horizon * height, height)
+    if scene.has_layout:
+        horizon = scene.layout.horizon + scene.moment.camera[1] / height
+    else:  # where the ground would begin without gaps; unlike its first row, that hardly changes between frames
+        horizon = 1 - scene.coverage("ground", "water", *FOREGROUND)
+    return nearness_below(vanishing_row(horizon) * height, height)
 
 
 def vanishing_row(horizon: float) -> float:
@@ -60,12 +62,14 @@ class Plane:
         advanced: how far it has come forwards. ``away`` includes it.
     """
 
-    def __init__(self, scene: Scene, near: np.ndarray, step: int = 1) -> None:
+    def __init__(self, scene: Scene, near: np.ndarray, step: float = 1) -> None:
         height, width = scene.size
         camera = scene.moment.camera[0]
         # A camera that turns moves near and far things alike.
         turned = vanishing_shift(camera, width)
-        right, forwards = (0.0, 0.0) if scene.has_region else scene.layout.drift
+        right, forwards = (
+            scene.layout.drift if scene.has_layout and not scene.has_region else (0, 0)
+        )
         self.near = near
         self.step = step
         self.slid = camera - turned - right * height
@@ -126,20 +130,21 @@ def distance_of(scene: Scene, farthest: float) -> np.ndarray:
     return distance
 
 
-def ground_plane(scene: Scene, spacing: float = 2.5) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Place a coarse grid of the ground on a level plane, as coordinates for :meth:`Scene.noise`.
+def ground_noise(
+    scene: Scene, name: str, cell: tuple[float, float], spacing: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return noise that lies on the ground, on a :meth:`Scene.grid`, and the nearness of each of its rows.
 
-    The plane ends where the ground would if it had no gaps. Unlike the ground's first row, that hardly changes between frames.
-
-    Shape:
-        how far away each place is, how far aside, and how far away without the camera's movement, 1 at the lowest row.
+    Args:
+        cell: away from the camera and to the right, in picture heights at the lowest row.
     """
-    rows, columns = scene.grid(spacing)
-    height, width = scene.size
-    parts = ("ground", "water", "person", "animal", "vehicle")
-    covers = scene.coverage(*parts)
-    horizon = height * (1 - min(0.95, max(0.2, covers)))
-    near = (rows - horizon) / (height - horizon)
-    away = np.where(near > 0.25, 1 / np.maximum(near, 0.25), 4 + 16 * (0.25 - near))
-    right, down = scene.moment.camera
-    return away + down, (columns - width / 2 - right) / height * away + right, away
+    height = scene.size[0]
+    width, count = scene.grid_size(spacing)
+    near = cv2.resize(nearness(scene)[:, None], (1, count))[:, 0]
+    # Far away the cells stop shrinking, or they would be finer than the grid.
+    near = np.where(near > RESOLVED, near, RESOLVED**2 / (2 * RESOLVED - near.clip(0, RESOLVED)))
+    plane = Plane(scene, near, scene.size[1] / width)
+    away, across = np.broadcast_arrays(plane.away[:, None], plane.across[:, :width])
+    right, down = scene.moment.camera  # the noise follows the camera, as the plane does already
+    noise = scene.noise(name, (cell[0] * height, cell[1] * height), (away + down, across + right))
+    return noise, near[:, None]

@@ -6,11 +6,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.ground import Plane, nearness
-from soundini.kit.pixels import (
-    blur,
-    read,
-    smoothstep,
-)
+from soundini.kit.pixels import blur, read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.waves import TILE, caustics, project_tile
 

@@ -10,10 +10,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    BLUR_REACH,
-    blur,
-)
+from soundini.kit.pixels import BLUR_REACH, blur
 from soundini.kit.scene import Draws, Scene
 
 TILE_UNITS = 640  # after which falling particles repeat

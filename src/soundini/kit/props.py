@@ -9,12 +9,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    blur,
-    scale,
-    smoothstep,
-    tint,
-)
+from soundini.kit.pixels import blur, scale, smoothstep, tint
 from soundini.kit.scene import Draws, Scene, lattice, read_lattice
 from soundini.parsing.layers import LIVING
 

@@ -126,6 +126,11 @@ class Scene(Generic[SettingsT]):
         """What stays the same through the shot: its horizon, and how much sky, ground and water it shows."""
         return self.shot_layout or self._still.layout
 
+    @property
+    def has_layout(self) -> bool:
+        """Whether the effect declares that it needs :attr:`layout`."""
+        return self.effect is not None and "layout" in self.effect.needs
+
     @cached_property
     def sites(self) -> Any:
         """What the effect's ``place`` chose for this frame."""

@@ -7,17 +7,8 @@ import numpy as np
 
 from soundini.kit import particles
 from soundini.kit.camera import warp
-from soundini.kit.ground import (
-    ground_plane,
-)
-from soundini.kit.pixels import (
-    blur,
-    grey,
-    mirrored_rows,
-    scale,
-    smoothstep,
-    tint,
-)
+from soundini.kit.ground import ground_noise
+from soundini.kit.pixels import blur, grey, mirrored_rows, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import FOREGROUND, PARTS
 from soundini.parsing.resize import shrink
@@ -45,10 +36,10 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
     if float(smooth.max()) < 0.05 and not rings:
         picture[:] = scale(picture, scene.enlarged(1 - amount * WET_DARK * level))
         return
-    rows, columns, _ = ground_plane(scene, 5)
-    puddles = cv2.resize(scene.noise("puddles", (0.5, 0.55), (rows, columns)), size)
+    puddles, near = ground_noise(scene, "puddles", (0.75, 0.55), 5)
+    puddles = cv2.resize(puddles, size)
     puddle = smooth * smoothstep(puddles + 0.12 * amount, 0.48, 0.72)
-    far = 1 - cv2.resize(scene.layers.nearness, (1, size[1]), interpolation=cv2.INTER_AREA)
+    far = 1 - cv2.resize(near, (1, size[1]))
     gloss = smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle
     gloss = ground * scene.enlarged(np.minimum(amount * gloss, 1))
     puddle = ground * scene.enlarged(puddle)
@@ -111,8 +102,7 @@ def settled(
     light = grey(scene.picture)
     fine = blur(light, 0.8 * unit) - scene.enlarged(blur(scene.coarse(light), 0.6 * unit))
     ground = np.clip(scene.ground - _water(scene), 0, 1)
-    rows, columns, away = ground_plane(scene)
-    mounds = scene.noise("mounds", (0.35, 0.4), (rows, columns))
+    mounds, near = ground_noise(scene, "mounds", (0.525, 0.4), 2.5)
     growing = layers.shares[[PARTS.index("plants"), PARTS.index("mountain")]].sum(0)
     solid = 1 - sky
     solid -= scene.ground
@@ -135,10 +125,10 @@ def settled(
     up = max(1, round(2.5 * unit))
     ledges = amount * solid[up:] * (1 - solid[:-up])
     np.maximum(cover[up:], ledges, out=cover[up:])
-    relief = cv2.Sobel(mounds, cv2.CV_32F, 1, 0, ksize=3) / away
+    relief = cv2.Sobel(mounds, cv2.CV_32F, 1, 0, ksize=3) * near
     usual = max(0.05, float((base * ground).sum() + 4) / float(ground.sum() + 10))
     shine = 0.4 * np.clip(base / usual, 0.2, 1.8)
-    shine += scene.enlarged(0.32 + 0.8 * relief.astype(np.float32))
+    shine += scene.enlarged(0.32 + 0.8 * relief)
     shine += 0.6 * fine
     np.clip(shine, 0, 1.12, out=shine)
     shine *= cover

@@ -5,12 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    blur,
-    scale,
-    smoothstep,
-    tint,
-)
+from soundini.kit.ground import nearness
+from soundini.kit.pixels import blur, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
@@ -80,7 +76,7 @@ def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarr
     np.clip(air, 0, 1, out=air)
     air *= scene.enlarged(0.35 + 0.4 * mountain)
     air += sky
-    air += (1 - layers.nearness) ** 2 * layers.ground
+    air += (1 - nearness(scene)[:, None]) ** 2 * layers.ground
     air *= clear
     if gusts:
         drifts = scene.noise(

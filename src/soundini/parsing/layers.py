@@ -145,13 +145,6 @@ class Layers:
             return scale * float(sky_rows[-1] + 1)
         return DEFAULT_HORIZON * len(self.picture)
 
-    @cached_property
-    def nearness(self) -> np.ndarray:
-        """Nearness of the ground, ``[H, 1]``, from 0 at the horizon to 1."""
-        height = len(self.picture)
-        rows = np.arange(height, dtype=np.float32) - np.float32(self.horizon)
-        return np.clip(rows / max(height - self.horizon, 1), 0, 1).astype(np.float32)[:, None]
-
     @property
     def step(self) -> int:
         """Step between the columns of :attr:`foreground`."""

@@ -88,7 +88,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     dust *= 0.3 + scene.noise("dust", 45 * scene.unit)
     if strength * float(dust.max()) > 0.004:
         dusty = 0.15 + 0.55 * float(scene.picture.mean()) + 0.3 * burns * color
-        canvas.paint(np.clip(dust, 0, 0.85 / strength), dusty, row=row)
+        canvas.paint(np.minimum(dust, 0.85 / strength), dusty, row=row)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     canvas.light(
         debris(scene, burst.row, burst.column, burst.size, count), color, row=row, amount=1

@@ -179,7 +179,7 @@ def _light_scene(
     factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
     canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
     thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke = scene.enlarged(np.minimum(thickest * region * rising_smoke(scene, heat), 1))
+    smoke = scene.enlarged(thickest * region * rising_smoke(scene, heat))
     smoke *= 1 - 0.8 * scene.layers.of(*LIVING)
     canvas.paint(smoke, 0.06 + 0.2 * mean + tint(0.5 * light, color))
     canvas.light(0.22 * light + MIRRORED * _on_water(scene, flames, heat), color, amount=1)

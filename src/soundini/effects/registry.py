@@ -89,7 +89,15 @@ def _plugins() -> tuple[dict[str, Effect], dict[str, Message]]:
     """Load the plug-ins, and return those that work and the reasons of those that do not."""
     working: dict[str, Effect] = {}
     broken: dict[str, Message] = {}
-    for entry in sorted(entry_points(group=ENTRY_POINTS), key=lambda e: (e.name, e.value)):
+    try:
+        entries = entry_points(group=ENTRY_POINTS)
+    except (OSError, TypeError, ValueError) as error:
+        why = Message(
+            "no plug-in can be loaded, because an installed package has damaged entry points ({why})",
+            {"why": message_of(error)},
+        )
+        return {}, {ENTRY_POINTS: why}
+    for entry in sorted(entries, key=lambda e: (e.name, e.value)):
         loaded = _load(entry)
         if isinstance(loaded, Message):
             broken[entry.name] = loaded

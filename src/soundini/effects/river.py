@@ -309,7 +309,10 @@ def _shaded(
     down, _, white, pattern = cv2.split(surface)
     near = np.linspace(0, 1, len(depth), dtype=np.float32)[:, None]
     murk = 1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)
-    deep = tint(1 + 0.3 * down, water.sunlight(light) * recolor(DEEP, WATER, scene.settings.color))
+    deep = tint(
+        1 + 0.3 * down,
+        water.sunlight(light) * recolor(DEEP, WATER, scene.settings.color, glows=False),
+    )
     look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
     mirrored = water.reflection(scene, cover, surface[..., :2], light)
     mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))

@@ -82,7 +82,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         return
     light = water.daylight(scene)
     color = scene.settings.color
-    deep = light * recolor(DEEP, WATER, color)
+    deep = light * recolor(DEEP, WATER, color, glows=False)
     if basin.own:
         still = FLOOD * height * water.own_water(scene, basin)
         own = blur(scene.coarse(scene.picture), 1)
@@ -222,7 +222,7 @@ def _shaded(
     else:
         look = scale(deep, 1 - thin)
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
-    look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color))
+    look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
     look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
     mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
     look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)

@@ -71,7 +71,7 @@ class Canvas:
             row: the row of the ground on which it stands. People, animals and vehicles that are nearer hide it: with 0 all of
                 them, with None none.
         """
-        alpha = self._field(self.amount * alpha, row)
+        alpha = self._field(self.amount * np.clip(alpha, 0, 1), row)
         color = rgb(color)
         if color.ndim == 1:
             self.air(color).cover(alpha, 1.0)

@@ -44,10 +44,13 @@ def rgb(color: RGB) -> np.ndarray:
     return np.asarray(color, np.float32)
 
 
-def recolor(palette: RGB, natural: str, chosen: str) -> np.ndarray:
+def recolor(palette: RGB, natural: str, chosen: str, *, glows: bool = True) -> np.ndarray:
     """Turn colours ``[..., 3]`` that surround a natural colour into ones that surround a chosen one.
 
     Their hues mirror on the way to the opposite hue, so that flames from red to yellow become flames from blue to cyan.
+
+    Args:
+        glows: whether they keep their brightness, as light does. Otherwise a darker colour darkens them.
     """
     colors = rgb(palette)
     if chosen == natural:
@@ -57,5 +60,6 @@ def recolor(palette: RGB, natural: str, chosen: str) -> np.ndarray:
     old, new, moved = hsv[0], hsv[1], hsv[2:]
     offset = (moved[:, 0] - old[0] + 180) % 360 - 180
     moved[:, 0] = (new[0] + offset * np.cos(np.radians(new[0] - old[0]))) % 360
-    moved[:, 1:] = np.minimum(moved[:, 1:] * new[1:] / np.maximum(old[1:], 0.01), 1)
+    scaled = slice(1, 2 if glows else 3)
+    moved[:, scaled] = np.minimum(moved[:, scaled] * new[scaled] / np.maximum(old[scaled], 0.01), 1)
     return cv2.cvtColor(moved[None], cv2.COLOR_HSV2RGB).reshape(colors.shape)

@@ -42,12 +42,15 @@ def check_output(path: str | Path, inputs: Iterable[str | Path] = ()) -> Path:
     if path.suffix.lower() != ".mp4":
         raise MediaError("{file}: the output must end in .mp4; choose such a name", file=path)
     check_target(path, inputs)
-    folder = path.parent
-    if not folder.is_dir():
-        raise MediaError("{folder}: no such folder; create it first", folder=folder)
-    with PartialFile(path):  # mode bits do not prove that a file can be created
-        pass
+    check_writable(path)
     return path
+
+
+def check_writable(path: Path) -> None:
+    """Create a file next to a path and remove it again, because mode bits do not prove that this works."""
+    if not path.parent.is_dir():
+        raise MediaError("{folder}: no such folder; create it first", folder=path.parent)
+    PartialFile(path).discard()
 
 
 def check_target(path: Path, inputs: Iterable[str | Path] = ()) -> None:
@@ -134,7 +137,6 @@ class PartialFile:
             raise write_error(self.path, error) from None
 
     def discard(self) -> None:
-        """Remove the partial file if it still exists."""
         with contextlib.suppress(PermissionError):  # on Windows, if a program still has it open
             self.partial.unlink(missing_ok=True)
 
@@ -177,11 +179,7 @@ def write_durably(path: Path, data: bytes) -> None:
 
 
 def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
-    """Write bytes, or text as UTF-8, to a file in one step.
-
-    Args:
-        token: see :class:`PartialFile`.
-    """
+    """Write bytes, or text as UTF-8, atomically. For ``token``, see :class:`PartialFile`."""
     with PartialFile(path, token) as file:
         try:
             file.partial.write_bytes(data.encode() if isinstance(data, str) else data)
@@ -190,8 +188,14 @@ def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
         file.commit()
 
 
+def make_folder_of(path: Path) -> None:
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise write_error(path, error) from None
+
+
 def partial_path(path: Path, token: str) -> Path:
-    """Return the hidden name of a file that is being written."""
     return path.with_name(f".{path.stem}.{token}.part{path.suffix}")
 
 

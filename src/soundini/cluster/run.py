@@ -21,7 +21,7 @@ from soundini.batch.place import Place, RemotePlace, refuse_links
 from soundini.batch.run import LocalBatch, RowEvent, attempt, check_row, job_of
 from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.pool import Pool
-from soundini.editing.files import ModelCache
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.generators import finish
@@ -98,9 +98,8 @@ class Worker:
         root: the batch's root on the machine that started it.
         url: address of the root; empty for a path that all machines share.
         jobs: folder of the jobs on the shared path, or None if each machine has its own.
-        threads: number of threads to compute with.
         version: the version of soundini on the machine that started the batch.
-        uses_gpu: whether Ray reserved a GPU, or a share of one, for this worker.
+        uses_gpu: whether Ray reserved a GPU, or a fraction of one, for this worker.
     """
 
     def __init__(

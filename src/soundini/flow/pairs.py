@@ -52,7 +52,6 @@ class FlowPairs:
     def to(
         self, device: torch.device | str | None = None, dtype: torch.dtype | None = None
     ) -> "FlowPairs":
-        """Copy the pairs to another device or dtype."""
         return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
 
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
@@ -159,7 +158,7 @@ def carry_between(
     used.
 
     f_k is estimated directly between frame i and the keyframe. Chaining the flows of neighbours accumulates errors and was less
-    accurate at every distance from 2 to 8 frames (docs/bench.md).
+    accurate at every distance from 2 to 8 frames.
 
     Args:
         known: values at the keyframes.
@@ -185,9 +184,9 @@ def carry_between(
             weight = torch.zeros_like(cover[:1])
             for keyframe, path, visible, closeness in paths:
                 side = slice(keyframe, keyframe + 1)
-                share = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
-                total += share * warp(known[side], path)
-                weight += share
+                contribution = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
+                total += contribution * warp(known[side], path)
+                weight += contribution
             out[i] = (total / weight)[0]
     return out
 
@@ -198,7 +197,6 @@ def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) ->
     Small errors of the flow do not show in them, so this can do without the flows that :func:`carry_between` estimates.
 
     Args:
-        known: values at the keyframes.
         keyframes: indices of the keyframes, ascending from 0.
         pairs: flow between all neighbouring frames.
 
@@ -219,7 +217,7 @@ def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) ->
 
 
 def _next(value: Tensor, flow: Tensor, visible: Tensor) -> Tensor:
-    """Move values to a neighbouring frame. Where their place was hidden, they stay."""
+    """Move values to a neighbouring frame. Where they were occluded, they stay."""
     return torch.lerp(value, warp(value, flow[None]), visible)
 
 
@@ -270,7 +268,7 @@ def warp_error(
 
 
 def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
-    """Compute the share of pixels that :func:`warp_error` uses, ``[T-1]``."""
+    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
     weight_fwd, weight_bwd = _weights(pairs, mask)
     if mask is None:
         return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2

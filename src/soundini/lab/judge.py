@@ -13,7 +13,7 @@ from torch import Tensor, nn
 
 from soundini.errors import ConfigError, ModelError
 from soundini.lab.data import CLASSES
-from soundini.lab.features import region_crops
+from soundini.lab.features import region_crops, resize_square
 from soundini.state_files import first_line, read_state
 
 MODEL = "google/siglip-base-patch16-224"
@@ -65,7 +65,7 @@ class Judge(nn.Module):
         network: image tower, ``[B, 3, 224, 224]`` in [-1, 1] -> ``[B, D]``.
         sentences: embedding of each class, ``[classes, D]``, of unit length.
         scale: factor from cosines to logits.
-        name: name of the model, which is stored with figures.
+        name: name of the model, which is stored with metrics.
     """
 
     classes = CLASSES
@@ -82,14 +82,7 @@ class Judge(nn.Module):
 
     @classmethod
     def from_pretrained(cls, *, download: bool = True) -> Judge:
-        """Load the public model.
-
-        Args:
-            download: download the model if necessary. Otherwise only use an earlier download.
-
-        Raises:
-            ModelError: the model is not available.
-        """
+        """Load the public model. Without ``download``, raise a ``ModelError`` unless it was downloaded earlier."""
         from huggingface_hub import hf_hub_download
 
         try:
@@ -113,16 +106,8 @@ class Judge(nn.Module):
 
     @torch.no_grad()
     def likeness(self, pictures: Tensor) -> Tensor:
-        """Compare pictures of any size with each class.
-
-        Shape:
-            ``pictures``: ``[T, 3, H, W]`` in [-1, 1]; returns cosines ``[T, classes]``.
-        """
-        size = (_SIDE, _SIDE)
-        if pictures.shape[-2:] != size:
-            pictures = F.interpolate(
-                pictures, size, mode="bicubic", align_corners=False, antialias=True
-            ).clamp(-1, 1)
+        """Compute cosines ``[T, classes]`` of pictures ``[T, 3, H, W]`` in [-1, 1], of any size."""
+        pictures = resize_square(pictures, _SIDE)
         embeds = torch.cat([self.network(part) for part in pictures.split(_BATCH_SIZE)])
         return F.normalize(embeds, dim=-1) @ self.sentences.T
 

@@ -6,9 +6,10 @@ import math
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import asdict, dataclass, field
+from functools import cache
 from itertools import islice, pairwise
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 import torch
@@ -17,24 +18,27 @@ from pydantic import TypeAdapter
 from torch import Tensor
 
 from soundini.compute import pick_device
-from soundini.editing.edit import FileEdit, reading_edit
-from soundini.editing.figures import WarpSums, rank_correlation, warp_sums
-from soundini.editing.window import text_space
+from soundini.editing.edit import FileEdit
+from soundini.editing.inputs import reading_edit
+from soundini.editing.metrics import rank_correlation
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.flow.pairs import estimate_pairs
 from soundini.generators import finish
-from soundini.joint.listening import mean_names
 from soundini.joint.protocol import EmbedsText
 from soundini.lab.data import CLASSES
 from soundini.lab.features import PooledFeatures, region_crops
 from soundini.lab.judge import SENTENCES, Judge, class_columns
 from soundini.lab.metrics import FidelityMeter, MotionMeter, peak_alignment
 from soundini.media.video import Video
+from soundini.packs.files import Pack
 from soundini.packs.loading import load_encoders
-from soundini.packs.pack import Encoders, ModelPack
+from soundini.packs.pack import Encoders
 from soundini.perceptual.distances import load_perceptual
 from soundini.request.edit import EditRequest
+from soundini.sampling.coherence import warp_sums
+from soundini.sampling.store import WarpSums
+from soundini.sampling.targets import embed_track
 
 _CHUNK_FRAMES = 8
 """Frames that are in memory at a time, in addition to the last one before them."""
@@ -170,20 +174,20 @@ def measure_edit(
         class_columns(sound)  # raises an error if a class is unknown
     compute = request.recipe.compute
 
-    def load() -> ModelPack:
+    @cache
+    def load() -> Encoders:
         """Load the models except for their prior."""
-        loaded = encoders or load_encoders(
+        return encoders or load_encoders(
             request.models,
             device=pick_device(compute.device),
             flow=compute.flow,
             sound_encoder=request.recipe.joint.sound_encoder,
         )
-        return cast("ModelPack", loaded)
 
     with closing(finish(reading_edit(request, load))) as edit:
-        track = edit.each[number].track
+        track = edit.passes[number].track
         if sound is None:
-            names = mean_names(edit.pack.joint, track.meant[track.strength > 0])
+            names = track.mean_meant
             if not names and number == 0:
                 raise ConfigError(
                     "the models {name} cannot name sounds; set the class with {option}",
@@ -195,7 +199,7 @@ def measure_edit(
                 class_columns(sound)  # raises an error if a class is unknown
             elif sound not in CLASSES:
                 sound = ""
-        meter = _Meter(edit.pack, track.meant, judge if sound else None, sound)
+        meter = _Meter(load(), embed_track(track, load().joint), judge if sound else None, sound)
         yield from _compare(edit, number, edited, meter)
         yield meter.figures(track.strength)
 
@@ -215,7 +219,7 @@ def _compare(
             )
         edited_frames = (f.rgb for f in after.frames())
         source_frames = (f.rgb for f in before.frames(edit.frames[0], edit.frames[-1] + 1))
-        masks = zip(*(single.masks for single in edit.each), strict=True)
+        masks = zip(*(iter(spool) for spool in edit.spools), strict=True)
         frames = zip(source_frames, edited_frames, masks, strict=False)
         previous: list[tuple[np.ndarray, np.ndarray, tuple[np.ndarray, ...]]] = []
         done = 0
@@ -342,7 +346,7 @@ class _Meter:
             visible = pairs.visible_fwd[one] * region[one]
             self._motion.add(pairs.flow_fwd[one] / side, flow(before, after) / side, visible)
 
-    def figures(self, strength: Tensor) -> EditMeasures:
+    def figures(self, strength: np.ndarray) -> EditMeasures:
         """Summarise the figures.
 
         Args:
@@ -383,10 +387,10 @@ class _Meter:
         ]
 
 
-def find_clip(encoders: Encoders) -> EmbedsText | None:
+def find_clip(encoders: Pack) -> EmbedsText | None:
     """Return the CLIP of the models, or the installed one, or None."""
     try:
-        return text_space(encoders)
+        return encoders.text_space
     except SoundiniError:
         return None
 

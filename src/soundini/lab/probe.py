@@ -17,22 +17,17 @@ _TEMPERATURES = torch.logspace(-0.7, 0.7, 57)
 
 @dataclass(frozen=True, eq=False)
 class Probe:
-    """A linear classifier.
-
-    Shape:
-        ``weight``: ``[classes, features]``; ``bias``: ``[classes]``.
-    """
+    """A linear classifier, with weights ``[classes, features]`` and biases ``[classes]``."""
 
     weight: Tensor
     bias: Tensor
 
     def logits(self, features: Tensor) -> Tensor:
-        """Compute the logits: ``[N, features]`` -> ``[N, classes]``."""
         return features @ self.weight.T + self.bias
 
 
 def fit_probe(
-    features: Tensor, targets: Tensor, share: Tensor, l2: float, *, standardise: bool = True
+    features: Tensor, targets: Tensor, weights: Tensor, l2: float, *, standardise: bool = True
 ) -> Probe:
     """Fit a linear classifier by L-BFGS.
 
@@ -40,7 +35,7 @@ def fit_probe(
 
     Args:
         targets: distributions over the classes, ``[N, classes]``.
-        share: weight of each example, with a mean of 1, see :func:`example_weights`.
+        weights: weight of each example, with a mean of 1, see :func:`example_weights`.
         standardise: standardise the features for the fit. The returned probe takes raw features in any case.
     """
     mean = features.mean(0)
@@ -58,7 +53,7 @@ def fit_probe(
 
     def closure() -> Tensor:
         optimizer.zero_grad()
-        loss = _cross_entropy(x @ weight.T + bias, targets, share)
+        loss = _cross_entropy(x @ weight.T + bias, targets, weights)
         loss = loss + 0.5 * l2 * weight.square().sum()
         loss.backward()
         return loss
@@ -69,18 +64,12 @@ def fit_probe(
 
 
 def fit_temperature(logits: Tensor, targets: Tensor, importance: Tensor) -> tuple[float, float]:
-    """Fit the temperature T of softmax(logits / T).
+    """Fit T of softmax(logits / T) (Guo et al. 2017, arXiv 1706.04599), and return it with its loss in nats.
 
-    See Guo et al. 2017, arXiv 1706.04599.
-
-    Args:
-        importance: weight of each class.
-
-    Returns:
-        The temperature, and its loss in nats.
+    ``importance`` is the weight of each class.
     """
-    share = example_weights(targets, importance)
-    losses = torch.stack([_cross_entropy(logits / t, targets, share) for t in _TEMPERATURES])
+    weights = example_weights(targets, importance)
+    losses = torch.stack([_cross_entropy(logits / t, targets, weights) for t in _TEMPERATURES])
     best = int(losses.argmin())
     return float(_TEMPERATURES[best]), float(losses[best])
 
@@ -91,19 +80,13 @@ def class_importance(counts: Mapping[str, float]) -> Tensor:
 
 
 def example_weights(targets: Tensor, importance: Tensor) -> Tensor:
-    """Compute a weight for each example from those of the classes.
-
-    The total weight of a class is proportional to its importance.
-
-    Returns:
-        ``[N]``, with a mean of 1.
-    """
-    share = (importance / torch.bincount(targets, minlength=len(importance)))[targets]
-    return share / share.mean()
+    """Compute weights ``[N]`` with a mean of 1, so that the total weight of a class is proportional to its importance."""
+    weights = (importance / torch.bincount(targets, minlength=len(importance)))[targets]
+    return weights / weights.mean()
 
 
-def _cross_entropy(logits: Tensor, targets: Tensor, share: Tensor) -> Tensor:
-    return (share * F.cross_entropy(logits, targets, reduction="none")).mean()
+def _cross_entropy(logits: Tensor, targets: Tensor, weights: Tensor) -> Tensor:
+    return (weights * F.cross_entropy(logits, targets, reduction="none")).mean()
 
 
 def class_directions(dim: int) -> dict[str, Tensor]:

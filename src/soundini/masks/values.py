@@ -31,20 +31,14 @@ _BLACK = 32
 _COLOUR_STEP = 32
 _MAX_NAMED = 8
 _NEARLY = 0.9
-"""Share of white from which a compressed pixel counts as white."""
+"""Fraction of white from which a compressed pixel counts as white."""
 _MAX_DRAWN_COLOURS = 64
 """Colours at most of a picture that was drawn and not compressed with loss."""
 
 
 @dataclass(frozen=True, eq=False)
 class Picture:
-    """A mask picture as stored in its file.
-
-    Attributes:
-        values: ``[H, W]`` or ``[H, W, 3]``.
-        form: what kind of values they are.
-        alpha: 0 to 255, or None.
-    """
+    """A mask picture as stored in its file: values ``[H, W]`` or ``[H, W, 3]``, and alpha from 0 to 255."""
 
     values: np.ndarray
     form: Form
@@ -68,9 +62,7 @@ class _Seen:
 class Meaning:
     """Decides from all pictures of a mask what their values mean, so that all are read in the same way.
 
-    Args:
-        name: of the mask, for messages.
-        label: the one label that is edited; 0 for all.
+    ``label`` is the one label that is edited, or 0 for all. Messages call the mask ``name``.
     """
 
     def __init__(self, name: object, label: int = 0) -> None:
@@ -143,11 +135,11 @@ class Meaning:
     def notes(self) -> Iterator[Message]:
         """Yield the assumptions about ambiguous values, in one line each."""
         if self._opaque and not self._label:
-            share = float(np.mean(self._opaque))
+            fraction = float(np.mean(self._opaque))
             yield Message(
                 "the mask {file} is a picture with an alpha channel: its opaque part, "
                 "{share:.0%} of the frame, is edited; {option} inverts it",
-                {"file": self._name, "share": share, "option": Option("region.invert")},
+                {"file": self._name, "share": fraction, "option": Option("region.invert")},
             )
         if self._label or self._uses_alpha:
             return

@@ -24,7 +24,7 @@ _OFFSET_SECONDS = 1.0
 """Seconds over which the DC offset is measured. It follows a step at once, and no sound above 20 Hz changes it."""
 _CHUNK = 4096
 _OFFSET_MATTERS = 4e-3
-"""Offsets below this share of the peak are not removed."""
+"""Offsets below this fraction of the peak are not removed."""
 
 _MAX_LEAD = 1.25
 """The loudness around a moment counts as at most this factor above the loudest sound just before it."""
@@ -76,13 +76,11 @@ class LevelMeter:
         self._rest = samples[:, whole:]
 
     def hops(self) -> HopStatistics:
-        """Return the statistics of all samples so far."""
         last = [] if self._rest is None else [_statistics(self._rest[:, None])]
         parts = [np.zeros((4, 0, 2)), *self._parts, *last]
         return HopStatistics(np.concatenate(parts, 1), self.sample_rate)
 
     def level(self) -> Level:
-        """Return the level of all samples so far."""
         hops = self.hops()
         levels = hops.rms(MOMENT)
         if not len(levels):
@@ -130,8 +128,8 @@ class HopStatistics:
         if len(power) == 0:
             return power
         kernel = np.ones(min(len(power), max(1, round(seconds / self._hop_seconds))))
-        share = np.convolve(np.ones_like(power), kernel, "same")
-        return np.sqrt(np.maximum(np.convolve(power, kernel, "same"), 0) / share)
+        counts = np.convolve(np.ones_like(power), kernel, "same")
+        return np.sqrt(np.maximum(np.convolve(power, kernel, "same"), 0) / counts)
 
 
 def without_offset(samples: np.ndarray, sample_rate: int) -> np.ndarray:
@@ -223,13 +221,13 @@ def envelope(
             np.pad(hops.rms(0.0), (moment - 1, 0)), moment
         )
         levels = np.minimum(levels, _MAX_LEAD * before.max(1))
-    decibels = 20 * np.log10(np.maximum(levels, 1e-9) / reference)
+    decibels = _decibels(levels, reference)
     strength = np.clip(1 + decibels / range_db, 0, 1)
     audible = strength > 0
     rise = np.maximum(np.diff(strength, prepend=0.0), 0)
     strength = strength**curve if kind == "loudness" else rise
     hop_seconds = HOP / sound.sample_rate
-    strength = _follow(strength, hop_seconds, attack, release)
+    strength = _attack_release(strength, hop_seconds, attack, release)
     if kind == "onset":  # a sudden rise lasts for a single hop, which the follower reduces
         strength = strength / max(strength.max(), 1e-9)
     strength = np.where(audible, np.maximum(strength, floor), strength)
@@ -237,7 +235,11 @@ def envelope(
     return np.interp(np.asarray(times, float), moments, strength).astype(np.float32)
 
 
-def _follow(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
+def _decibels(levels: np.ndarray, reference: float) -> np.ndarray:
+    return 20 * np.log10(np.maximum(levels, 1e-9) / reference)
+
+
+def _attack_release(values: np.ndarray, step: float, attack: float, release: float) -> np.ndarray:
     """Smooth values with a one-pole filter that has one time up and another one down."""
     up = np.exp(-step / attack) if attack > 0 else 0.0
     down = np.exp(-step / release) if release > 0 else 0.0
@@ -257,7 +259,7 @@ def onset_times(sound: Sound) -> list[float]:
     if len(levels) == 0 or reference <= 0:
         return []
     seconds = HOP / sound.sample_rate
-    decibels = np.maximum(20 * np.log10(np.maximum(levels, 1e-9) / reference), -_AUDIBLE_DB)
+    decibels = np.maximum(_decibels(levels, reference), -_AUDIBLE_DB)
     hops = max(1, round(_ONSET_REFERENCE / seconds))
     padded = np.pad(decibels, (hops, 0), constant_values=-_AUDIBLE_DB)
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)

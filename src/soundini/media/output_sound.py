@@ -41,14 +41,9 @@ _MILLISECOND = Fraction(1, 1000)
 
 
 class OutputSound:
-    """Adds sound tracks to an output, and yields their packets as the pictures advance.
+    """Adds sound tracks to an output before its first packet, and yields their packets as the pictures advance.
 
-    Args:
-        output: the container to write to, before its first packet.
-        mode: see :class:`soundini.media.writer.VideoWriter`, also for the other arguments.
-
-    Attributes:
-        warnings: differences from what was requested, in one line each.
+    The arguments and ``warnings`` are those of :class:`soundini.media.writer.VideoWriter`.
     """
 
     def __init__(
@@ -102,7 +97,6 @@ class OutputSound:
             yield from feed.finish(end)
 
     def close(self) -> None:
-        """Close the source files."""
         for feed in self._feeds:
             feed.close()
 
@@ -225,7 +219,7 @@ def _find_sound(
         context = stream.codec_context
         if context is None or context.codec is None:
             return None
-        about = _about(stream)
+        about = _track_metadata(stream)
         codec = context.name
         rate = context.sample_rate
         stored_channels = context.channels
@@ -240,9 +234,9 @@ def _find_sound(
     return _SourceSound(index, codec, rate, channels, stored_channels, steady, about)
 
 
-def _about(stream: AudioStream) -> dict[str, str]:
+def _track_metadata(stream: AudioStream) -> dict[str, str]:
     """Return the language and the names of a track, by FFmpeg's names."""
-    about = {name: said for name, said in stream.metadata.items() if name in _TRACK_TAGS}
+    about = {name: value for name, value in stream.metadata.items() if name in _TRACK_TAGS}
     title = track_title(stream)
     return {**about, "title": title} if title else about
 
@@ -264,7 +258,7 @@ class _CopyFeed:
             if not (source.codec_context.sample_rate and source.codec_context.channels):
                 raise ValueError("no audio stream that can be copied")
             self._stream = output.add_stream_from_template(source)
-            self._stream.metadata.update(_about(source))
+            self._stream.metadata.update(_track_metadata(source))
         except BaseException:
             self._container.close()
             raise
@@ -275,7 +269,6 @@ class _CopyFeed:
         self._next: Packet | None = None
 
     def until(self, time: Fraction | None) -> Iterator[Packet]:
-        """Yield the packets that start before ``time``, in seconds of the output, or all if it is None."""
         while (packet := self._next or next(self._packets, None)) is not None:
             self._next = None
             if time is not None and (packet.pts or 0) * self._time_base >= time:
@@ -322,10 +315,10 @@ class _CopyFeed:
     def _length(self, packet: Packet) -> Fraction:
         """Return how many ticks a packet plays, without a following gap, which MP4 includes in its duration."""
         context = self._source.codec_context
-        said = Fraction(packet.duration or 0)
+        stated = Fraction(packet.duration or 0)
         if not context.frame_size:
-            return said
-        return min(said, Fraction(2 * context.frame_size, context.sample_rate) / self._time_base)
+            return stated
+        return min(stated, Fraction(2 * context.frame_size, context.sample_rate) / self._time_base)
 
 
 class _EncodeFeed:
@@ -350,7 +343,6 @@ class _EncodeFeed:
         self._stream.codec_context.bit_rate = min(_BIT_RATE, 5 * rate * channels)
 
     def until(self, time: Fraction) -> Iterator[Packet]:
-        """Yield packets until the samples reach ``time``, in seconds of the output."""
         while self._written < time * self._rate:
             block = next(self._blocks, None)
             if block is None:

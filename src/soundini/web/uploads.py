@@ -24,7 +24,7 @@ from pydantic import ConfigDict, Field
 
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.files import rename_over, write_durably, write_error
-from soundini.media.containers import boxes
+from soundini.media.containers import boxes, read_at
 from soundini.settings_files import MAX_JSON, read_json
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
@@ -59,21 +59,16 @@ class StoredFile(FileView):
 
 
 def _read(folder: Path) -> StoredFile:
-    """Read the record of a file."""
     try:
         about: dict[str, Any] = read_json(folder / _ABOUT)
-        place = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
-        return StoredFile.model_validate(about | place)
+        location = {"id": folder.name, "path": folder / CONTENTS[about["kind"]]}
+        return StoredFile.model_validate(about | location)
     except (OSError, ValueError, KeyError, TypeError):
         raise ConfigError("this file is damaged here; upload it again") from None
 
 
 def last_used(path: Path) -> float:
-    """Return when an upload or a film was last used, in seconds since 1970, or infinity if it is gone.
-
-    Args:
-        path: the upload's folder, or the film.
-    """
+    """Return when an upload's folder or a film was last used, in seconds since 1970, or infinity if it is gone."""
     about = path / _ABOUT
     try:
         return (about if about.exists() else path).stat().st_mtime
@@ -82,7 +77,6 @@ def last_used(path: Path) -> float:
 
 
 def owner_folder(root: Path, owner: str) -> Path:
-    """Return the folder of a visitor's files and jobs."""
     return root / "owners" / owner
 
 
@@ -109,13 +103,13 @@ class Incoming:
     """An upload, used as a context manager. It is deleted unless :meth:`finish` was called.
 
     Args:
-        place: folder of unfinished uploads.
+        staging: folder of unfinished uploads.
         folder: folder of the owner's files.
         room: free bytes.
     """
 
     def __init__(
-        self, place: Path, folder: Path, kind: FileKind, label: str, limits: Limits, room: int
+        self, staging: Path, folder: Path, kind: FileKind, label: str, limits: Limits, room: int
     ) -> None:
         self._limits = limits
         self._folder = folder
@@ -124,22 +118,21 @@ class Incoming:
         self._room = room
         self._size = 0
         self._hash = hashlib.sha256()
-        self._place = place / secrets.token_hex(16)
+        self._staging = staging / secrets.token_hex(16)
         try:
-            self._place.mkdir()
-            self._file = (self._place / CONTENTS[kind]).open("xb")
+            self._staging.mkdir()
+            self._file = (self._staging / CONTENTS[kind]).open("xb")
         except OSError as error:
-            raise write_error(self._place, error) from None
+            raise write_error(self._staging, error) from None
 
     def __enter__(self) -> Incoming:
         return self
 
     def __exit__(self, *_: object) -> None:
         self._file.close()
-        shutil.rmtree(self._place, ignore_errors=True)
+        shutil.rmtree(self._staging, ignore_errors=True)
 
     def write(self, block: bytes) -> None:
-        """Write the next bytes."""
         self.expect(self._size + len(block))
         self._size += len(block)
         self._hash.update(block)
@@ -165,9 +158,8 @@ class Incoming:
             )
 
     def finish(self) -> StoredFile:
-        """Check and store the file."""
         self._file.close()
-        kept = self._folder / self._place.name
+        kept = self._folder / self._staging.name
         path = Path(self._file.name)
         with in_labels({path: self._label}):
             facts = _CHECKS[self._kind](path, self._limits)
@@ -179,21 +171,17 @@ class Incoming:
             sha256=self._hash.hexdigest(),
             facts=facts,
         )
-        write_durably(self._place / _ABOUT, stored.model_dump_json().encode())
+        write_durably(self._staging / _ABOUT, stored.model_dump_json().encode())
         self._folder.mkdir(parents=True, exist_ok=True)
         try:
-            rename_over(self._place, kept)
+            rename_over(self._staging, kept)
         except OSError as error:
             raise write_error(Path(self._label), error) from None
         return stored
 
 
 class Uploads:
-    """The uploaded files of all visitors.
-
-    Args:
-        needed: returns the ids of files that edits use.
-    """
+    """The uploaded files of all visitors. ``needed`` returns the ids of those that edits use."""
 
     def __init__(self, root: Path, limits: Limits, needed: Callable[[], Collection[str]]) -> None:
         self._root = root
@@ -205,7 +193,6 @@ class Uploads:
         self._incoming.mkdir(parents=True)
 
     def refuse_full(self) -> None:
-        """Raise an error if the server's folder is full."""
         if folder_bytes(self._root) >= self._limits.total_mib * MIB:
             raise TooLargeError("there is no room for more here; delete files or jobs")
 
@@ -243,7 +230,6 @@ class Uploads:
         return Incoming(self._incoming, folder, kind, clean_label(label), limits, round(room))
 
     def add(self, owner: str, kind: FileKind, stream: BinaryIO, label: str) -> StoredFile:
-        """Check and store a file."""
         with self.begin(owner, kind, label) as incoming:
             while block := stream.read(_BLOCK):
                 incoming.write(block)
@@ -255,11 +241,9 @@ class Uploads:
         return file_id or self.add(owner, kind, io.BytesIO(data), label).id
 
     def find(self, owner: str, file_id: str) -> StoredFile:
-        """Return a file of an owner."""
         return _read(self._folder(owner, file_id))
 
     def facts(self, owner: str, file_id: str) -> VideoFacts:
-        """Return the size and length of a video."""
         facts = self.find(owner, file_id).facts
         if facts is None:
             raise ConfigError("this file is not a video; choose one")
@@ -307,10 +291,10 @@ def recipe_inside(path: Path) -> bytes | None:
     """Read the recipe in an MP4, or return None if there is none."""
     end = path.stat().st_size
     with path.open("rb") as file:
-        for _, place, size in islice(boxes(path), _MAX_BOXES):
-            if place + size > end:
+        for _, offset, size in islice(boxes(path), _MAX_BOXES):
+            if offset + size > end:
                 return None
-            file.seek(place + 4)
+            file.seek(offset + 4)
             if file.read(len(_BOX)) == _BOX and size - 4 - len(_BOX) <= MAX_JSON:
                 return file.read(size - 4 - len(_BOX))
     return None
@@ -319,10 +303,9 @@ def recipe_inside(path: Path) -> bytes | None:
 @contextmanager
 def recipe_file(path: Path) -> Iterator[Path | None]:
     """Yield a JSON file with the recipe, from a JSON file or an MP4, or None if the MP4 has none."""
-    with path.open("rb") as file:
-        if file.read(64).lstrip().startswith(b"{"):
-            yield path
-            return
+    if _is_json(path):
+        yield path
+        return
     inside = recipe_inside(path)
     if inside is None:
         yield None
@@ -331,6 +314,10 @@ def recipe_file(path: Path) -> Iterator[Path | None]:
         copy = Path(folder) / path.name
         copy.write_bytes(inside)
         yield copy
+
+
+def _is_json(path: Path) -> bool:
+    return read_at(path, 0, 64).lstrip().startswith(b"{")
 
 
 def _video(path: Path, limits: Limits) -> VideoFacts:
@@ -386,10 +373,8 @@ def _mask(path: Path, limits: Limits) -> None:
 
 def _recipe(path: Path, limits: Limits) -> None:
     """Accept JSON, and videos, which may have been made here."""
-    with path.open("rb") as file:
-        head = file.read(64).lstrip()
     try:
-        if head.startswith(b"{"):
+        if _is_json(path):
             read_json(path)
         else:
             _video(path, limits)

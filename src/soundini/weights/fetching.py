@@ -12,15 +12,15 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from email.utils import mktime_tz, parsedate_tz
 from html.parser import HTMLParser
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from soundini.errors import Message, ModelError, Option, SoundiniError
-from soundini.files import home_folder, rename_over, take_lock, write_error
+from soundini.files import home_folder, make_folder_of, rename_over, take_lock, write_error
 from soundini.state_files import first_line
 from soundini.weights import store
-from soundini.weights.files import make_folder_of
 from soundini.weights.formats import find_format
 from soundini.weights.importing import Imported, State, import_checkpoint, status_of
 from soundini.weights.store import (
@@ -46,12 +46,6 @@ _MIN_PROGRESS_BYTES = 1 << 16
 """After a lost connection, the download is resumed at once if it has made at least this progress."""
 _DRIVE_HOSTS = ("drive.google.com", "drive.usercontent.google.com")
 _HUB = "https://huggingface.co"
-_OK = 200
-_PARTIAL = 206
-_UNAUTHORIZED = 401
-_NOT_SATISFIABLE = 416
-_TOO_MANY = 429
-_UNAVAILABLE = 503
 _MAX_WAITS = 3
 _USUAL_WAIT = 10
 """Seconds to wait for a server that limits requests and does not say for how long."""
@@ -82,12 +76,7 @@ class _RestartError(Exception):
 
 @dataclass(frozen=True)
 class Arrived:
-    """Another part of a file has arrived.
-
-    Args:
-        have: bytes so far.
-        total: bytes of the whole file, or None if the server does not state them.
-    """
+    """A download has ``have`` of ``total`` bytes. The total is None if the server does not state it."""
 
     file: str
     have: int
@@ -131,7 +120,6 @@ def _login(url: str) -> dict[str, str]:
 
 
 def part_file(folder: Path, source: Source, url: str) -> Path:
-    """Return the path for a partial download from an address."""
     name = hashlib.sha256(f"{url} {source.fingerprint}".encode()).hexdigest()[:12]
     return folder / f"{source.file}.{name}.part"
 
@@ -206,12 +194,12 @@ def _attempt(
     with _answer(client, url, headers) as response:
         status = response.status_code
         tag = response.headers.get("ETag", "")
-        if have and status == _NOT_SATISFIABLE:
+        if have and status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
             # without the optional Content-Range (RFC 9110, 15.5.17), it is unknown whether the file is complete
             if have == source.bytes or response.headers.get("Content-Range") == f"bytes */{have}":
                 return
             raise _RestartError
-        if status not in (_OK, _PARTIAL):
+        if status not in (HTTPStatus.OK, HTTPStatus.PARTIAL_CONTENT):
             refusal = f"{status} {response.reason_phrase}".rstrip()
             if (seconds := _asked_wait(response)) is not None:
                 raise _BusyError(refusal, seconds)
@@ -243,14 +231,14 @@ def _attempt(
 
 def _asked_wait(response: httpx.Response) -> int | None:
     """Return the seconds after which a refused request may succeed, or None if waiting does not help."""
-    if response.status_code not in (_TOO_MANY, _UNAVAILABLE):
+    if response.status_code not in (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE):
         return None
     after = response.headers.get("Retry-After", "")
     if re.fullmatch("[0-9]{1,9}", after):
         return int(after)
     if (date := parsedate_tz(after)) and date[0] <= 9999:
         return max(0, round(mktime_tz(date) - time.time()))
-    if response.status_code == _UNAVAILABLE:
+    if response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
         return None
     reset = re.search(r"\bt=([0-9]{1,9})", response.headers.get("RateLimit", ""))
     return int(reset[1]) if reset else _USUAL_WAIT
@@ -261,7 +249,7 @@ def _request(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterato
     """Request an address with the user's token, if it takes one. If the token is refused, ask as anybody."""
     login = _login(url)
     with client.stream("GET", url, headers=headers | login) as response:
-        if not login or response.status_code != _UNAUTHORIZED:
+        if not login or response.status_code != HTTPStatus.UNAUTHORIZED:
             yield response
             return
     with client.stream("GET", url, headers=headers) as response:
@@ -296,7 +284,7 @@ def _is_page(response: httpx.Response) -> bool:
 
 def _extent(response: httpx.Response) -> tuple[int, int | None]:
     """Return a response's offset in the file, and the file's size."""
-    if response.status_code == _PARTIAL:
+    if response.status_code == HTTPStatus.PARTIAL_CONTENT:
         content_range = response.headers.get("Content-Range", "")
         span, _, total = content_range.removeprefix("bytes ").partition("/")
         first = span.partition("-")[0]
@@ -342,7 +330,6 @@ class Need:
 
     @property
     def entry(self) -> Entry:
-        """The preferred checkpoint."""
         return self.candidates[0]
 
     @property
@@ -353,11 +340,7 @@ class Need:
 
 @dataclass(frozen=True)
 class FetchPlan:
-    """The checkpoints to fetch, and the space that they take.
-
-    Args:
-        disk_bytes: size of the published and the converted files.
-    """
+    """The checkpoints to fetch, and the space that they take. ``disk_bytes`` counts published and converted files."""
 
     needs: tuple[Need, ...]
     home: Path
@@ -367,7 +350,6 @@ class FetchPlan:
 
     @property
     def open_needs(self) -> list[Need]:
-        """The checkpoints that are not ready yet."""
         return [need for need in self.needs if need.state != "ready"]
 
 
@@ -434,9 +416,7 @@ def _obtain(
 ) -> Generator[FetchEvent, None, bool]:
     """Fetch and import a checkpoint, or return False.
 
-    Args:
-        client: HTTP client, or None to use only downloaded files.
-        dead_hosts: hosts that did not answer. New ones are added.
+    Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
     """
     kind = (find_format(entry.name),)
     for path, source in downloads(entry):
@@ -503,8 +483,7 @@ def _sound_encoders(chosen: str | None) -> tuple[Entry, ...]:
 def _arrived_bytes(entry: Entry) -> int:
     folder = downloads_folder()
     source = entry.sources[0]
-    parts = (part_file(folder, source, actual_address(url)) for url in source.urls)
-    return max((part.stat().st_size for part in parts if part.is_file()), default=0)
+    return max(_size(part_file(folder, source, actual_address(url))) for url in source.urls)
 
 
 def _missing_error(needs: Sequence[Need], folder: Path, offline: bool) -> ModelError:

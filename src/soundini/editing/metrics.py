@@ -1,0 +1,146 @@
+"""Measure an edit while it runs: how it follows the sound, and how visible its window borders are."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Any
+
+import cv2
+import numpy as np
+
+from soundini.errors import needing_torch
+from soundini.events import SeamFigures, TemporalFigures
+from soundini.parsing.resize import fit_within
+from soundini.sampling.plan import Window
+
+
+def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
+    """Return the pairs of frames (i - 1, i), by i, over which one window fades into the next.
+
+    These are all pairs with a frame in the overlap; without an overlap, the one pair at the border.
+    """
+    return frozenset(
+        i for before, after in pairwise(windows) for i in range(after.start, before.stop + 1)
+    )
+
+
+PIXEL_STEP = 4
+"""Every fourth row and column is measured."""
+WARP_SIDE = 128
+"""Longer side in pixels at which the warp error of a drawn edit is measured."""
+MIN_FRAMES = 12
+"""Frames that a correlation needs."""
+MIN_RANGE = 0.15
+"""Range of the strength that a correlation needs. A steadier sound gives nothing to follow."""
+
+
+class SeamMeter:
+    """Compares the change of an edit across the borders of windows with that elsewhere.
+
+    What the edit adds to frame i is c_i = edited_i - source_i. A pair's change is the mean of |c_i - c_(i-1)| over the channels
+    and the pixels of the region, weighted by the mean of both masks. The seam is the mean over the pairs across borders
+    divided by the mean over all others: 1 where a border changes no more than the rest. Pairs that show no edit in either frame
+    are left out. One frame is held.
+    """
+
+    def __init__(self, windows: Sequence[Window]) -> None:
+        self._borders = border_pairs(windows)
+        self._sums = {True: 0.0, False: 0.0}
+        self._pairs = {True: 0, False: 0}
+        self._before: tuple[np.ndarray, np.ndarray] | None = None
+
+    def add(self, index: int, source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> None:
+        """Add the next finished frame, by its number in the edited part.
+
+        Shape:
+            ``source``, ``edited``: ``uint8 [H, W, 3]``, native; ``mask``: ``[H, W]`` in [0, 1].
+        """
+        change = _change(source, edited)
+        mask = _measured(mask)
+        if self._before is not None:
+            last, last_mask = self._before
+            weight = mask + last_mask
+            if _weighted_mean(change, weight) or _weighted_mean(last, weight):
+                border = index in self._borders
+                self._sums[border] += _weighted_mean(change - last, weight)
+                self._pairs[border] += 1
+        self._before = change, mask
+
+    def figures(self) -> SeamFigures | None:
+        """Return the means in grey levels, or None without a border."""
+        if not all(self._pairs.values()):
+            return None
+        return SeamFigures(
+            self._sums[True] / self._pairs[True],
+            self._sums[False] / self._pairs[False],
+            self._pairs[True],
+        )
+
+
+class LazyWarpError(TemporalFigures):
+    """The warp error of a drawn edit. It is measured on small copies of the frames, when it is first read."""
+
+    def __init__(self) -> None:
+        vars(self)["_copies"] = []
+
+    def add(self, source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> None:
+        self._copies.append([fit_within(p, WARP_SIDE).copy() for p in (source, edited, mask)])
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in ("source", "edited", "pairs"):
+            raise AttributeError(name)
+        with needing_torch():
+            from soundini.sampling.coherence import measure_frames
+
+        figures = measure_frames(*zip(*self._copies, strict=True)) or TemporalFigures(0.0, 0.0, 0)
+        vars(self).update(vars(figures), _copies=[])
+        return vars(self)[name]
+
+
+def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
+    """Return the mean absolute change of a frame inside a mask, in grey levels."""
+    return _weighted_mean(_change(source, edited), _measured(mask))
+
+
+def _change(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
+    """Return what an edit adds at the measured pixels, ``int16 [h, w, 3]``."""
+    return _measured(edited).astype(np.int16) - _measured(source)
+
+
+def _measured(picture: np.ndarray) -> np.ndarray:
+    return picture[::PIXEL_STEP].take(range(0, picture.shape[1], PIXEL_STEP), 1)
+
+
+def _weighted_mean(change: np.ndarray, weight: np.ndarray) -> float:
+    """Return the mean size of a change over channels and weighted pixels, or 0 without weight."""
+    total = float(weight.sum())
+    if total == 0:
+        return 0.0
+    size = cv2.transform(np.abs(change), np.ones((1, 3)))
+    return float((size * weight).sum()) / (3 * total)
+
+
+def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
+    """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
+    if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_RANGE:
+        return None
+    return rank_correlation(strength, np.array(changes))
+
+
+def rank_correlation(a: np.ndarray, b: np.ndarray) -> float:
+    """Compute Spearman's rho, with mean ranks for ties, or 0 if either never changes.
+
+    Shape:
+        ``a``, ``b``: ``[N]``.
+    """
+    x = _ranks(a)
+    y = _ranks(b)
+    spread = x.std() * y.std()
+    return float(((x - x.mean()) * (y - y.mean())).mean() / spread) if spread > 0 else 0.0
+
+
+def _ranks(values: np.ndarray) -> np.ndarray:
+    _, inverse, counts = np.unique(values, return_inverse=True, return_counts=True)
+    last = np.cumsum(counts)
+    return (last - (counts - 1) / 2)[inverse]

@@ -1,14 +1,17 @@
 """Effects of other packages: the manual's example, and plug-ins that are missing, broken or fail."""
 
+import os
 import re
 import subprocess
 import sys
 from dataclasses import replace
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 
+import media_factory as make
 from soundini.effects import registry
 from soundini.effects.registry import (
     all_effects,
@@ -79,6 +82,33 @@ def test_pip_installs_the_example(site, tmp_path):
     pip = [sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", site, package]
     subprocess.run(pip, check=True)
     assert_the_example_works()
+
+
+def test_the_command_draws_the_example_and_its_recipe_needs_it(site, tmp_path):
+    def soundini(*words, paths):
+        environment = {**os.environ, "PYTHONPATH": os.pathsep.join(paths)}
+        command = [sys.executable, "-m", "soundini", *words]
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, text=True
+        )
+
+    install(site, "sandstorm", EXAMPLE["sandstorm.py"])
+    make.write_video(tmp_path / "in.mp4", [np.full((64, 96, 3), 100, np.uint8)] * 6)
+    red = ("--set", "effect.settings.color=#ff0000")
+    done = soundini(
+        "edit", "in.mp4", "--effect", "sandstorm", *red, "-o", "out.mp4", paths=sys.path
+    )
+    assert done.returncode == 0, done.stderr
+    with av.open(tmp_path / "out.mp4") as video:
+        *_, last = video.decode(video=0)
+    red, green, _ = last.to_ndarray(format="rgb24").mean((0, 1))
+    assert red > 2 * green
+
+    without = [path for path in sys.path if path != str(site)]
+    done = soundini("edit", "--recipe", "out.recipe.json", "-o", "again.mp4", paths=without)
+    assert done.returncode == 2
+    (line,) = done.stderr.splitlines()
+    assert "soundini-sandstorm" in line
 
 
 def test_a_missing_effect_names_the_nearest(site):

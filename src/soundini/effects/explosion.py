@@ -99,7 +99,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
 
 
 def _place(scene: Scene) -> Burst:
-    """Choose where it bursts: on the ground, near a random place. It stays there when the camera moves.
+    """Choose where it bursts: on the ground, near a random point. It stays there when the camera moves.
 
     Where no ground is seen it bursts below the picture, and fills what is seen behind people.
     """
@@ -108,7 +108,7 @@ def _place(scene: Scene) -> Burst:
     high, wide = scene.box_size
     in_region = scene.has_region
     right, down = (0.0, 0.0) if in_region else scene.moment.camera_since_onset
-    # The places as they were when it struck.
+    # The cells as they were when it struck.
     y = scene.coarse_grid[0] - down
     x = scene.coarse_grid[1] - right
     row = rows.start + (0.8 if in_region else 0.65) * high

@@ -81,7 +81,7 @@ class FireSettings(Settings):
 
 @dataclass(frozen=True)
 class FireSite:
-    """A place that burns. Lengths are frame heights.
+    """A site that burns. Lengths are frame heights.
 
     Args:
         row: of the fire's foot.
@@ -242,7 +242,7 @@ def _flames(scene: Scene) -> Flames:
 
 
 def _on_ground(scene: Scene) -> Flames:
-    """Return the flames of the places that burn."""
+    """Return the flames of the sites on the ground."""
     height = scene.size[0]
     fires: list[Flames] = []
     for number, site in enumerate(_sites(scene)):
@@ -260,15 +260,15 @@ def _on_ground(scene: Scene) -> Flames:
     )
 
 
-def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
-    """Return flames inside the vehicle at a place, and on the ground below it."""
+def _on_vehicle(scene: Scene, point: tuple[float, float]) -> Flames:
+    """Return flames inside the vehicle at a point, and on the ground below it."""
     shares = scene.coarse_parts("vehicle")
     rows, columns = scene.coarse_grid
     height = scene.size[0]
     _, labels, boxes, _ = cv2.connectedComponentsWithStats((shares > 0.5).astype(np.uint8))
     if len(boxes) < 2:
         return Flames(np.zeros((0, 2)), np.zeros(0), np.zeros((0, 4)))
-    far = np.hypot(rows - place[0] * height, columns - place[1] * height) / height
+    far = np.hypot(rows - point[0] * height, columns - point[1] * height) / height
     near = np.bincount(labels.ravel(), (shares * np.exp(-((3 * far) ** 2))).ravel())
     body = shares * (labels == 1 + int(near[1:].argmax()))
     total = float(body.sum())
@@ -279,7 +279,7 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
     wide = 1.73 * float(np.sqrt((body * (columns - column) ** 2).sum() / total))
     # Of a row of vehicles, one burns.
     aside = max(0.0, wide - VEHICLE_ASPECT * high)
-    column = min(max(place[1] * height, column - aside), column + aside)
+    column = min(max(point[1] * height, column - aside), column + aside)
     wide -= aside
     random, along = _row_of_flames(scene, "vehicle", FLAMES)
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
@@ -293,13 +293,13 @@ def _on_vehicle(scene: Scene, place: tuple[float, float]) -> Flames:
 
 
 def _row_of_flames(scene: Scene, name: str, count: int) -> tuple[np.ndarray, np.ndarray]:
-    """Return random numbers of flames, ``[N, 4]``, and their places from -1 to 1, evenly spread."""
+    """Return random numbers of flames, ``[N, 4]``, and their points from -1 to 1, evenly spread."""
     random = scene.draws(name).rng.random((count, 4))
     return random, 2 * (np.arange(count) + random[:, 0]) / count - 1
 
 
 def _growth(scene: Scene, random: np.ndarray) -> np.ndarray:
-    """Return the share of their full height that flames have at an amount."""
+    """Return the fraction of their full height that flames have at an amount."""
     lit = smoothstep(scene.amount - 0.5 * random[:, 3] ** 2, 0, 0.25)
     return lit * lerp(0.45, 1, scene.amount)
 
@@ -307,13 +307,13 @@ def _growth(scene: Scene, random: np.ndarray) -> np.ndarray:
 def _in_region(scene: Scene) -> Flames:
     """Choose the flames in a region, or behind people where no ground is seen.
 
-    Their possible places are a jittered lattice. The best places burn, and so many of them that they cover a share of the region
+    The candidates are a jittered lattice. The best burn, and so many of them that they cover a fraction of the region
     that grows with the amount.
     """
     feet, heights, random, worth = _candidates(scene)
     most = REGION_COVER if scene.has_region else CROWDED
     room = float(scene.matte.sum() * lerp(COVER, most, scene.amount))
-    # Find the worth from which places burn. The soft threshold keeps flames from jumping up when another one dies.
+    # Find the worth from which they burn. The soft threshold keeps flames from jumping up when another one dies.
     low = 0.25
     high = float(worth.max()) + 0.3
     for _ in range(12):
@@ -368,8 +368,8 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
 def _is_on_people(scene: Scene) -> bool:
     """Return whether the chosen region is mostly people and animals, so that they burn themselves."""
     matte = scene.coarse(scene.matte)
-    share = (matte * scene.coarse_parts(*LIVING)).sum()
-    return bool(matte.min() < 0.5 and share > 0.5 * matte.sum())
+    fraction = (matte * scene.coarse_parts(*LIVING)).sum()
+    return bool(matte.min() < 0.5 and fraction > 0.5 * matte.sum())
 
 
 def _room(scene: Scene) -> np.ndarray:
@@ -384,7 +384,7 @@ def _room(scene: Scene) -> np.ndarray:
 
 
 def _fuel(scene: Scene) -> tuple[np.ndarray, np.ndarray, bool]:
-    """Return a coarse map of how well things burn, the place that its flames move with, and whether people can hide them.
+    """Return a coarse map of how well things burn, the point that its flames move with, and whether people can hide them.
 
     In a chosen region everything burns, most of all low in it. Elsewhere flames rise behind people and from below the picture.
     """
@@ -410,9 +410,9 @@ def _distance_to_sides(inside: np.ndarray) -> np.ndarray:
     return np.minimum(columns - left, right - columns).astype(np.float32)
 
 
-def _read_coarse(scene: Scene, field: np.ndarray, places: np.ndarray) -> np.ndarray:
+def _read_coarse(scene: Scene, field: np.ndarray, points: np.ndarray) -> np.ndarray:
     """Read a coarse field at rows and columns of the picture, ``[N, 2]`` -> ``[N]``."""
-    at = (places * np.array(field.shape) / scene.size - 0.5).astype(np.float32)
+    at = (points * np.array(field.shape) / scene.size - 0.5).astype(np.float32)
     rows, columns = at.T[:, None]
     return read(field, rows, columns)[0]
 
@@ -427,7 +427,7 @@ def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
 
 
 def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSite]]:
-    """Choose the places that burn: the best one, and others for the frames in which it is out of sight.
+    """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
 
     Each comes with the frame in which it is there.
 
@@ -448,21 +448,21 @@ def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSi
             total[top : top + worth.shape[0], left : left + worth.shape[1]] += worth
         if float(total.max()) < MIN_WORTH * len(open_views):
             break
-        place = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
-        best = max(open_views, key=lambda n: sites[n].worth_at(place + shifts[n]))
-        chosen.append((shot.views[best].frame, sites[best].site(place + shifts[best])))
-        left_over = [n for n in open_views if sites[n].seen_at(place + shifts[n]) < 0.3]
+        cell = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
+        best = max(open_views, key=lambda n: sites[n].worth_at(cell + shifts[n]))
+        chosen.append((shot.views[best].frame, sites[best].site(cell + shifts[best])))
+        left_over = [n for n in open_views if sites[n].seen_at(cell + shifts[n]) < 0.3]
         open_views = [n for n in left_over if n != best]
     return chosen
 
 
 @dataclass(frozen=True)
 class _Ratings:
-    """Rate the places of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
+    """Rate the cells of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
 
     Args:
         fuel: how well it burns there.
-        plants: share of trees and bushes around it.
+        plants: fraction of trees and bushes around it.
         worth: how good a fire there would look.
         seen: how well it would be in sight.
         heights: how high its flames would be at each row, frame heights.
@@ -497,15 +497,15 @@ class _Ratings:
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
         return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
 
-    def worth_at(self, place: np.ndarray) -> float:
-        return self._read(self.worth, place)
+    def worth_at(self, cell: np.ndarray) -> float:
+        return self._read(self.worth, cell)
 
-    def seen_at(self, place: np.ndarray) -> float:
-        return self._read(self.seen, place)
+    def seen_at(self, cell: np.ndarray) -> float:
+        return self._read(self.seen, cell)
 
-    def site(self, place: np.ndarray) -> FireSite:
-        """Return the fire at a place. It spreads as far as what burns there, the farther the better it burns."""
-        row, column = place.tolist()
+    def site(self, cell: np.ndarray) -> FireSite:
+        """Return the fire at a cell. It spreads as far as what burns there, the farther the better it burns."""
+        row, column = cell.tolist()
         high = float(self.heights[row])
         burns = cv2.blur(self.fuel, (3, 3))[row]
         poor = np.flatnonzero(burns < 0.6 * burns[column])
@@ -521,13 +521,13 @@ class _Ratings:
         )
 
     @staticmethod
-    def _read(field: np.ndarray, place: np.ndarray) -> float:
-        inside = (place >= 0).all() and (place < field.shape).all()
-        return float(field[tuple(place)]) if inside else 0.0
+    def _read(field: np.ndarray, cell: np.ndarray) -> float:
+        inside = (cell >= 0).all() and (cell < field.shape).all()
+        return float(field[tuple(cell)]) if inside else 0.0
 
 
 def _fuel_in(view: View) -> np.ndarray:
-    """Return how well each place burns, in [0, 1]. People, animals, water and the sky do not."""
+    """Return how well each cell burns, in [0, 1]. People, animals, water and the sky do not."""
     red, green, blue = cv2.split(view.colors)
     # Dry grass is rougher than sand.
     light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)

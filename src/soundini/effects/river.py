@@ -94,7 +94,7 @@ class Course:
     phase: float
 
     def away(self, across: np.ndarray) -> np.ndarray:
-        """Return how far away the middle of the river is at places to the right."""
+        """Return how far away the middle of the river is at points to the right."""
         winding = np.sin(across / np.float32(self.bend) + np.float32(self.phase))
         winding *= np.float32(self.winds)
         winding += np.float32(self.turn) * across
@@ -277,9 +277,9 @@ def _ledges(
 def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     """Turn the foam into falling threads where the surface is steep, in place. See :func:`_running`."""
     steep = smoothstep(cv2.Sobel(seen, cv2.CV_32F, 0, 1, scale=1 / 8), 0.55, 0.25)
-    places = np.indices(seen.shape, np.float32)
-    rows = places[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
-    columns = scene.layers.step * places[1] - scene.moment.camera[0]
+    points = np.indices(seen.shape, np.float32)
+    rows = points[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
+    columns = scene.layers.step * points[1] - scene.moment.camera[0]
     threads = upright_foam(scene, 0.2 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
     surface[..., 3] += steep * (threads - surface[..., 3])
 
@@ -323,7 +323,7 @@ def _shaded(
 
 
 def _uneven(scene: Scene, plane: Plane) -> np.ndarray:
-    """Return how far a river's banks wind in and out at each place, around 0."""
+    """Return how far a river's banks wind in and out at each point, around 0."""
     far, length = UNEVEN
     size = plane.across.shape[1] // BANK_STEP, len(plane.away) // BANK_STEP
     across = shrink(plane.across, (max(2, size[0]), max(2, size[1]))) / (length * scene.size[0])

@@ -85,10 +85,12 @@ def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         size = high / FLAME_ROWS
         wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
-        step, share = divmod(scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1)
+        step, fraction = divmod(
+            scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1
+        )
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - share) / 255, share / 255
+        weights = (1 - fraction) / 255, fraction / 255
         flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
         if random[0] >= 0.5:
             flame = flame[:, ::-1]

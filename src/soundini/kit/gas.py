@@ -32,8 +32,8 @@ def simulate() -> np.ndarray:
         heat = gas.step((WARM_UP + number) / 15)
         smooth = cv2.blur(heat, (1, 11))  # hides bands at the foot
         film[number] = cv2.convertScaleAbs(shown * lerp(heat, smooth, foot))
-    share = np.linspace(0, 1, OVERLAP)[:, None, None]
-    film[:OVERLAP] = np.round(share * film[:OVERLAP] + (1 - share) * film[FLAME_STEPS:])
+    fraction = np.linspace(0, 1, OVERLAP)[:, None, None]
+    film[:OVERLAP] = np.round(fraction * film[:OVERLAP] + (1 - fraction) * film[FLAME_STEPS:])
     return film[:FLAME_STEPS]
 
 

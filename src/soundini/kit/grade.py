@@ -36,9 +36,9 @@ def graded(
 def _grey_water(scene: Scene, faded: np.ndarray, fade: float, color: np.ndarray) -> np.ndarray:
     """Fade blue water, because its blue is the sky's."""
     near = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
-    share = fade * smoothstep(scene.picture[..., 2] - scene.picture[..., 0], 0, 0.15)
-    share *= np.clip(2 * scene.enlarged(near), 0, 1)
-    return blend(faded, tint(grey(faded), color), share)
+    alpha = fade * smoothstep(scene.picture[..., 2] - scene.picture[..., 0], 0, 0.15)
+    alpha *= np.clip(2 * scene.enlarged(near), 0, 1)
+    return blend(faded, tint(grey(faded), color), alpha)
 
 
 def _keep_lamps(scene: Scene, picture: np.ndarray, dark: np.ndarray, usual: float) -> np.ndarray:

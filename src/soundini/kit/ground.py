@@ -56,8 +56,8 @@ class Plane:
 
     Attributes:
         away: distance of each row beyond the lowest one, in pixels of the lowest row, like all lengths on the plane: ``[R]``.
-        across: how far to the right each place is: ``[R, W]``.
-        middle: how far away tiles begin at each place, if not at the lowest row: ``[R, W]``.
+        across: how far to the right each point is: ``[R, W]``.
+        middle: how far away tiles begin at each point, if not at the lowest row: ``[R, W]``.
         slid: how far the camera has left what was in the middle behind.
         advanced: how far it has come forwards. ``away`` includes it.
     """
@@ -81,7 +81,7 @@ class Plane:
         self.across = columns / near[:, None].astype(np.float32) - np.float32(self.slid)
 
     def project(self, away: np.ndarray, across: np.ndarray) -> tuple[np.ndarray, ...]:
-        """Return the row of the plane, the column of the picture and the nearness of places on the plane."""
+        """Return the row of the plane, the column of the picture and the nearness of points on the plane."""
         near = self.focal_length / np.maximum(self.focal_length + away - self.advanced, 1)
         last = self.near[-1]
         rows = len(self.near) - 1 + (near - last) / (last - self.near[-2])
@@ -89,7 +89,7 @@ class Plane:
         return rows, (across + self.slid) * near - first_column, near
 
     def seen_at(self, rows: np.ndarray) -> Plane:
-        """Return the places that pixels show if each shows another row of the plane: ``[r, w]``."""
+        """Return the points that pixels show if each shows another row of the plane: ``[r, w]``."""
         count = len(rows)
         # Nearness is linear below the horizon.
         last = self.near[-1]
@@ -114,7 +114,7 @@ def distance_of(scene: Scene, farthest: float) -> np.ndarray:
     hidden = lerp(4.5, 1.8, min(1, 8 * ground))  # the distance of what stands on no ground
     at = 1 / np.maximum(np.append(nearness(scene), 1 / hidden), 1 / farthest).astype(np.float32)
     people = layers.foreground
-    # The place of contact is hidden behind and above people. It is taken from next to them.
+    # The point of contact is hidden behind and above people. It is taken from next to them.
     own = np.where(people.labels > 0, np.arange(height, dtype=np.float32)[:, None], height)
     visible = np.minimum.accumulate(own[::-1], 0)[::-1] >= scene.contact
     small = (max(1, width // 8), max(1, height // 8))

@@ -26,7 +26,7 @@ def flash_at(age: float) -> float:
 
     It only falls. Strikes come up to three times a second, and more flashes than that can cause seizures.
     """
-    return sum(share * float(np.exp(-age / seconds)) for share, seconds in FADES)
+    return sum(weight * float(np.exp(-age / seconds)) for weight, seconds in FADES)
 
 
 def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
@@ -57,11 +57,11 @@ def _column(scene: Scene, rng: np.random.Generator) -> float:
     """Choose where a bolt strikes: where the view was open at that moment. It stays there in the scene."""
     height, width = scene.size
     moved = scene.moment.camera_since_onset[0]
-    places = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
-    then = (0.08 + 0.84 * places) * width
+    positions = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
+    then = (0.08 + 0.84 * positions) * width
     middles = (then - scene.moment.camera[0] + moved) / height
     clear = scene.layout.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
-    worth = clear**2 * (0.3 + np.sin(np.pi * places))  # at the sides it is soon out of sight
+    worth = clear**2 * (0.3 + np.sin(np.pi * positions))  # at the sides it is soon out of sight
     return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
 
 

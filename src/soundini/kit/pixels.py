@@ -23,14 +23,14 @@ def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
     return curve
 
 
-def lerp(a: np.ndarray | float, b: np.ndarray | float, share: np.ndarray | float) -> np.ndarray:
-    """Mix numbers or fields: ``a`` at share 0, ``b`` at share 1."""
-    return np.asarray(a + (b - a) * share, np.float32)
+def lerp(a: np.ndarray | float, b: np.ndarray | float, alpha: np.ndarray | float) -> np.ndarray:
+    """Mix numbers or fields: ``a`` at alpha 0, ``b`` at alpha 1."""
+    return np.asarray(a + (b - a) * alpha, np.float32)
 
 
-def wrap(places: np.ndarray, size: int) -> np.ndarray:
-    """Return places modulo a size. This is faster than ``%``."""
-    return np.asarray(places - size * np.floor(places / size), np.float32)
+def wrap(values: np.ndarray, size: int) -> np.ndarray:
+    """Return values modulo a size. This is faster than ``%``."""
+    return np.asarray(values - size * np.floor(values / size), np.float32)
 
 
 def scale(picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
@@ -45,13 +45,13 @@ def tint(light: np.ndarray, color: np.ndarray) -> np.ndarray:
     return cv2.multiply(channels, (*color.tolist(), 0), channels)
 
 
-def blend(picture: np.ndarray, other: np.ndarray, share: np.ndarray) -> np.ndarray:
-    """Mix two pictures, or a picture and one colour: all of ``other`` where the share is 1."""
+def blend(picture: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
+    """Mix two pictures, or a picture and one colour: all of ``other`` where the alpha is 1."""
     if other.ndim == 1:
-        mixed = scale(picture, 1 - share)
-        mixed += tint(share, other)
+        mixed = scale(picture, 1 - alpha)
+        mixed += tint(alpha, other)
         return mixed
-    return cv2.blendLinear(picture, other, 1 - share, share)
+    return cv2.blendLinear(picture, other, 1 - alpha, alpha)
 
 
 def screen(picture: np.ndarray, light: np.ndarray) -> None:

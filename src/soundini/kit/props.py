@@ -70,9 +70,9 @@ def draw_wood(
     for log in np.argsort(row).tolist():
         thick = LOG_THICKNESS * high * (0.5 + random[log, 1])
         draw(cover, log, 0, thick, [255])
-        for raised, share, light in LOG_SIDES:
+        for raised, fraction, light in LOG_SIDES:
             tone = 255 * light * (0.7 + random[log, 0]) * np.array(CHARRED)
-            draw(logs, log, raised * thick, share * thick, tone.tolist())
+            draw(logs, log, raised * thick, fraction * thick, tone.tolist())
     seen = min(1, 6 * scene.amount) * (1 - scene.layers.of(*LIVING)[part])
     picture[part] = scale(picture[part], 1 - seen * (cover / np.float32(255)))
     picture[part] += scale(logs.astype(np.float32), seen / 255)
@@ -117,13 +117,13 @@ class Stone:
 
 
 def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:
-    """Return where water breaks on stones and runs on white, in [0, 1] at each coarse place.
+    """Return where water breaks on stones and runs on white, in [0, 1] at each coarse cell.
 
     Args:
         downstream: 1 if the river runs to the right, -1 if it runs to the left.
     """
     white = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    # OpenCV takes eighths of a place here.
+    # OpenCV takes eighths of a cell here.
     eighths = 8 * len(white) / scene.size[0]
     for stone in stones:
         radius = eighths * stone.radius

@@ -79,7 +79,7 @@ class Moment:
         age: seconds since it struck, 0 or more.
         camera: how far the scene has moved in the picture since the first frame (right, down), pixels.
         camera_since_onset: how far it has moved since the strike.
-        decay: how loud the sound is, as a share of its loudest since the strike.
+        decay: how loud the sound is, as a fraction of its loudest since the strike.
     """
 
     time: float = 0.0
@@ -189,7 +189,7 @@ class Scene(Generic[SettingsT]):
         if not self.is_masked or (region := self.matte > REGION_LEVEL).all():
             return self.matte
         distance = distance_inside(region)
-        return self.matte * smoothstep(distance, 0, SOFT_FADE * float(distance.max()))
+        return self.matte * smoothstep(distance, 0, SOFT_FADE * max(float(distance.max()), 1))
 
     @cached_property
     def box(self) -> tuple[slice, slice]:
@@ -223,7 +223,7 @@ class Scene(Generic[SettingsT]):
         return sum(float(self.layers.shares[PARTS.index(name)].mean()) for name in names)
 
     def coarse_parts(self, *names: str) -> np.ndarray:
-        """Return the share of some parts of the frame together at each coarse cell."""
+        """Return the fraction of some parts of the frame together at each coarse cell."""
         shares = sum(self.layers.shares[PARTS.index(name)] for name in names)
         return self.coarse(np.asarray(shares, np.float32))
 
@@ -252,7 +252,7 @@ class Scene(Generic[SettingsT]):
         own = np.arange(height, dtype=np.float32)[:, None]
         ground = self.ground[:, :: self.layers.step]
         front = self.layers.front[:, :: self.layers.step]
-        # Along outlines and between legs, people cover a share of the pixel, so ground needs half of the rest.
+        # Along outlines and between legs, people cover a fraction of the pixel, so ground needs half of the rest.
         seen = (ground > 0.5 * (1 - front)) & (front < 0.5)
         rows = np.where(seen, own, np.float32(height))
         return np.minimum.accumulate(rows[::-1], 0)[::-1]
@@ -322,7 +322,7 @@ class Scene(Generic[SettingsT]):
             name: another name gives another field.
             cell: pixels from one value to the next, or rows and columns.
             at: rows and columns at which to read it, by default :attr:`coarse_grid`.
-            speed: share of the effect's movement that the field makes.
+            speed: fraction of the effect's movement that the field makes.
             period: seconds in which it turns into another field; 0 for one that stays.
             octaves: 1 to 3. Each has half the cell and half the weight of the one before.
         """
@@ -343,10 +343,10 @@ class Scene(Generic[SettingsT]):
         """Return a lattice, or one on the way from a lattice to the next. Its spread stays the same."""
         if not period:
             return lattice(self.seed, name, 0)
-        number, share = divmod(self.moment.time / period, 1)
+        number, fraction = divmod(self.moment.time / period, 1)
         before = lattice(self.seed, name, int(number)) - 0.5
         after = lattice(self.seed, name, int(number) + 1) - 0.5
-        angle = share * np.pi / 2
+        angle = fraction * np.pi / 2
         return (
             np.float32(0.5) + np.float32(np.cos(angle)) * before + np.float32(np.sin(angle)) * after
         )

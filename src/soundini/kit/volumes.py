@@ -94,7 +94,7 @@ def clouds(
 
     Args:
         roughness: how much fine structure they have.
-        spacing: units between the places at which they are computed.
+        spacing: units between the points at which they are computed.
 
     Shape:
         how thick they are, and how much light falls on what is seen of them; each ``[H, W]``, around 0.5.

@@ -165,11 +165,11 @@ def nearest_points(rows: np.ndarray) -> np.ndarray:
     point = np.zeros(rows.size, np.int32)
     # Of several points at one pixel, the last one is kept.
     point[(pixel * width + columns).ravel()] = np.repeat(number, width)
-    place = np.maximum.accumulate(point.reshape(rows.shape), 0) * width + columns
-    row = rows.ravel()[place]
-    next_row = rows.ravel()[np.minimum(place + width, rows.size - 1)]
-    share = np.clip((number[:, None] - row) / np.maximum(next_row - row, 0.25), 0, 1)
-    return (place // width + share).astype(np.float32)
+    index = np.maximum.accumulate(point.reshape(rows.shape), 0) * width + columns
+    row = rows.ravel()[index]
+    next_row = rows.ravel()[np.minimum(index + width, rows.size - 1)]
+    fraction = np.clip((number[:, None] - row) / np.maximum(next_row - row, 0.25), 0, 1)
+    return (index // width + fraction).astype(np.float32)
 
 
 def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:

@@ -83,8 +83,8 @@ def caustics(seed: int, time: float) -> np.ndarray:
     for down, high in ((0, 1 - y), (1, y)):
         row = (top + down) % TILE * TILE
         for right, wide in ((0, 1 - x), (1, x)):
-            place = row + (left + right) % TILE
-            net += np.bincount(place.ravel(), (high * wide).ravel(), TILE * TILE)
+            index = row + (left + right) % TILE
+            net += np.bincount(index.ravel(), (high * wide).ravel(), TILE * TILE)
     return _soft(net.reshape(TILE, TILE).astype(np.float32), 0.8)
 
 
@@ -148,8 +148,8 @@ def project_tile(
     seen = np.zeros((*right.shape, *tile.shape[2:]), np.float32)
     for k in range(MIP_LEVELS):
         # Sizes are mixed in a third of the rows alone, which saves a third of the work.
-        share = np.clip(2 - 3 * np.abs(level - k), 0, 1).astype(np.float32)
-        rows = np.flatnonzero(share)
+        weight = np.clip(2 - 3 * np.abs(level - k), 0, 1).astype(np.float32)
+        rows = np.flatnonzero(weight)
         if not len(rows):
             continue
         part = slice(rows[0], rows[-1] + 1)
@@ -163,6 +163,6 @@ def project_tile(
             y = wrap(y / np.float32(4**k), high)
         x = wrap(right[part] / 2**k, wide)
         values = read(small, y, x, tiled=True)
-        values *= share[part].reshape(-1, *[1] * (values.ndim - 1))
+        values *= weight[part].reshape(-1, *[1] * (values.ndim - 1))
         seen[part] += values
     return seen

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
@@ -10,11 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.particles import dots
-from soundini.kit.pixels import (
-    blend,
-    read,
-    smoothstep,
-)
+from soundini.kit.pixels import blend, read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.parsing.resize import shrink
@@ -88,10 +85,12 @@ def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         size = high / FLAME_ROWS
         wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
-        step, share = divmod(scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1)
+        step, fraction = divmod(
+            scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1
+        )
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - share) / 255, share / 255
+        weights = (1 - fraction) / 255, fraction / 255
         flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
         if random[0] >= 0.5:
             flame = flame[:, ::-1]
@@ -106,18 +105,23 @@ def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
         flame = flame * flame
         flame *= flame
         total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    heat = np.sqrt(np.sqrt(total, out=total), out=total)
-    np.minimum(heat, 1, out=heat)
+    left, top, wide, high = cv2.boundingRect((total > 0).view(np.uint8))
+    if not wide:
+        return total
+    reach = math.ceil(BEND * unit) + 1
+    box = np.s_[
+        max(0, top - reach) : top + high + reach, max(0, left - reach) : left + wide + reach
+    ]
+    heat = np.minimum(np.sqrt(np.sqrt(total[box])), 1)
 
     def bend(name: str) -> np.ndarray:
         noise = scene.noise(name, 26 * unit, speed=0.7, period=0.7)
-        return scene.enlarged(BEND * unit * (noise - 0.5))
+        return scene.enlarged(BEND * unit * (noise - 0.5))[box]
 
-    rows = bend("drawn out")
-    rows += np.arange(height, dtype=np.float32)[:, None]
-    columns = bend("bent")
-    columns += np.arange(width, dtype=np.float32)
-    return read(heat, rows, columns)
+    rows = bend("drawn out") + np.arange(len(heat), dtype=np.float32)[:, None]
+    columns = bend("bent") + np.arange(heat.shape[1], dtype=np.float32)
+    total[box] = read(heat, rows, columns)
+    return total
 
 
 def draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:

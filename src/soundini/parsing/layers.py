@@ -69,6 +69,9 @@ EVIDENCE = (-6.0, 2.5)
 
 FIT_ROUNDS = 3
 
+ABSENT = 0.01
+"""Largest share of a part that the frame does not show at all."""
+
 LEAST_SHARE = 0.1
 """Share of a part below which its edges are not fitted by colour."""
 
@@ -142,13 +145,6 @@ class Layers:
             return scale * float(sky_rows[-1] + 1)
         return DEFAULT_HORIZON * len(self.picture)
 
-    @cached_property
-    def nearness(self) -> np.ndarray:
-        """Nearness of the ground, ``[H, 1]``, from 0 at the horizon to 1."""
-        height = len(self.picture)
-        rows = np.arange(height, dtype=np.float32) - np.float32(self.horizon)
-        return np.clip(rows / max(height - self.horizon, 1), 0, 1).astype(np.float32)[:, None]
-
     @property
     def step(self) -> int:
         """Step between the columns of :attr:`foreground`."""
@@ -189,6 +185,8 @@ class Layers:
         This is done by colour, and then by a guided filter. In the fast guided filter (He and Sun, arXiv 1505.00996), a part is
         locally a linear function of the luminance.
         """
+        if coarse.max() < ABSENT:
+            return np.zeros(self.picture.shape[:2], np.float32)
         guide = self._guide
         part = cv2.resize(coarse, guide.small.shape[::-1])
         box = _surroundings(part)

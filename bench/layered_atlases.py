@@ -19,13 +19,13 @@ from measuring import clock, machine, write_section
 from soundini.baselines.layered_atlases import ClipPoints, fit_layers, lay_out, reconstruct
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.sampling.plan import plan_windows
 from soundini.flow.pairs import estimate_pairs
 from soundini.geometry import mask_to_model, to_model
 from soundini.lab.suite import EvaluationClip, load_suite, read_clip
 from soundini.masks.shapes import bounds, feather
 from soundini.packs.loading import load_pack
 from soundini.packs.pack import ModelPack
+from soundini.sampling.plan import plan_windows
 
 
 @dataclass(frozen=True)

@@ -16,11 +16,11 @@ import numpy as np
 import torch
 from contact_sheets import read_clip
 from looks import STEADY, sheet
+from soundini.kinds import KINDS
 from speed import SOUNDS
 
 from soundini import SoundEditor
 from soundini.config.presets import override
-from soundini.kinds import KINDS
 from soundini.lab.judge import Judge
 from soundini.request.edit import preset_for
 

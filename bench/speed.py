@@ -57,7 +57,9 @@ with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
 def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] = SIZE) -> None:
     """Write a clip at another size, repeated if it is too short."""
     with av.open(str(source)) as clip, av.open(str(path), "w") as out:
-        pictures = [frame.reformat(*size, "yuv420p") for frame in islice(clip.decode(video=0), frames)]
+        pictures = [
+            frame.reformat(*size, "yuv420p") for frame in islice(clip.decode(video=0), frames)
+        ]
         stream = out.add_stream("libx264", rate=FRAME_RATE, options={"crf": "14"})
         stream.width, stream.height = size
         stream.pix_fmt = "yuv420p"

@@ -8,9 +8,9 @@ from PIL import Image
 
 import media_factory as make
 from soundini.cli import progress
-from soundini.sampling.footprint import Footprint
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
+from soundini.sampling.footprint import Footprint
 
 from .conftest import QUICK, assert_refused
 

@@ -108,10 +108,10 @@ def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, f
 
 
 def test_the_builtin_suite_is_always_the_same(tmp_path):
-    from soundini.sampling.methods import METHODS
     from soundini.lab.builtin import make_builtin
     from soundini.lab.suite import load_suite
     from soundini.packs.debug import debug_pack
+    from soundini.sampling.methods import METHODS
 
     suites = [make_builtin(tmp_path / name) for name in ("a", "b")]
     for one in suites[0].parent.iterdir():

@@ -5,7 +5,7 @@ import numpy as np
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage, write_cues
-from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, listen
 
 RATE = 24.0
@@ -24,7 +24,14 @@ def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None,
     count = len(shares)
     strength = np.ones(count, np.float32) if strength is None else np.float32(strength)
     classes = Classes(tuple(names), np.float32(shares))
-    return write_cues(footage(count, first, pictures), classes, strength, sound, recipe or Recipe())
+    recipe = recipe or Recipe()
+
+    class Given(AlignedSound):
+        def strength(self):
+            return sound, strength
+
+    driver = Given(sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE)
+    return write_cues(footage(count, first, pictures), classes, driver, recipe)
 
 
 def steady(name, count=4, **options):

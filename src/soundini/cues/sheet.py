@@ -15,12 +15,12 @@ import numpy as np
 from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import shot_layouts
+from soundini.cues.music import music_along
+from soundini.cues.strikes import strikes_along
 from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.media.loudness import onset_times
-from soundini.media.sound import Sound
-from soundini.soundtrack.align import UNSEEN
+from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes
 
 SMALLEST_SHARE = 0.1
@@ -73,6 +73,7 @@ class Cues:
         onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
         ages: seconds since that frame.
         decay: strength as a fraction of the highest since that frame.
+        music: what the music does, ``[T, K]``; without columns if no effect needs that.
         camera: shift of the scene since the first frame of its shot (right, down), in frame heights, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
         layouts: where things are in each frame; empty if no effect needs that.
@@ -90,6 +91,7 @@ class Cues:
     onsets: np.ndarray
     ages: np.ndarray
     decay: np.ndarray
+    music: np.ndarray
     camera: np.ndarray
     camera_since_onset: np.ndarray
     layouts: Indexed[ShotLayout] = ()
@@ -146,23 +148,18 @@ class Picked(Generic[Item_co]):
         return self.whole[self.rows[row]]
 
 
-def write_cues(
-    footage: Footage, classes: Classes, strength: np.ndarray, sound: Sound | None, recipe: Recipe
-) -> Cues:
+def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe: Recipe) -> Cues:
     """Write the cue sheet of one sound.
 
     Args:
         classes: what the sound is at each frame.
-        strength: its envelope, before ``effect.amount``.
-        sound: the sound along the frames whose onsets make effects strike.
+        driver: the sound that says how strong effects are, and when they strike.
     """
     names, shares = _shown(classes, recipe.sound.typical)
     effects = [all_effects()[name] for name in names if name in all_effects()]
     edges = np.array(footage.times, float)
     times = edges[:-1]
-    strength = scaled_strength(strength, recipe)
-    strikes = sound is not None and any(effect.strikes for effect in effects)
-    onsets = _last_onsets(times - times[0], onset_times(sound) if sound and strikes else [])
+    strength, onsets = strikes_along(driver, times, effects, recipe)
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
     highest = np.maximum(
         np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets]
@@ -183,16 +180,11 @@ def write_cues(
         onsets=frames[onsets],
         ages=times - times[onsets],
         decay=strength / np.maximum(highest, 1e-3),
+        music=music_along(driver, times, effects, recipe),
         camera=np.array(camera.moved),
         camera_since_onset=camera.moved_since(onsets.tolist()),
         layouts=footage.layouts(effects),
     )
-
-
-def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
-    """Apply ``effect.amount``, and cut off the release, which never quite ends."""
-    strength = np.clip(np.float32(recipe.effect.amount) * envelope, 0, 1)
-    return strength * (strength >= UNSEEN)
 
 
 def _shown(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
@@ -207,12 +199,6 @@ def _shown(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarra
     columns = np.flatnonzero(shares.any(0))
     names = tuple(classes.names[column] for column in columns)
     return names, shares[:, columns] / shares.sum(1, keepdims=True)
-
-
-def _last_onsets(times: np.ndarray, onsets: Sequence[float]) -> np.ndarray:
-    """Return for each frame the one that holds the last onset before it, or 0."""
-    holding = np.searchsorted(times, onsets, "right") - 1
-    return np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
 
 
 def _motion(

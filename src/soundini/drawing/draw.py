@@ -18,6 +18,7 @@ from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.kit.compose import Take, draw_effects
 from soundini.kit.layout import ShotLayout
+from soundini.kit.music import Music
 from soundini.kit.scene import Moment
 from soundini.parsing.parser import KEYFRAME_STEP, parse_along
 from soundini.parsing.resize import shrink
@@ -187,6 +188,7 @@ class Drawing:
                 camera=_pair(self.size[0] * cue.camera[0]),
                 camera_since_onset=_pair(self.size[0] * cue.camera_since_onset[0]),
                 decay=float(cue.decay[0]),
+                music=Music.of(cue.music[0], delay),
             )
             for delay in delays.tolist()
         ]

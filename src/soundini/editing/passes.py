@@ -206,10 +206,8 @@ def plan_pass(
         SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
     """
     track = track_of(pack, recipe, _along(sound, footage))
-    driving, strength = (
-        (track.sound, track.strength) if driver is None else _along(driver, footage).strength()
-    )
-    cues = write_cues(footage, track.meant, strength, driving, recipe)
+    driving = track.aligned if driver is None else _along(driver, footage)
+    cues = write_cues(footage, track.meant, driving, recipe)
     sampler = None
     if _is_sampled(pack, recipe, cues, has_terms=bool(terms)):
         from soundini.sampling.choice import plan_sampling

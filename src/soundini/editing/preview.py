@@ -7,7 +7,7 @@ from itertools import islice
 
 import numpy as np
 
-from soundini.cues.sheet import scaled_strength
+from soundini.cues.strikes import scaled_strength
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import load_sounds
 from soundini.media.video import Video

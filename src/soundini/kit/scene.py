@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.layout import Shot, ShotLayout, View
+from soundini.kit.music import Music
 from soundini.kit.pixels import blur, distance_inside, grey, smoothstep, wrap
 from soundini.parsing.layers import FOREGROUND, FOREGROUND_SHARE, LIVING, PARTS, Layers
 from soundini.parsing.resize import shrink
@@ -80,6 +81,7 @@ class Moment:
         camera: how far the scene has moved in the picture since the first frame (right, down), pixels.
         camera_since_onset: how far it has moved since the strike.
         decay: how loud the sound is, as a fraction of its loudest since the strike.
+        music: its beat and mood, for effects that need ``music``.
     """
 
     time: float = 0.0
@@ -90,6 +92,7 @@ class Moment:
     camera: tuple[float, float] = (0.0, 0.0)
     camera_since_onset: tuple[float, float] = (0.0, 0.0)
     decay: float = 1.0
+    music: Music = field(default_factory=Music)
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,169 @@
+"""Measure the sound tagger on held-out recordings, beside the embedded sound network and YAMNet.
+
+    python bench/tagger.py CACHE --own DATA WEIGHTS... [--split dev|test] [--errors]
+
+CACHE and DATA are those of `python -m soundini.lab.tagger`. Choose between weights by the development split only.
+Each recording is judged whole, by the effect with the largest mean share. Labels are those of ESC-50, or come from file names.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import torch
+
+from soundini.hearing.listener import NO_EFFECT, NetworkListener
+from soundini.hearing.table import SAMPLED, read_table
+from soundini.hearing.tagger import Tagger
+from soundini.lab.recordings import rains_throughout
+from soundini.lab.report import markdown_table
+from soundini.lab.tagger_data import KIND_CLASS, Clip, load_clips
+from soundini.lab.tagger_sources import MEL, OWN, RATE, SOURCES, read_sources
+from soundini.packs.pack import embedded_folder
+
+TABLE = read_table()
+KINDS = tuple(TABLE[name].effect for name in KIND_CLASS.values())
+"""The eight kinds. Wind is `gust` in the table, and the embedded network's `snow_wind` counts as that."""
+NEW = (
+    *("music", "fireworks", "siren", "shatter", "birds", "night"),
+    *("applause", "smoke", "sparks", "quake", "gust", "impact"),
+)
+WATERY = {"Drip", "Pour", "Toilet flush", "Splash, splatter", "Boiling", "Whale vocalization"}
+"""Classes that are sampled, but are not unrelated to water."""
+
+Judge = Callable[[Clip], str]
+
+
+def power_of(clip: Clip) -> np.ndarray:
+    """Return the mel power without its padding, ``[n_mels, columns]``."""
+    return clip.power(0, 1 + round(clip.seconds * RATE) // MEL.hop_length).T
+
+
+def tagger_judge(path: Path) -> Judge:
+    """Name effects by a tagger."""
+    tagger = Tagger(path)
+    return lambda clip: tagger.classes[tagger.shares(tagger.tag(power_of(clip))).mean(0).argmax()]
+
+
+def embedded_judge() -> Judge:
+    """Name effects by the embedded sound network."""
+    listener = NetworkListener.load(embedded_folder() / "joint")
+    names = ["gust" if name == "snow_wind" else name for name in listener.classes]
+    return lambda clip: names[
+        listener.step_shares(listener.listen(power_of(clip))).mean(0).argmax()
+    ]
+
+
+def teacher_judge(clip: Clip) -> str:
+    """Name the effect of the class of the table that YAMNet scores highest, with louder patches counting more."""
+    scores = np.sqrt(clip.levels) @ clip.scores
+    scores[list(TABLE).index("Silence")] = 0
+    return list(TABLE.values())[scores.argmax()].effect
+
+
+def effects_of(clip: Clip) -> list[str]:
+    """Return the effects that count as right. The first is the kind of the recording."""
+    effects = [TABLE[name].effect for name in clip.labels]
+    if effects == ["thunderstorm"] and rains_throughout(torch.from_numpy(power_of(clip))):
+        effects.append("rain")
+    return effects
+
+
+def talked_over(clip: Clip, speech: Clip) -> Clip:
+    """Add speech of the same mean power. The teacher's scores are not those of the mixture."""
+    sound = clip.power()
+    voice = np.resize(power_of(speech).T, sound.shape)
+    mixed = (sound + voice * (sound.mean() / voice.mean())) / 2
+    return replace(clip, decibels=10 * np.log10(mixed + 1e-10))
+
+
+class Figures:
+    """Rows of a table with a column for each judge."""
+
+    def __init__(self, judges: Mapping[str, Judge], clips: Sequence[Clip]) -> None:
+        self.right = {clip: effects_of(clip) for clip in clips}
+        self.taken = {name: {c: judge(c) for c in clips} for name, judge in judges.items()}
+
+    def of(self, effects: Sequence[str]) -> list[Clip]:
+        """Return the recordings of some kinds."""
+        return [clip for clip, right in self.right.items() if right[0] in effects]
+
+    def recognised(self, title: str, clips: Sequence[Clip]) -> list[str]:
+        """Make a row with the share that is recognised, all kinds counting alike."""
+        counts = Counter(self.right[clip][0] for clip in clips)
+        weights = {clip: 1 / counts[self.right[clip][0]] / len(counts) for clip in clips}
+        shares = [
+            sum(weight for clip, weight in weights.items() if taken[clip] in self.right[clip])
+            for taken in self.taken.values()
+        ]
+        return self._row(title, clips, shares)
+
+    def false_alarms(self, title: str, clips: Sequence[Clip], effects: Sequence[str]) -> list[str]:
+        """Make a row with the share that is taken for one of some effects."""
+        counts = [sum(taken[clip] in effects for clip in clips) for taken in self.taken.values()]
+        return self._row(title, clips, [count / max(1, len(clips)) for count in counts])
+
+    def _row(self, title: str, clips: Sequence[Clip], shares: Sequence[float]) -> list[str]:
+        figures = [f"{share:.3f}" if clips else "-" for share in shares]
+        return [title, str(len(clips)), str(len({clip.source for clip in clips})), *figures]
+
+
+def report(figures: Figures, mixed: Figures) -> str:
+    """Make the table of all figures."""
+    new, kinds = figures.of(NEW), figures.of(KINDS)
+    unrelated = [
+        clip
+        for clip in figures.of([SAMPLED])
+        if set(figures.right[clip]) == {SAMPLED} and not WATERY & set(clip.labels)
+    ]
+    rows = [
+        ["", "recordings", "origins", *figures.taken],
+        figures.recognised("**new effects**", new),
+        figures.recognised("of these, ESC-50", [c for c in new if "ESC-50" in c.origin]),
+        figures.false_alarms("**unrelated sounds that get one of the eight**", unrelated, KINDS),
+        figures.false_alarms("unrelated sounds that get a new effect", unrelated, NEW),
+        figures.false_alarms("unrelated sounds that get nothing", unrelated, [NO_EFFECT]),
+        figures.recognised("**the eight kinds**", kinds),
+        figures.recognised("of these, the labelled folder", [c for c in kinds if c.origin == OWN]),
+        figures.recognised("of these, other origins", [c for c in kinds if c.origin != OWN]),
+        [*mixed.recognised("the eight kinds under speech", mixed.of(KINDS)), "-"],
+        figures.recognised("**speech**", figures.of([NO_EFFECT])),
+        *(figures.recognised(name, figures.of([name])) for name in dict.fromkeys(NEW + KINDS)),
+    ]
+    return markdown_table(rows)
+
+
+def main() -> None:
+    """Print the table."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
+    )
+    parser.add_argument("cache", type=Path)
+    parser.add_argument("weights", type=Path, nargs="+")
+    parser.add_argument("--own", type=Path, required=True)
+    parser.add_argument("--sources", type=Path, default=SOURCES)
+    parser.add_argument("--split", choices=("dev", "test"), default="dev")
+    parser.add_argument("--errors", action="store_true", help="list those of the last weights")
+    args = parser.parse_args()
+    clips = load_clips(args.cache, read_sources(args.sources), args.own, list(TABLE))
+    clips = [clip for clip in clips if clip.split == args.split and clip.labels]
+    judges = {str(path): tagger_judge(path) for path in args.weights}
+    judges["embedded"] = embedded_judge()
+    figures = Figures(judges | {"YAMNet": teacher_judge}, clips)
+    speech = figures.of([NO_EFFECT])
+    kinds = figures.of(KINDS) if speech else []
+    mixed = Figures(judges, [talked_over(c, speech[i % len(speech)]) for i, c in enumerate(kinds)])
+    mixed.right = dict(zip(mixed.right, map(figures.right.__getitem__, kinds), strict=True))
+    print(report(figures, mixed))
+    for clip, taken in figures.taken[str(args.weights[-1])].items() if args.errors else ():
+        if taken not in figures.right[clip]:
+            print(f"{clip.origin} {clip.name}: {figures.right[clip][0]} is taken for {taken}")
+
+
+if __name__ == "__main__":
+    main()

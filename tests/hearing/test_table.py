@@ -1,0 +1,53 @@
+"""The table of classes, and the shares of effects that follow from it."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from soundini.errors import ConfigError
+from soundini.hearing.table import SAMPLED, TABLE, Effects, read_table
+
+HEAD = "class,effect,phrases,parts,motion\n"
+
+
+def test_the_shipped_table_describes_many_classes_and_says_who_wrote_it():
+    table = read_table()
+    assert len(table) >= 120
+    assert all(2 <= len(each.phrases) <= 3 for each in table.values())
+    assert "model-written" in TABLE.read_text(encoding="utf-8").splitlines()[0]
+    assert table["Speech"].effect == table["Silence"].effect == "none"
+    assert table["Frog"].effect == SAMPLED
+
+
+def test_every_new_effect_has_a_class():
+    new = "music fireworks siren shatter birds night applause smoke sparks quake gust impact"
+    assert set(new.split()) <= {each.effect for each in read_table().values()}
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ("class,effect\nDog,\n", "no column phrases"),
+        (HEAD + "Dog,,,ground,still\n", "Dog has no phrase"),
+        (HEAD + "Dog,,fur,moon,still\n", "parts of Dog"),
+        (HEAD + "Dog,,fur,ground\n", "motion of Dog"),
+    ],
+)
+def test_a_wrong_table_says_what_is_wrong(tmp_path: Path, text: str, why: str):
+    (tmp_path / "table.csv").write_text(text, encoding="utf-8")
+    with pytest.raises(ConfigError, match=why):
+        read_table(tmp_path / "table.csv")
+
+
+def test_speech_alone_is_none_and_hides_nothing():
+    effects = Effects(["none", "rain", SAMPLED])
+    shares = effects.shares(np.array([[9.0, -6, -6], [9.0, 1, -6]]))
+    assert [effects.names[i] for i in shares.argmax(1)] == ["none", "rain"]
+    np.testing.assert_allclose(shares.sum(1), 1, rtol=1e-5)
+
+
+def test_an_effect_gains_nothing_from_having_many_classes():
+    effects = Effects(["rain", *[SAMPLED] * 50])
+    shares = effects.shares(np.zeros((1, 51)))[0]
+    assert shares[effects.names.index("rain")] == shares[effects.names.index(SAMPLED)]

@@ -10,6 +10,7 @@ from rich.console import Console
 
 from soundini.cli.job import describe_sound, prepare
 from soundini.cli.options import print_warning
+from soundini.cli.progress import format_span
 from soundini.config.presets import setting
 from soundini.config.recipe import Recipe
 from soundini.config.section import walk_settings
@@ -22,19 +23,20 @@ from soundini.errors import MaskError, Message, UnheardError
 from soundini.request.edit import EditRequest
 
 
-def print_plan(request: EditRequest, *, exact: bool = False) -> None:
+def print_plan(request: EditRequest, *, exact: bool = False, any_models: bool = False) -> None:
     """Print the plan of an edit, with the time of one measured step.
 
     Args:
         exact: whether to read all of a long video, and not only an excerpt.
+        any_models: see :func:`soundini.cli.job.prepare`.
     """
     console = Console()
     overview = Overview.of(request)
     if not exact and (excerpts := overview.for_dry_run()):
         with suppress(MaskError, UnheardError):  # the mask may be empty in the excerpt alone
-            _print_from_excerpts(overview, excerpts, console)
+            _print_from_excerpts(overview, excerpts, console, any_models)
             return
-    with closing(prepare(request, console)) as edit:
+    with closing(prepare(request, console, any_models=any_models)) as edit:
         with console.status("measuring a step"):
             cost = estimate(edit)
         _print_start(edit, edit.frames, float(edit.times[-1]))
@@ -47,13 +49,18 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
 
 
 def _print_from_excerpts(
-    overview: Overview, excerpts: Sequence[tuple[range, np.ndarray]], console: Console
+    overview: Overview,
+    excerpts: Sequence[tuple[range, np.ndarray]],
+    console: Console,
+    any_models: bool,
 ) -> None:
     """Print the plan of a long edit. Windows are counted for all of it, and the rest is taken from its excerpts."""
     models = ModelCache()
     with ExitStack() as stack:
         edits = [
-            stack.enter_context(closing(prepare(alone, console, models.open(alone), frames)))
+            stack.enter_context(
+                closing(prepare(alone, console, models.open(alone), frames, any_models=any_models))
+            )
             for alone, (frames, _) in zip(overview.request.each, excerpts, strict=True)
         ]
         with console.status("measuring a step"):
@@ -118,8 +125,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
 def _print_end(
     request: EditRequest, seconds: float, memory: int, warnings: Sequence[Message]
 ) -> None:
-    span = f"{seconds:.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
-    print(f"time         about {span}")
+    print(f"time         about {format_span(seconds)}")
     print(f"memory       about {memory} MiB")
     for warning in warnings:
         print_warning(warning, 13)

@@ -77,7 +77,7 @@ class Edit(EditOptions):
         if self.dry_run:
             from soundini.cli.dry_run import print_plan
 
-            print_plan(request, exact=self.exact)
+            print_plan(request, exact=self.exact, any_models=self.any_models)
             return 0
         from soundini.cli.job import do_edit
 
@@ -89,6 +89,7 @@ class Edit(EditOptions):
             keep=not self.no_job,
             curve=self.curve,
             force=self.force,
+            any_models=self.any_models,
         )
         if record is not None:
             print("\n".join(_compared(record, request, done.path)))
@@ -181,8 +182,11 @@ class Preview(EditOptions):
         shown: list[tuple[np.ndarray, np.ndarray, int]] = []
         pack = None
         for excerpt in excerpts:
-            with closing(prepare(request, Console(), pack, excerpt)) as edit:
+            with closing(
+                prepare(request, Console(), pack, excerpt, any_models=self.any_models)
+            ) as edit:
                 pack = edit.pack
+                request = edit.request
                 if not shown:
                     print_sounds(edit)
                 if not shown and excerpt is not None:

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.files import check_picture
-from soundini.cli.options import Force, option, shown
+from soundini.cli.options import Force, Table, option, shown, table_text
+from soundini.cli.progress import format_shares
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini.soundtrack.hearing import SoundTrack
+    from soundini.soundtrack.hearing import Classes, SoundTrack
 
 _LEAST_SHOWN = 0.05
 """Smallest share of a class that is listed next to the likeliest."""
@@ -40,9 +41,11 @@ class Hear:
     plot: Annotated[Path | None, option("FILE.png")] = None
     """A PNG with the waveform, the strength of the effect and the share of each class over time; needs matplotlib."""
     json: FlagCreatePairsOff[bool] = False
-    """Print one JSON object a file and line: file, mean, times, shares."""
+    """Print one JSON object a file and line: file, mean, times, shares, classes, phrase."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack that listens."""
+    table: Table = None
+    """Your own rows for the table of what each class of sound looks like."""
     force: Force = False
     """Replace a picture that soundini did not write."""
 
@@ -64,10 +67,11 @@ class Hear:
                 "the models {models} have no words for sounds; listen with --models embedded",
                 models=self.models,
             )
+        config = SoundConfig(table=table_text(self.table) if self.table else "")
         found: list[tuple[str, SoundTrack]] = []
         for path in self.sounds:
             sound = load_sound(path)
-            heard = hear(sound, listener, SoundConfig())
+            heard = hear(sound, listener, config)
             print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
             for note in input_notes(path, pictures=False):
                 print(f"warning: {shown(note)}", file=sys.stderr)
@@ -84,33 +88,42 @@ class Hear:
 def _table(path: Path, heard: SoundTrack) -> str:
     from soundini.soundtrack.hearing import stretches
 
-    best = ", ".join(f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:3])
-    lines = [f"{path}: {best} ({heard.aligned.duration:.1f} s)"]
-    for begin, end, means in stretches(heard):
-        (name, share), *others = list(means.items())[:3]
-        also = ", ".join(f"{other} {p:.0%}" for other, p in others if p >= _LEAST_SHOWN)
+    lines = [f"{path}: {format_shares(heard.summary)} ({heard.aligned.duration:.1f} s)"]
+    for begin, end, moments in stretches(heard):
+        (name, share), *others = heard.heard[moments].mean.items()
+        also = heard.tags[moments].mean if heard.table else dict(others)
         span = f"{begin:.1f} to {end:.1f} s"
-        lines.append(f"  {span:>16}  {name:<12} {share:>4.0%}  {also}".rstrip())
+        line = f"  {span:>16}  {name:<12} {share:>4.0%}  {format_shares(also, _LEAST_SHOWN)}"
+        lines.append(line.rstrip())
+    if heard.phrase:
+        lines.append(f'  in words: "{heard.phrase}"')
     return "\n".join(lines)
 
 
 def _json_line(path: Path, heard: SoundTrack) -> str:
-    columns = zip(heard.heard.names, heard.heard.shares.T.tolist(), strict=True)
     return json.dumps(
         {
             "file": str(path),
             "mean": {name: round(share, 4) for name, share in heard.mean_heard.items()},
             "times": [round(time, 3) for time in heard.aligned.times.tolist()],
-            "shares": {name: [round(v, 4) for v in column] for name, column in columns},
+            "shares": _columns(heard.heard, 0.0),
+            "classes": _columns(heard.tags, _LEAST_SHOWN),
+            "phrase": heard.phrase,
         }
     )
+
+
+def _columns(classes: Classes, least: float) -> dict[str, list[float]]:
+    """Return the shares over time of those classes that ever reach some share."""
+    columns = zip(classes.names, classes.shares.T.tolist(), strict=True)
+    return {name: [round(v, 4) for v in column] for name, column in columns if max(column) >= least}
 
 
 def _doubt(path: Path, heard: SoundTrack) -> str:
     """Describe why an edit by the sound may show something else, or return an empty text."""
     from soundini.soundtrack.hearing import sound_warning
 
-    doubt = sound_warning(heard.mean_heard)
+    doubt = sound_warning(heard)
     return f"{path}: {shown(doubt)}" if doubt is not None else ""
 
 
@@ -132,17 +145,14 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         figure.subfigures(len(sounds), 1, squeeze=False)[:, 0], sounds, strict=True
     ):
         wave, shares = part.subplots(2, 1, sharex=True)
-        best = ", ".join(
-            f"{name} {share:.0%}" for name, share in list(heard.mean_heard.items())[:2]
-        )
-        part.suptitle(f"{title}: {best}", fontsize="medium")
+        part.suptitle(f"{title}: {format_shares(heard.summary)}", fontsize="medium")
         assert heard.sound is not None
         times, loud = peaks(heard.sound, _POINTS)
         wave.fill_between(times, -loud, loud, color="#a8a29e", linewidth=0)
         wave.plot(heard.aligned.times, heard.strength, color="#c2410c", label="effect")
         wave.set(ylim=(-1, 1.05), yticks=[])
         wave.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.0))
-        names = list(heard.heard.mean)
+        names = [name for name in heard.heard.mean if name in _columns(heard.heard, 0.01)]
         spare = iter(_OTHERS * len(names))
         shares.stackplot(
             heard.aligned.times,

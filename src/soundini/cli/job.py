@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import sys
 from collections.abc import Generator, Sequence
 from contextlib import closing
 from pathlib import Path
@@ -16,10 +17,12 @@ from soundini.cli.progress import (
     EditProgress,
     PreviewFile,
     format_losses,
+    format_shares,
+    format_span,
     shown_preparation,
     stop_on_interrupt,
 )
-from soundini.errors import ConfigError, MediaError, Message, shell_command
+from soundini.errors import ConfigError, MediaError, Message, ModelError, shell_command
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.generators import finish
 from soundini.request.own_files import keep_other_files
@@ -34,16 +37,40 @@ if TYPE_CHECKING:
 
 
 def prepare(
-    request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None
+    request: EditRequest,
+    console: Console,
+    pack: Pack | None = None,
+    excerpt: range | None = None,
+    *,
+    any_models: bool = False,
 ) -> FileEdit:
-    """Check the inputs, load the models unless they are given, and show the progress."""
+    """Check the inputs, load the models unless they are given, and show the progress.
+
+    Args:
+        any_models: whether sounds that no effect draws are sampled, in place of what the request names.
+    """
     with shown_preparation(console) as show:
         gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
+        from soundini.editing.ways import require_clip, sampled_request
 
         gc.enable()
-        return finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
+        edit = finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
+    if not any_models or (sampled := sampled_request(edit)) is None:
+        return edit
+    edit.close()
+    try:
+        require_clip(edit)
+    except ModelError as error:
+        if not sys.stdin.isatty():
+            raise
+        from soundini.cli.fetching import fetch
+
+        print(str(error).partition(";")[0])
+        fetch(["clip_vit_b32"])
+        require_clip(edit)
+    return prepare(sampled, console, excerpt=excerpt)
 
 
 def do_edit(
@@ -54,6 +81,7 @@ def do_edit(
     keep: bool = True,
     curve: Path | None = None,
     force: bool = False,
+    any_models: bool = False,
 ) -> FileDone:
     """Edit as a job, show the progress and print a summary.
 
@@ -61,6 +89,7 @@ def do_edit(
         folder: the job's folder; None for a new one among the others.
         curve: file to write the strength of the effect at each frame to. The curve of a second sound is written next to it.
         force: whether to replace files that soundini did not write.
+        any_models: see :func:`prepare`.
     """
     console = Console(soft_wrap=True)
     preview = PreviewFile(preview_file, request.inputs, force=force)
@@ -73,7 +102,7 @@ def do_edit(
         check_curve(path, request.inputs, force=force)
     if not force:
         keep_other_files(request.written, request.inputs)
-    edit = prepare(request, console)
+    edit = prepare(request, console, any_models=any_models)
     from soundini.editing.files import run_edit
 
     with closing(edit):
@@ -155,6 +184,7 @@ def _watch(
     preview: PreviewFile,
 ) -> FileDone:
     print_sounds(edit)
+    _print_way(edit, console)
     end: EditDone | None = None
     done: FileDone | None = None
     with (
@@ -190,6 +220,17 @@ def print_sounds(edit: FileEdit) -> None:
         print_warning(note)
 
 
+def _print_way(edit: FileEdit, console: Console) -> None:
+    """Print how the picture is made, and how long that takes, where that can be told in a moment."""
+    from soundini.editing.cost import rough_seconds
+
+    with console.status("measuring a step"):
+        seconds = rough_seconds(edit)
+    if seconds:
+        way = f"sampled by {edit.pack.name}" if edit.steps else "drawn"
+        print(f"it is {way}, in about {format_span(seconds)}", flush=True)
+
+
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     """Describe the detected sound, what the user says it is, and when it ends if that is early."""
     track = one.track
@@ -205,11 +246,12 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
     if look := one.sampler and one.sampler.look:
-        ends += f"; the kind of material is {look}"
+        row = track.table.get(look)
+        ends += f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {look}"
     if region := one.region.chosen:
         ends += f"; the region that suits it is {region} (choose another with --region)"
-    best = [f"{name} {share:.0%}" for name, share in list(track.mean_heard.items())[:3]]
-    return f"the sound is heard as {', '.join(best)}{ends}" if best else f"the sound is ready{ends}"
+    best = format_shares(track.summary)
+    return f"the sound is heard as {best}{ends}" if best else f"the sound is ready{ends}"
 
 
 def _summarise(

@@ -21,10 +21,11 @@ from soundini.config.section import walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
-from soundini.errors import ConfigError, Message, Option, shell_command
+from soundini.errors import ConfigError, Message, Option, message_of, shell_command
 from soundini.request.edit import EditRequest, Effect, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
+from soundini.settings_files import read_text
 
 _CHOICE = "|"
 _OF_ALL = ("compute.", "output.", "joint.")
@@ -83,6 +84,7 @@ Models = Annotated[str, arg(metavar=_PACKS)]
 """``--models`` of commands that take all packs."""
 Force = FlagCreatePairsOff[bool]
 """``--force`` of commands that write files."""
+Table = Annotated[Path | None, option("FILE.csv")]
 Output = Annotated[Path | None, option("FILE", "-o")]
 """``--output``, ``-o``; each command documents its meaning."""
 
@@ -138,9 +140,16 @@ class RecipeOptions:
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option(_PACKS)] = None
-    """The model pack; debug is tiny and random."""
+    """The model pack; debug is tiny and random. By default embedded draws, and paper-cpu samples sounds that no effect draws."""
+    table: Table = None
+    """Your own rows for the table of what each class of sound looks like."""
     recipe: Annotated[Path | None, option("FILE")] = None
     """A .recipe.json to run again, bit for bit on a CPU; other options override it."""
+
+    def assignments(self) -> list[str]:
+        """Return the settings of ``--set``, with the contents of the files that they and ``--table`` name."""
+        table = [f"sound.table={json.dumps(table_text(self.table))}"] if self.table else []
+        return [*table, *map(with_curve, self.set)]
 
 
 Also = tyro.conf.Suppress[tyro.conf.Fixed[tuple[Any, ...]]]
@@ -158,6 +167,11 @@ class EditOptions:
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
     also: Also = ()
 
+    @property
+    def any_models(self) -> bool:
+        """Whether the models are left to soundini."""
+        return self.recipe.models is None and self.recipe.recipe is None
+
     def request(self, output: Path | None, layer: Path | None = None) -> EditRequest:
         """Merge the command line's settings with those of the recipe file."""
         options = self.recipe
@@ -166,7 +180,7 @@ class EditOptions:
         if options.preset is not None or "recipe" not in settings:
             name = options.preset or preset_of(options.models)
             settings["recipe"] = preset_for(options.models or "embedded", name)
-        own = [*assignments(self.edit_flags, self.mask_flags), *map(with_curve, options.set)]
+        own = [*assignments(self.edit_flags, self.mask_flags), *options.assignments()]
         settings["recipe"] = override(settings["recipe"], own)
         if self.also:
             settings["also"] = _effects(self.also, settings)
@@ -212,9 +226,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
     The first ``--and`` changes the recipe file's second sound, and so on: what an option does not name stays as it is there.
     Settings of the computer and the output hold for all sounds, so they go to those of the first.
     """
-    texts = [
-        [*assignments(c.edit_flags, c.mask_flags), *map(with_curve, c.recipe.set)] for c in commands
-    ]
+    texts = [[*assignments(c.edit_flags, c.mask_flags), *c.recipe.assignments()] for c in commands]
     shared = [text for own in texts for text in own if text.startswith(_OF_ALL)]
     settings["recipe"] = override(settings["recipe"], shared)
     effects = [Effect.model_validate(stored) for stored in settings.get("also", ())]
@@ -237,6 +249,14 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
         if not (effect.sound or effects[number].recipe.effect.name):
             raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
     return effects
+
+
+def table_text(path: Path) -> str:
+    try:
+        return read_text(path)
+    except (OSError, ValueError) as error:
+        why = error.strerror if isinstance(error, OSError) else message_of(error)
+        raise ConfigError("cannot read the table {file}: {why}", file=path, why=why) from None
 
 
 def agreed(question: str) -> bool:

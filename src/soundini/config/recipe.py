@@ -203,6 +203,8 @@ class SoundConfig(Section):
     called: str = Field(default="auto", max_length=2000)
     """Name of the sound, which helps to recognise its kind: ``auto`` for its file name and tags, or your words; empty to ignore
     names."""
+    table: str = Field(default="", max_length=200_000)
+    """Rows of CSV that replace those of the table of what each class of sound looks like; ``--table FILE`` reads them."""
     track: int = Field(default=0, ge=0, le=999)
     """Number of the sound track, from 1; 0 for the default track, or the first audible one."""
     begin: Written = ""
@@ -221,7 +223,7 @@ class SoundConfig(Section):
     loop: bool = False
     """Repeat a sound that is shorter than the video."""
     window: float = Field(default=0, ge=0, le=60)
-    """Seconds of sound around a frame from which its class is recognised; 0 for the models' default (10)."""
+    """Seconds of sound around a frame from which its class is recognised; 0 for the models' default (6)."""
     typical: Share = 0.8
     """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
     envelope: Literal["off", "loudness", "onset"] | Annotated[str, Field(max_length=200_000)] = (
@@ -291,6 +293,9 @@ class EffectConfig(Section):
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
+
+    wind: Literal["auto", "gust", "snow_wind"] = "auto"
+    """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
 
     def __hash__(self) -> int:
         return hash((self.name, self.amount, self.exposures, *sorted(self.settings.items())))

@@ -28,6 +28,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "guidance.augment.local", False),
     (3, "guidance.augment.size", 0),
     (3, "guidance.augment.noise", 0),
+    (3, "sound.table", ""),
+    (3, "effect.wind", "snow_wind"),
     (3, "effect.name", ""),
     (3, "effect.settings", {}),
 )

@@ -155,7 +155,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         classes: what the sound is at each frame.
         driver: the sound that says how strong effects are, and when they strike.
     """
-    names, shares = _shown(classes, recipe.sound.typical)
+    names, shares = shown_classes(classes, recipe.sound.typical)
     effects = [all_effects()[name] for name in names if name in all_effects()]
     edges = np.array(footage.times, float)
     times = edges[:-1]
@@ -187,7 +187,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     )
 
 
-def _shown(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
+def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:
     """Return the classes that show in any frame, and their shares. The likeliest is favoured, so that doubt draws no mixture."""
     shares = classes.shares
     if not classes.names:

@@ -17,7 +17,11 @@ from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
 from soundini.memory import FREE_FRACTION, free_bytes, used_bytes
 from soundini.parsing.parser import KEYFRAME_STEP
+from soundini.threads import thread_count
+from soundini.weights.store import LIGHT_PACK
 
+DRAWING_SECONDS = 0.3
+"""Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
 _MIB = 2**20
 _FRAME_BYTES = 7.5
 """Bytes that a native pixel takes while it waits: the source, its original samples, and the edit."""
@@ -58,6 +62,14 @@ def estimate(edit: FileEdit) -> Cost:
         used = used_bytes(one.sampler and one.sampler.pack.device)
         memory = max(memory, used + _memory_need(one)(one.recipe))
     return Cost(seconds, round(memory / _MIB))
+
+
+def rough_seconds(edit: FileEdit) -> float:
+    """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long."""
+    if edit.steps:
+        return estimate(edit).seconds if edit.pack.name == LIGHT_PACK else 0.0
+    frames = sum(one.edited_frames for one in edit.passes)
+    return DRAWING_SECONDS * frames * edit.info.width * edit.info.height / 1e6 / thread_count()
 
 
 def fit_to_memory(one: Pass) -> Pass:

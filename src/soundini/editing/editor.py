@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 import numpy as np
 from pydantic import ValidationError, validate_call
 
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from
 from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage
@@ -22,6 +22,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import suited_region
 from soundini.editing.metrics import LazyWarpError
 from soundini.editing.passes import Region, plan_pass
+from soundini.editing.ways import require_clip, sampled_request
 from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.masks.parts import masks_of_parts
@@ -286,6 +287,13 @@ class SoundEditor:
         track = hear(heard, self._pack.listener, settings)
         return track.mean_heard, aligned.strength()[1]
 
+    def describe(self, sound: Sound | np.ndarray, *, sample_rate: int | None = None) -> str:
+        """Say in words what would suit a sound, such as "a pond with lily pads" for frogs: a prompt for other models.
+
+        The text is empty for speech and silence, and if the models have no words.
+        """
+        return hear(_as_sound(sound, sample_rate), self._pack.listener, SoundConfig()).phrase
+
 
 def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
     with needing_torch():
@@ -411,7 +419,7 @@ def edit_file(
     heard_as: str | None = None,
     effect: str | None = None,
     driven_by: str | Path | None = None,
-    models: str | Path = "embedded",
+    models: str | Path | None = None,
     paths: Sequence[str | Path] = (),
     also: Sequence[Mapping[str, Any]] = (),
 ) -> Path:
@@ -444,7 +452,8 @@ def edit_file(
         heard_as: what the sound is (``"rain"``), overrides ``sound.heard_as``.
         effect: name of the effect to draw, whatever the sound is; ``soundini effects`` lists them. Then ``sound`` is optional.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
-        models: ``"embedded"``, ``"debug"`` or a pack's folder.
+        models: the name or the folder of a pack. By default, the embedded one draws, and ``"paper-cpu"`` samples sounds that
+            no effect draws.
         paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
             this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect`` and one way to say where.
@@ -468,7 +477,7 @@ def edit_file(
     if written is None:
         raise ConfigError("edit_file: name an output, a layer, or both")
     settings = _settings(
-        models,
+        models or EMBEDDED,
         preset,
         recipe,
         seed=seed,
@@ -494,12 +503,17 @@ def edit_file(
         video=Path(video),
         output=Path(written),
         layer=None if layer is None else Path(layer),
-        models=str(models),
+        models=str(models or EMBEDDED),
         start=_bound(start),
         end=_bound(end),
         also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
     )
-    for _ in run_edit(prepare_edit(request)):
+    edit = prepare_edit(request)
+    if models is None and (sampled := sampled_request(edit)) is not None:
+        edit.close()
+        require_clip(edit)
+        edit = prepare_edit(sampled)
+    for _ in run_edit(edit):
         pass
     return sidecar_path(request.output)
 

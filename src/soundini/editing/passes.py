@@ -12,19 +12,30 @@ import numpy as np
 from soundini.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
-from soundini.cues.sheet import Cues, Footage, Indexed, Picked, write_cues
+from soundini.cues.sheet import Cues, Footage, Indexed, Picked, shown_classes, write_cues
+from soundini.cues.wind import with_wind
 from soundini.drawing.draw import Drawing, region_size
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent
+from soundini.hearing.listener import NO_EFFECT
+from soundini.joint.protocol import KnowsSoundClasses
 from soundini.packs.files import Pack
 from soundini.request.edit import is_sampled
 from soundini.sampling.store import Progress
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.hearing import Classes, SoundTrack, listen, sound_warning
+from soundini.soundtrack.hearing import (
+    Classes,
+    SoundTrack,
+    beside_speech,
+    is_drawn,
+    listen,
+    sound_warning,
+)
 from soundini.soundtrack.names import described_kind
+from soundini.weights.store import LIGHT_PACK
 
 if TYPE_CHECKING:
     from soundini.sampling.sampler import Sampler
@@ -98,8 +109,18 @@ class Pass:
         """Why the pass may show something other than the sound."""
         track = self.track
         meant = track.mean_meant
-        if (doubt := sound_warning(meant, said=track.is_said)) is not None:
+        name = next(iter(meant), NO_EFFECT)
+        if self.sampler and self.sampler.pack.reads_texts:
+            if meant and name == NO_EFFECT and self.sampler.look and not self.recipe.guidance.words:
+                yield Message("the sound is heard as speech or silence, which change nothing")
+            return
+        if (doubt := sound_warning(track)) is not None:
             yield doubt
+        elif (heard := track.main_class) and name != NO_EFFECT and not is_drawn(name):
+            yield Message(
+                "the sound is heard as {name}, which no effect draws; {option} samples it",
+                {"name": heard.name, "option": Option("models", LIGHT_PACK)},
+            )
         if self.recipe.guidance.words and meant and not track.is_said:
             yield Message(
                 "the text describes no effect that can be drawn, so the sound chooses the effect; "
@@ -205,11 +226,18 @@ def plan_pass(
     Raises:
         SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
     """
-    track = track_of(pack, recipe, _along(sound, footage))
+    track = with_wind(track_of(pack, recipe, _along(sound, footage)), footage.camera, recipe)
     driving = track.aligned if driver is None else _along(driver, footage)
-    cues = write_cues(footage, track.meant, driving, recipe)
+    samples = _is_sampled(pack, recipe, track, has_terms=bool(terms))
+    if samples and pack.reads_texts:  # CLIP makes the picture, and no effect does
+        nothing = Classes((), track.meant.shares[:, :0])
+        cues = write_cues(footage, nothing, driving, recipe)
+        if track.table and pack.with_prior().decoder and not recipe.guidance.words:
+            cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
+    else:
+        cues = write_cues(footage, track.meant, driving, recipe)
     sampler = None
-    if _is_sampled(pack, recipe, cues, has_terms=bool(terms)):
+    if samples:
         from soundini.sampling.choice import plan_sampling
 
         sampler = plan_sampling(
@@ -248,25 +276,29 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     if recipe.effect.name:
         name = find_effect(recipe.effect.name).name
         track = listen(sound, None)
-        return replace(track, meant=Classes((name,), np.ones((len(sound.times), 1), np.float32)))
+        meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
+        return replace(track, meant=meant, is_said=True)
     if sound.sound is None:
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
     listener = pack.listener
-    known = all_effects().keys() & (listener.classes if listener else ())
+    known = all_effects().keys() & (listener.effects if listener else ())
     said = recipe.sound.heard_as
     described = ""
-    if recipe.guidance.words and known and not said:
+    if recipe.guidance.words and known and not said and not pack.reads_texts:
         described = described_kind(recipe.guidance.words, pack.text_space)
     return replace(listen(sound, listener, said or described), described=described)
 
 
-def _is_sampled(pack: Pack, recipe: Recipe, cues: Cues, *, has_terms: bool) -> bool:
+def _is_sampled(pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: bool) -> bool:
     """Return whether a pass samples. Effects that the models do not know are only drawn."""
     is_asked = is_sampled(recipe, pack.models) or (has_terms and recipe.method == "auto")
     if not (is_asked and pack.has_prior):
         return False
-    known = pack.listener.classes if pack.listener else ()
-    return not cues.names or any(name in known for name in cues.names)
+    joint = pack.with_prior().joint
+    if not isinstance(joint, KnowsSoundClasses):
+        return not recipe.effect.name
+    shown = shown_classes(track.meant, recipe.sound.typical)[0]
+    return not shown or any(name in joint.sound_classes or not is_drawn(name) for name in shown)
 
 
 def _along(sound: PlacedSound, footage: Footage) -> AlignedSound:

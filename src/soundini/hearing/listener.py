@@ -4,16 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
-from importlib import resources
-from pathlib import Path
 from typing import Protocol
 
 import numpy as np
 
-from soundini.dnn import reading_weights, softmax
+from soundini.dnn import softmax
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
-from soundini.hearing.networks import FeatureNetwork, Head
 from soundini.hearing.pooling import STRIDE, Steps, pool_around
 from soundini.hearing.segments import segment_steps, sharpen, smooth
 
@@ -46,8 +42,11 @@ class Listener(Protocol):
     """A classifier of sound over time."""
 
     @property
-    def classes(self) -> tuple[str, ...]:
-        """Sorted names, including :data:`NO_EFFECT`."""
+    def classes(self) -> tuple[str, ...]: ...
+
+    @property
+    def effects(self) -> tuple[str, ...]:
+        """The effect of each class, which may be :data:`NO_EFFECT`."""
         ...
 
     @property
@@ -79,7 +78,7 @@ class Listener(Protocol):
 
 @dataclass(frozen=True)
 class NetworkListener:
-    """A :class:`Listener` that pools the features of a network and classifies them.
+    """The sound tower of a joint space. It pools the features of a network and classifies them.
 
     Args:
         network: log-mel ``[time, n_mels]`` -> features ``[D, time // 8]``.
@@ -91,15 +90,6 @@ class NetworkListener:
     head: Callable[[np.ndarray], np.ndarray]
     mel: MelConfig = field(default_factory=MelConfig)
     window_seconds: float = CONTEXT_SECONDS
-
-    @classmethod
-    def load(cls, folder: Path) -> NetworkListener:
-        """Load the sound tower of a joint space with the architecture of the embedded one."""
-        with reading_weights(folder / "prototypes.safetensors", "the classes") as prototypes:
-            classes = tuple(sorted(prototypes))
-        network = FeatureNetwork(folder / "sound_network.safetensors")
-        head = Head(folder / "sound_head.safetensors", network.width, len(classes))
-        return cls(classes, network, head)
 
     @property
     def sample_rate(self) -> int:
@@ -155,9 +145,3 @@ class NetworkListener:
 
     def _logits(self, steps: Steps, length: int, segments: Sequence[int]) -> np.ndarray:
         return np.concatenate([self.head(batch) for batch in pool_around(steps, length, segments)])
-
-
-@lru_cache(maxsize=1)
-def embedded_listener() -> Listener:
-    """Load the listener that comes with the package."""
-    return NetworkListener.load(Path(str(resources.files("soundini.packs") / "embedded" / "joint")))

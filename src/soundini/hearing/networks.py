@@ -1,17 +1,13 @@
-"""The embedded sound network and its head, for inference.
+"""The embedded sound network, for inference.
 
-They are trained as ``ResidualSoundNetwork`` and ``SoundHead`` of :mod:`soundini.joint.embedded`.
+It is trained as ``ResidualSoundNetwork`` of :mod:`soundini.joint.embedded`.
 """
 
-import math
 from pathlib import Path
 
 import numpy as np
 
 from soundini.dnn import Graph, Network, Value, reading_weights
-from soundini.hearing.pooling import pooled_width
-
-_erf = np.vectorize(math.erf, otypes=[np.float32])
 
 
 class FeatureNetwork:
@@ -36,26 +32,3 @@ class FeatureNetwork:
 def _residual_block(graph: Graph, x: Value, name: str) -> Value:
     hidden = graph.relu(graph.conv(x, f"{name}.conv1"))
     return graph.relu(graph.add(graph.conv(hidden, f"{name}.conv2"), x))
-
-
-class Head:
-    """The classifier of pooled features, in numpy.
-
-    Args:
-        width: number of features per step.
-    """
-
-    def __init__(self, path: Path, width: int, classes: int) -> None:
-        with reading_weights(path, "the sound head") as weights:
-            self._weights = weights
-            if self(np.zeros((1, pooled_width(width)), np.float32)).shape != (1, classes):
-                raise ValueError(f"it does not have {classes} classes")
-
-    def __call__(self, pooled: np.ndarray) -> np.ndarray:
-        """Compute logits: ``[B, F]`` -> ``[B, classes]``."""
-        weights = self._weights
-        inner = pooled @ weights["inner.weight"].T + weights["inner.bias"]
-        hidden = inner * (1 + _erf(inner / math.sqrt(2))) / 2
-        logits = pooled @ weights["weight"].T + weights["bias"] + hidden @ weights["outer.weight"].T
-        standardised = (pooled - weights["centre"]) * weights["scale"]
-        return logits / (1 + np.square(standardised).mean(-1, keepdims=True))

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-import csv
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
+from types import MappingProxyType
 
 import numpy as np
 
-from soundini.errors import ConfigError
+from soundini.config.section import suggest
+from soundini.errors import ConfigError, Message, message_of
 from soundini.hearing.listener import NO_EFFECT
+from soundini.settings_files import parse_table
 
 TABLE = Path(__file__).with_name("classes.csv")
 SAMPLED = "sampled"
@@ -30,21 +33,24 @@ class Motion:
     Args:
         velocity: right and down, in tiles a second.
         ripple: amplitude in tiles and frequency in Hz of the waves that stir it.
+        rises: how far it reaches above a region that lets it spread, as a fraction of the region's size.
     """
 
     velocity: tuple[float, float] = (0.0, 0.0)
     ripple: tuple[float, float] = (0.0, 0.0)
+    rises: float = 0.0
 
 
 MOTIONS = {
     "still": Motion(),
-    "blaze": Motion((0.0, -0.55), (0.008, 2.2)),
+    "blaze": Motion((0.0, -0.55), (0.008, 2.2), rises=0.45),
     "creep": Motion((0.015, 0.02), (0.002, 0.25)),
     "drift": Motion((0.035, 0.0), (0.003, 0.2)),
     "fall": Motion((0.0, 0.3), (0.003, 1.5)),
     "float": Motion((0.0, -0.05), (0.004, 0.5)),
     "flow": Motion((0.22, 0.08), (0.004, 1.2)),
     "gale": Motion((0.3, 0.0), (0.005, 1.0)),
+    "pour": Motion((0.1, 0.8)),
     "pulse": Motion(ripple=(0.002, 2.0)),
     "ripple": Motion((0.004, 0.0), (0.002, 0.8)),
     "rise": Motion((0.02, -0.15), (0.005, 0.4)),
@@ -53,60 +59,94 @@ MOTIONS = {
     "swirl": Motion((0.03, 0.0), (0.012, 0.4)),
     "tremble": Motion(ripple=(0.001, 6.0)),
     "trickle": Motion((0.0, 0.02), (0.001, 0.6)),
+    "turn": Motion((0.006, 0.0)),
+    "waft": Motion((0.06, -0.01), (0.005, 0.25)),
 }
 
 
 @dataclass(frozen=True)
-class SoundClass:
-    """A row of the table.
+class Look:
+    """A kind of material.
 
     Args:
-        name: the name in AudioSet.
-        effect: a drawn effect, ``SAMPLED`` or ``NO_EFFECT``.
-        phrases: descriptions of a good shot, for CLIP.
-        parts: parts of the scene that suit it, the best first.
+        phrases: descriptions of a good shot, for CLIP, the best first.
+        parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
     """
 
-    name: str
-    effect: str
     phrases: tuple[str, ...]
     parts: tuple[str, ...]
     motion: Motion
 
 
-def read_table(path: Path = TABLE) -> dict[str, SoundClass]:
-    """Read a table of classes, by their names. Lines that start with # are comments."""
+@dataclass(frozen=True)
+class SoundClass(Look):
+    """A row of the table.
+
+    Args:
+        name: the name in AudioSet.
+        effect: a drawn effect, ``SAMPLED`` or ``NO_EFFECT``.
+    """
+
+    name: str
+    effect: str
+
+
+@lru_cache(maxsize=8)
+def read_table(own: str = "") -> Mapping[str, SoundClass]:
+    """Read the shipped table, by the names of its classes.
+
+    Args:
+        own: a table of the same form, whose rows replace those of their classes.
+    """
+    table = {row.name: row for row in _rows(TABLE.read_text(encoding="utf-8"))}
     try:
-        lines = path.read_text(encoding="utf-8-sig").splitlines()
-        rows = csv.DictReader((line for line in lines if not line.startswith("#")), restval="")
-        classes = [_parse(row) for row in rows]
-    except (OSError, ValueError, csv.Error) as error:
+        rows = _rows(own)
+    except ValueError as error:
         raise ConfigError(
-            "cannot read {file}: {why}; correct it, or name another table", file=path, why=error
+            "the table of sounds cannot be read: {why}; correct it", why=message_of(error)
         ) from None
-    return {each.name: each for each in classes}
+    for row in rows:
+        if row.name not in table:
+            raise ConfigError(
+                "the table of sounds names {name!r}, which is no class that is heard; {suggest}",
+                name=row.name,
+                suggest=suggest(row.name, list(table)),
+            )
+        table[row.name] = row
+    return MappingProxyType(table)
 
 
-def _parse(row: dict[str, str]) -> SoundClass:
-    for column in ("class", "effect", "phrases", "parts", "motion"):
-        if column not in row:
-            raise ValueError(f"it has no column {column}")
-    name, parts = row["class"], tuple(row["parts"].split("|"))
-    if not row["phrases"]:
-        raise ValueError(f"{name} has no phrase")
-    if not set(parts) <= set(PARTS):
-        raise ValueError(f"the parts of {name} must be among {', '.join(PARTS)}")
-    if row["motion"] not in MOTIONS:
-        raise ValueError(f"the motion of {name} must be one of {', '.join(MOTIONS)}")
-    phrases = tuple(row["phrases"].split("|"))
-    return SoundClass(name, row["effect"] or SAMPLED, phrases, parts, MOTIONS[row["motion"]])
+def _rows(text: str) -> list[SoundClass]:
+    rows = parse_table(text, "class") if text else []
+    if rows is None:
+        raise ValueError(Message("it has no column {column}", {"column": "class"}))
+    return [_parse(line, row) for line, row in rows]
+
+
+def _parse(line: int, row: dict[str, str]) -> SoundClass:
+    def cells(column: str, allowed: Iterable[str] = ()) -> tuple[str, ...]:
+        found = tuple(cell.strip() for cell in row.get(column, "").split("|") if cell.strip())
+        if not found:
+            raise ValueError(
+                Message("line {line} has no {column}", {"line": line, "column": column})
+            )
+        for cell in found if allowed else ():
+            if cell not in allowed:
+                why = {"line": line, "cell": cell, "allowed": ", ".join(allowed)}
+                raise ValueError(Message("line {line}: {cell!r} is none of {allowed}", why))
+        return found
+
+    row = {"parts": "ground", "motion": "still", "effect": SAMPLED} | row
+    motion = MOTIONS[cells("motion", MOTIONS)[0]]
+    look = cells("phrases"), cells("parts", PARTS), motion
+    return SoundClass(*look, name=cells("class")[0], effect=row["effect"])
 
 
 class Effects:
     """Turns the logits of classes into shares of effects.
 
     An effect is as likely as its likeliest class, so it gains nothing from having many. Classes without an effect do not compete:
-    ``NO_EFFECT`` has what is left when nothing else is heard, so speech hides no other sound.
+    they get what is left when nothing else is heard, so speech hides no other sound. Without speech or silence, that is sampled.
 
     Args:
         effects: the effect of each class.
@@ -119,15 +159,24 @@ class Effects:
     def __init__(self, effects: Sequence[str]) -> None:
         self.names = tuple(sorted({*effects, NO_EFFECT}))
         self.members = np.array([[NO_EFFECT != name == e for e in effects] for name in self.names])
+        self._columns = np.array([self.names.index(effect) for effect in effects])
 
     def shares(self, logits: np.ndarray) -> np.ndarray:
         """Compute shares that add up to 1: ``[T, classes]`` -> ``[T, effects]``."""
-        best = np.stack(
-            [
-                logits[:, m].max(1) if m.any() else np.full(len(logits), NONE_LOGIT)
-                for m in self.members
-            ],
-            1,
-        )
+        best = np.where(self.members, logits[:, None], -np.inf).max(2)
+        none = self.names.index(NO_EFFECT)
+        best[:, none] = NONE_LOGIT
         odds = np.exp(best - best.max(1, keepdims=True))
+        if SAMPLED in self.names:
+            quiet = logits[:, self._columns == none].max(1, initial=-np.inf)
+            unknown = odds[:, none] * (1 - np.tanh((quiet - NONE_LOGIT) / 2)) / 2
+            odds[:, none] -= unknown
+            odds[:, self.names.index(SAMPLED)] += unknown
         return (odds / odds.sum(1, keepdims=True)).astype(np.float32)
+
+    def of_classes(self, shares: np.ndarray, logits: np.ndarray) -> np.ndarray:
+        """Divide the share of each effect among its classes, ``[T, classes]``."""
+        odds = np.exp(logits.astype(np.float64).clip(-40, 40))
+        own = self._columns
+        totals = odds @ (own[:, None] == np.arange(len(self.names)))
+        return shares[:, own] * odds / totals[:, own]

@@ -7,24 +7,37 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from copy import copy
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from safetensors import safe_open
 
 from soundini.dnn import reading_weights
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import FeatureNetwork
 from soundini.hearing.pooling import STRIDE
-from soundini.hearing.table import SAMPLED, Effects, SoundClass, read_table
+from soundini.hearing.segments import segment_steps
+from soundini.hearing.table import Effects, SoundClass, read_table
 
+TAGGER_FILE = (
+    Path(__file__).parents[1] / "packs" / "embedded" / "joint" / "sound_network.safetensors"
+)
+TAG_LAYERS = ("wide", "hidden", "out")
+"""The layers in that file that follow the features, which the embedded joint space uses too."""
 MOMENT_SECONDS = 0.5
 WINDOW_STEPS = 16
 """Features of the network from which one moment is classified: 3 s."""
 CONTEXT_SECONDS = 6.0
 """Default length over which the moments are averaged for the shares of effects."""
 
+_CHANGE_PENALTY = 5.0
+"""Log likelihood in nats that a change of effect must gain. Six windows overlap, so they repeat their evidence."""
+_DOUBT = 0.01
+"""Share that every effect is given, so that a single certain moment makes no change."""
 _CHUNK_COLUMNS = 2048
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
@@ -49,49 +62,47 @@ class Tags:
         """Seconds of each moment."""
         return np.arange(len(self.logits)) * MOMENT_SECONDS
 
-    @property
-    def scores(self) -> np.ndarray:
-        """Score of each class in [0, 1]. Several classes can be heard at once."""
-        return (1 + np.tanh(self.logits / 2)) / 2
-
 
 class Tagger:
-    """A :class:`soundini.hearing.listener.Listener` whose classes are the effects of a table.
+    """A :class:`soundini.hearing.listener.Listener` for classes of AudioSet.
 
     It was trained on recordings with a peak of 1, and down to 24 dB below that.
 
-    Args:
-        table: what each class looks like; by default the shipped table. A class that it lacks is sampled.
-
     Attributes:
-        sound_classes: the classes of :meth:`tag`, by their names in AudioSet.
-        classes: the effects, including ``none`` and ``sampled``.
+        table: what each class looks like, in the order of :attr:`classes`.
     """
 
     mel = MelConfig()
     sample_rate = mel.sample_rate
     window_seconds = CONTEXT_SECONDS
 
-    def __init__(self, path: Path, table: Mapping[str, SoundClass] | None = None) -> None:
+    def __init__(self, path: Path) -> None:
         self._network = FeatureNetwork(path)
-        with reading_weights(path, "the sound tagger") as weights, safe_open(path, "np") as file:
+        with reading_weights(path, "the sound network") as weights, safe_open(path, "np") as file:
             self._layers = {
-                name: (weights[f"{name}.weight"].T, weights[f"{name}.bias"])
-                for name in ("wide", "hidden", "out")
+                name: (weights[f"{name}.weight"].T, weights[f"{name}.bias"]) for name in TAG_LAYERS
             }
-            self.sound_classes: tuple[str, ...] = tuple(json.loads(file.metadata()["classes"]))
-            if len(self.sound_classes) != len(weights["out.bias"]):
+            self.classes: tuple[str, ...] = tuple(json.loads(file.metadata()["classes"]))
+            if len(self.classes) != len(weights["out.bias"]):
                 raise ValueError("it does not name each of its classes")
-        table = read_table() if table is None else table
-        self._effects = Effects(
-            [table[n].effect if n in table else SAMPLED for n in self.sound_classes]
-        )
-        self.classes = self._effects.names
+            self.table = self._ordered(read_table())
+
+    @property
+    def effects(self) -> tuple[str, ...]:
+        return tuple(row.effect for row in self.table.values())
+
+    def with_table(self, own: str) -> Tagger:
+        """Return the same tagger with some rows of its table replaced, see :func:`soundini.hearing.table.read_table`."""
+        other = copy(self)
+        other.table = self._ordered(read_table(own))
+        return other
+
+    def _ordered(self, table: Mapping[str, SoundClass]) -> dict[str, SoundClass]:
+        return {name: table[name] for name in self.classes}
 
     def __call__(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
     ) -> np.ndarray:
-        """Compute the share of each effect at the given times, ``[T, classes]``."""
         tags = self.tag(mel_spectrogram(waveform, self.mel))
         curves = [np.interp(times, tags.times, c) for c in self.shares(tags, window_seconds).T]
         return np.stack(curves, 1).astype(np.float32)
@@ -116,15 +127,20 @@ class Tagger:
         return Tags(np.stack(logits), np.array(levels))
 
     def shares(self, tags: Tags, window_seconds: float | None = None) -> np.ndarray:
-        """Compute the share of each effect at each moment, ``[moments, classes]``.
+        """Compute the share of each class at each moment, ``[moments, classes]``.
 
-        Louder moments count more in the context, so the pause between two knocks is still heard as knocking.
+        Louder moments count more in the context, so the pause between two knocks is still heard as knocking. The context ends
+        where the effect changes, unless its length is given.
         """
+        effects = Effects(self.effects)
+        of_effects = effects.shares(tags.logits)
+        shares = effects.of_classes(of_effects, tags.logits)
+        changes = []
+        if window_seconds is None:
+            changes = segment_steps(np.log(of_effects + _DOUBT), _CHANGE_PENALTY)[1:]
         reach = round((window_seconds or self.window_seconds) / MOMENT_SECONDS / 2)
-        kernel = np.hanning(2 * reach + 3)[1:-1]
-        weighted = self._effects.shares(tags.logits) * (np.sqrt(tags.power)[:, None] + 1e-6)
-        sums = np.stack([np.convolve(curve, kernel) for curve in weighted.T], 1)
-        sums = sums[reach : reach + len(weighted)]
+        weighted = shares * (np.sqrt(tags.power)[:, None] + 1e-6)
+        sums = np.concatenate([_smoothed(part, reach) for part in np.split(weighted, changes)])
         return sums / sums.sum(1, keepdims=True)
 
     def _features(self, power: np.ndarray) -> np.ndarray:
@@ -140,3 +156,13 @@ class Tagger:
     def _dense(self, name: str, x: np.ndarray) -> np.ndarray:
         weight, bias = self._layers[name]
         return x @ weight + bias
+
+
+def _smoothed(rows: np.ndarray, reach: int) -> np.ndarray:
+    padded = np.pad(rows, ((reach, reach), (0, 0)))
+    return sliding_window_view(padded, 2 * reach + 1, axis=0) @ np.hanning(2 * reach + 3)[1:-1]
+
+
+@cache
+def embedded_tagger() -> Tagger:
+    return Tagger(TAGGER_FILE)

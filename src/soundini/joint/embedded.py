@@ -16,6 +16,7 @@ from torch import Tensor, nn
 from soundini.hearing.listener import CONTEXT_SECONDS, NetworkListener
 from soundini.hearing.mel import MelConfig
 from soundini.hearing.pooling import STRIDE, Steps, pooled_width
+from soundini.hearing.tagger import TAG_LAYERS
 from soundini.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.settings_files import read_json
 from soundini.state_files import loading
@@ -257,6 +258,9 @@ class EmbeddedJointSpace(nn.Module):
             names = ("image_tower", "sound_network", "sound_head")
             states = [_floats(folder / f"{name}.safetensors") for name in names]
             prototypes = _floats(folder / PROTOTYPES_FILE)
+            states[1] = {
+                k: v for k, v in states[1].items() if k.partition(".")[0] not in TAG_LAYERS
+            }
             is_early = _KEY_OF_0_1 in states[1]
             if is_early:
                 cls = EarlyJointSpace

@@ -16,6 +16,7 @@ class JointListener:
         self.sample_rate = joint.sample_rate
         self.window_seconds = joint.window_seconds
         self.classes = tuple(joint.name_sounds(F.normalize(torch.ones(1, joint.dim), dim=-1))[0])
+        self.effects = self.classes
 
     def __call__(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None

@@ -14,7 +14,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.errors import ModelError
-from soundini.joint.own_encoder import OWN_FRONT_END, OwnSoundEncoder
 from soundini.joint.spectrogram import PAPER_FRONT_END, FrontEnd, sliding_windows
 from soundini.settings_files import read_json
 from soundini.state_files import load_weights, loading, naming, read_state
@@ -114,6 +113,12 @@ class ClipTowers(nn.Module):
         self.image_size = config.image_size
         self.register_buffer("mean", torch.tensor(_MEAN).view(1, 3, 1, 1), persistent=False)
         self.register_buffer("std", torch.tensor(_STD).view(1, 3, 1, 1), persistent=False)
+
+    @classmethod
+    def from_folder(cls, folder: Path) -> ClipTowers:
+        weights = read_state(folder / _WEIGHTS_FILE)
+        with naming(folder):
+            return cls(weights)
 
     @property
     def device(self) -> torch.device:
@@ -447,7 +452,6 @@ _ENCODERS = {
     "resnet18_audio": (ResNetSoundEncoder, None),
     "vipant_audio": (VipAntSoundEncoder, VIPANT_FRONT_END),
     "wav2clip_audio": (Wav2ClipSoundEncoder, WAV2CLIP_FRONT_END),
-    "soundini_audio": (OwnSoundEncoder, OWN_FRONT_END),
 }
 """The sound encoders by name, each with its front end, or None for :data:`PAPER_FRONT_END`."""
 
@@ -483,9 +487,7 @@ class PaperJointSpace(nn.Module):
     @classmethod
     def from_folders(cls, clip: Path, sound: Path) -> PaperJointSpace:
         """Load checkpoints that ``soundini weights import`` converted."""
-        weights = read_state(clip / _WEIGHTS_FILE)
-        with naming(clip):
-            towers = ClipTowers(weights)
+        towers = ClipTowers.from_folder(clip)
         with loading("the sound encoder", sound, "import its checkpoint again"):
             name = read_json(sound / "config.json")["format"]
             encoder, front_end = _ENCODERS[name]

@@ -11,7 +11,8 @@ from safetensors import SafetensorError, safe_open
 
 from soundini.errors import ModelError, Option, needing_torch
 from soundini.files import file_hash, is_of_system
-from soundini.hearing.listener import Listener, embedded_listener
+from soundini.hearing.listener import Listener
+from soundini.hearing.tagger import embedded_tagger
 from soundini.packs.config import EMBEDDED, embedded_folder
 from soundini.weights.store import PACKS
 
@@ -53,7 +54,7 @@ class Pack:
     @property
     def listener(self) -> Listener | None:
         """What tells the kinds of sound apart, or None if the pack has no words for them."""
-        return embedded_listener()
+        return embedded_tagger()
 
     @property
     def has_prior(self) -> bool:

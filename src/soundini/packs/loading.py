@@ -16,8 +16,10 @@ from soundini.errors import ModelError
 from soundini.flow.dis import DISFlow
 from soundini.flow.protocol import FlowEstimator
 from soundini.flow.raft import RAFTFlow
+from soundini.hearing.tagger import embedded_tagger
 from soundini.joint.embedded import EmbeddedJointSpace
-from soundini.joint.paper import PaperJointSpace
+from soundini.joint.paper import ClipTowers, PaperJointSpace
+from soundini.joint.phrases import PhraseSpace
 from soundini.packs.config import embedded_folder, read_config
 from soundini.packs.debug import debug_pack
 from soundini.packs.files import VQGAN_FOLDER, find_pack, joint_folder
@@ -26,7 +28,7 @@ from soundini.settings_files import read_json
 from soundini.state_files import loading
 from soundini.surfaces.prior import MaterialDecoder, light_denoiser
 from soundini.weights.importing import UNETS, converted_file, paper_weights, ready_weights
-from soundini.weights.store import LIGHT_PACK, PACKS, models_folder
+from soundini.weights.store import LIGHT_PACK, OWN_SOUND_ENCODER, PACKS, models_folder
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16
@@ -233,7 +235,12 @@ def _paper_encoders(
 ) -> Encoders:
     weights = paper_weights(name, sound=None if sound_encoder == "auto" else sound_encoder)
     clip, sound, *_ = (path for kind, path in weights.items() if kind not in UNETS.values())
-    joint = PaperJointSpace.from_folders(clip.parent, sound.parent).to(device)
+    if OWN_SOUND_ENCODER in weights:
+        joint = PhraseSpace(ClipTowers.from_folder(clip.parent), embedded_tagger())
+        sound_encoder = OWN_SOUND_ENCODER
+    else:
+        joint = PaperJointSpace.from_folders(clip.parent, sound.parent)
+        sound_encoder = joint.sound_name
     if flow == "raft":
         ready_weights("raft_large")  # raises an error that says how to get them
     elif name == LIGHT_PACK:
@@ -241,11 +248,11 @@ def _paper_encoders(
     return Encoders(
         name,
         None,
-        joint,
+        joint.to(device),
         load_flow(flow, models_folder(), device),
         perceptual_folder=models_folder() / "lpips",
         weights=weights,
-        sound_encoder=joint.sound_name,
+        sound_encoder=sound_encoder,
     )
 
 

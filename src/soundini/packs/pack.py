@@ -13,14 +13,17 @@ from soundini.diffusion.denoiser import UNetDenoiser
 from soundini.diffusion.secondary import SecondaryDenoiser
 from soundini.errors import ModelError, Option
 from soundini.flow.protocol import FlowEstimator
-from soundini.hearing.listener import Listener, embedded_listener
+from soundini.hearing.listener import Listener
+from soundini.hearing.tagger import embedded_tagger
 from soundini.joint.embedded import EmbeddedJointSpace
 from soundini.joint.listener import JointListener
+from soundini.joint.phrases import PhraseSpace
 from soundini.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.packs.config import embedded_folder
 from soundini.packs.files import Pack, joint_folder
 from soundini.surfaces.looks import Looks
 from soundini.surfaces.prior import MaterialDecoder
+from soundini.weights.store import OWN_SOUND_ENCODER
 
 
 @dataclass(frozen=True)
@@ -44,8 +47,9 @@ class Encoders(Pack):
     @cached_property
     def listener(self) -> Listener | None:  # pyright: ignore[reportIncompatibleMethodOverride]
         is_embedded = self.folder and joint_folder(self.folder).parent == embedded_folder()
-        if is_embedded and isinstance(self.joint, EmbeddedJointSpace):
-            return embedded_listener()  # so that drawing is the same with and without sampling
+        is_tagged = is_embedded and isinstance(self.joint, EmbeddedJointSpace)
+        if is_tagged or isinstance(self.joint, PhraseSpace):
+            return embedded_tagger()
         return JointListener(self.joint) if isinstance(self.joint, NamesSounds) else None
 
     @property
@@ -58,6 +62,9 @@ class Encoders(Pack):
 
     def weight_files(self) -> dict[str, Path]:
         return super().weight_files() if self.weights is None else dict(self.weights)
+
+    def is_shipped(self, name: str) -> bool:
+        return name == OWN_SOUND_ENCODER or super().is_shipped(name)
 
 
 @dataclass(frozen=True)

@@ -46,7 +46,7 @@ def plan_sampling(
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
     materials = embed_materials(track, pack, recipe.guidance.words)
-    embeds = pack.looks.targets(materials)
+    embeds = pack.looks.targets(materials.embeds)
     if recipe.method not in ("auto", "soundini"):
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
     spills = spills or recipe.region.spread

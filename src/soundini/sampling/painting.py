@@ -7,6 +7,7 @@ from bisect import bisect_right
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import takewhile
 from typing import Self
 
 import cv2
@@ -21,7 +22,8 @@ from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.flow.pairs import FlowPairs
 from soundini.geometry import mask_to_model, to_model
-from soundini.masks.parts import first_seen, without_people
+from soundini.joint.phrases import shown_shares
+from soundini.masks.parts import BACKGROUND, first_seen, without_people
 from soundini.packs.pack import ModelPack
 from soundini.parsing.resize import shrink
 from soundini.sampling.latent import SAME_TARGET, LatentWindow
@@ -32,9 +34,8 @@ from soundini.sampling.targets import embed_track
 from soundini.sampling.window import WindowInputs
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.surfaces.canvas import Canvas
-from soundini.surfaces.looks import LOOKS, SKY
+from soundini.surfaces.looks import SKY, Materials
 from soundini.surfaces.plane import FLOOR, VEIL, Plane, region_size, survey
-from soundini.weights.store import OWN_SOUND_ENCODER
 
 TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
@@ -44,31 +45,33 @@ STEADIED = 1.5
 """Seconds over which the sound is averaged for a material."""
 
 
-def embed_materials(track: SoundTrack, pack: ModelPack, words: str) -> Tensor:
-    """Embed the material of each frame, ``[T, D]``. Words take the place of the sound.
-
-    The sound is averaged over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound.
-    """
-    count = len(track.strength)
+def embed_materials(track: SoundTrack, pack: ModelPack, words: str) -> Materials:
+    """Choose the material of each frame. Words take the place of the sound."""
     if words:
-        return pack.looks.embed_words(words).expand(count, -1)
+        return pack.looks.materials(pack.looks.embed_words(words).expand(len(track.strength), -1))
+    embeds = F.normalize(_steadied(embed_track(track, pack.joint, inside=True), track), dim=-1)
+    if not track.table:
+        return pack.looks.materials(embeds)
+    shares = _steadied(torch.from_numpy(shown_shares(track.tags.shares, track.table)), track)
+    return Materials(embeds, track.table, F.normalize(shares, p=1, dim=-1))
+
+
+def _steadied(rows: Tensor, track: SoundTrack) -> Tensor:
+    """Sum rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    count = len(rows)
     reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
     weights = torch.from_numpy(track.strength)[:, None] ** 2 + 1e-3
-    weighted = (embed_track(track, pack.joint, inside=True) * weights).T
-    embeds = F.normalize(F.avg_pool1d(weighted, 2 * reach + 1, 1, reach).T, dim=-1)
-    return pack.looks.of_scenes(embeds) if pack.sound_encoder == OWN_SOUND_ENCODER else embeds
+    return F.avg_pool1d((rows * weights).T, 2 * reach + 1, 1, reach).T
 
 
 def suited_region(
     track: SoundTrack, pack: ModelPack, words: str, frames: Iterable[np.ndarray]
 ) -> str:
     """Name the parts of the scene in a few frames that suit an edit's text, or else its sound."""
-    look = _look_of(pack, embed_materials(track, pack, words), track.strength)
-    return first_seen(LOOKS[look].regions, frames)
-
-
-def _look_of(pack: ModelPack, materials: Tensor, strength: np.ndarray) -> str:
-    return pack.looks.nearest(materials, torch.from_numpy(strength) + 1e-6)
+    materials = embed_materials(track, pack, words)
+    parts = materials.looks[materials.main_look(track.strength)].parts
+    regions = ["ground,water" if part == "ground" else part for part in parts]
+    return first_seen(takewhile(BACKGROUND.__ne__, regions), frames)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -78,16 +81,15 @@ class MaterialSampler(Sampler):
     A window's result is the latents of its keyframes, or empty if it goes on with those of an earlier one.
 
     Args:
-        materials: see :func:`embed_materials`.
         spills: whether the material rises above its region and lights what is around it.
     """
 
-    materials: Tensor
+    materials: Materials
     spills: bool
 
     @property
     def look(self) -> str:
-        return _look_of(self.pack, self.materials, self.cues.strength)
+        return self.materials.main_look(self.cues.strength)
 
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
         cuts = (np.flatnonzero(np.diff(self.cues.shots)) + 1).tolist()
@@ -147,9 +149,9 @@ class Painter:
         self._device = sampler.pack.device
         times = (sampler.cues.times - sampler.cues.times[0]).tolist()
         speed = self._recipe.sampling.drift.speed
-        self._flowing = self._pack.looks.flowing(sampler.materials, times, speed)
-        self._look = LOOKS[sampler.look]
-        self._rises = self._look.rises if sampler.spills else 0.0
+        self._flowing = sampler.materials.flowing(times, speed)
+        self._look = sampler.materials.looks[sampler.look]
+        self._rises = self._look.motion.rises if sampler.spills else 0.0
         self._plane: Plane | None = None
         self._spares_people = False
         self._latents = torch.empty(0)
@@ -192,7 +194,7 @@ class Painter:
         if self._plane is None or not continues:
             largest = int(np.argmax([mask.sum() for mask in small]))
             orientation, self._spares_people = survey(frames[largest], small[largest])
-            if orientation is FLOOR and self._look.regions == (SKY,):
+            if orientation is FLOOR and self._look.parts[:1] == SKY:
                 orientation = VEIL  # clouds do not lie on the ground
             self._plane = Plane.of(small[largest], orientation)
         planes = []

@@ -8,6 +8,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.hearing.listener import NO_EFFECT
+from soundini.joint.phrases import PhraseSpace
 from soundini.joint.protocol import JointSpace, KnowsSoundClasses, KnowsTypicalSounds
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import no_classes
@@ -19,10 +20,12 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
     Args:
         inside: see :meth:`soundini.soundtrack.align.AlignedSound.for_network`.
     """
-    if isinstance(joint, KnowsSoundClasses) and (track.is_said or track.named):
+    if isinstance(joint, KnowsSoundClasses) and (track.is_said or track.named or track.table):
         return joint.embed_shares(torch.from_numpy(_shares_of(track.meant, joint.sound_classes)))
     if track.is_said:
         raise no_classes()
+    if isinstance(joint, PhraseSpace):
+        return joint.embed_classes(track.tags.shares, track.table)
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
     waveform, times, window = around
     return joint.embed_sound(torch.from_numpy(waveform), torch.from_numpy(times), window)

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import groupby
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
+from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option
 from soundini.hearing.listener import NO_EFFECT, Listener
+from soundini.hearing.table import SAMPLED, SoundClass
+from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.names import labelled_shares, named_classes, sayable
@@ -21,6 +24,9 @@ MAX_MOMENTS = 480
 UNSURE = 0.6
 """Probability of the likeliest class below which there is a warning: between 0.5 and 0.6, half of the recordings are of
 another."""
+WIND = "gust"
+SNOW = "snow_wind"
+"""No sound is heard as snow. Wind brings it where a name or the scene speaks of it."""
 UNNAMED_WEIGHT = 0.03
 """Weight of effects that the sound's name does not mention, if it mentions one."""
 NO_EFFECT_WEIGHT = 0.3
@@ -40,9 +46,13 @@ class Classes:
     @property
     def mean(self) -> dict[str, float]:
         """The mean probability of each class, the likeliest first."""
-        if not self.shares.size:
+        return self.weighted(np.ones(len(self.shares)))
+
+    def weighted(self, weights: np.ndarray) -> dict[str, float]:
+        """Return the weighted mean of each class, the likeliest first, or nothing if all weights are 0."""
+        if not self.names or not weights.any():
             return {}
-        means = zip(self.names, self.shares.mean(0).tolist(), strict=True)
+        means = zip(self.names, np.average(self.shares, 0, weights).tolist(), strict=True)
         return dict(sorted(means, key=lambda item: -item[1]))
 
 
@@ -53,9 +63,12 @@ class SoundTrack:
     Args:
         sound: the sound as it is heard along the frames, or None if the effect has none.
         strength: envelope in [0, 1], ``[T]``.
-        heard: what the sound is recognised as, weighted by the classes in its name.
+        heard: the effects that the sound calls for, weighted by those in its name.
+        tags: the same by the listener's own classes.
         meant: what the frames are edited by: what the user says, otherwise ``heard``.
         named: classes that the sound's name mentions.
+        is_said: whether the user or a text says what the sound is.
+        table: what each of the tags looks like; empty if the listener has no table.
         described: class that the edit's text describes, if any.
     """
 
@@ -63,23 +76,43 @@ class SoundTrack:
     sound: Sound | None
     strength: np.ndarray
     heard: Classes
+    tags: Classes
     meant: Classes
     named: tuple[str, ...] = ()
+    is_said: bool = False
+    table: Mapping[str, SoundClass] = field(default_factory=dict)
     described: str = ""
 
     @property
-    def is_said(self) -> bool:
-        """Whether the user or a text says what the sound is."""
-        return self.meant is not self.heard
-
-    @property
     def mean_heard(self) -> dict[str, float]:
-        """The mean of :attr:`heard` while the sound is audible, the likeliest first."""
-        return self.heard[self.strength > 0].mean
+        """The mean of :attr:`heard`, in which each frame counts by its strength."""
+        return self.heard.weighted(self.strength)
 
     @property
     def mean_meant(self) -> dict[str, float]:
-        return self.meant[self.strength > 0].mean
+        return self.meant.weighted(self.strength)
+
+    @property
+    def summary(self) -> dict[str, float]:
+        """:attr:`mean_heard`, with the classes that no effect draws by their own names."""
+        shares = self.mean_heard
+        if shares.pop(SAMPLED, 0):
+            tags = self.tags.weighted(self.strength)
+            shares |= {n: share for n, share in tags.items() if self.table[n].effect == SAMPLED}
+        return dict(sorted(shares.items(), key=lambda item: -item[1]))
+
+    @property
+    def main_class(self) -> SoundClass | None:
+        """The likeliest class of the likeliest effect, if the listener has a table."""
+        effect = next(iter(self.mean_heard), None)
+        rows = (self.table[name] for name in self.tags.weighted(self.strength) if self.table)
+        return next((row for row in rows if row.effect == effect), None)
+
+    @property
+    def phrase(self) -> str:
+        """What the table shows for :attr:`main_class`; empty for speech and silence."""
+        row = self.main_class
+        return row.phrases[0] if row and row.effect != NO_EFFECT else ""
 
     def picked(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
         """Return the track of some frames, which last from one second of the track to another."""
@@ -87,14 +120,14 @@ class SoundTrack:
         if sound is not None:
             begin, end = (round(second * sound.sample_rate) for second in span)
             sound = Sound(sound.samples[:, begin:end].copy(), sound.sample_rate)
-        heard = self.heard[frames]
         return replace(
             self,
             aligned=replace(self.aligned, times=self.aligned.times[frames]),
             sound=sound,
             strength=self.strength[frames],
-            heard=heard,
-            meant=self.meant[frames] if self.is_said else heard,
+            heard=self.heard[frames],
+            tags=self.tags[frames],
+            meant=self.meant[frames],
         )
 
 
@@ -111,23 +144,41 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
         ConfigError: ``said`` names an unknown class.
     """
     sound, strength = aligned.strength()
-    heard = Classes((), np.zeros((len(strength), 0), np.float32))
+    heard = tags = Classes((), np.zeros((len(strength), 0), np.float32))
     named: tuple[str, ...] = ()
+    table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
+        if isinstance(listener, Tagger):
+            listener = listener.with_table(aligned.config.table)
+            table = listener.table
         shares = listener(*aligned.for_network(listener.sample_rate, listener.window_seconds))
+        effects = effects_of(listener)
         called = aligned.config.called
         called = aligned.sound.called if called == "auto" else called
-        named = tuple(named_classes(called, listener.classes))
-        if named:
-            weights = dict.fromkeys(named, 1.0) | {NO_EFFECT: NO_EFFECT_WEIGHT}
-            shares = shares * [weights.get(name, UNNAMED_WEIGHT) for name in listener.classes]
-            shares /= shares.sum(1, keepdims=True)
-        heard = Classes(listener.classes, shares)
+        if named := tuple(named_classes(called, effects)):
+            shares = _weighted_by_name(shares, listener.effects, named)
+        tags = Classes(listener.classes, shares)
+        heard = Classes(effects, shares @ (np.array(listener.effects)[:, None] == effects))
     meant = heard
     if said:
         names = sayable(heard.names)
         meant = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
-    return SoundTrack(aligned, sound, strength, heard, meant, named)
+    return SoundTrack(aligned, sound, strength, heard, tags, meant, named, bool(said), table)
+
+
+def effects_of(listener: Listener) -> tuple[str, ...]:
+    """List the effects that a listener's classes call for."""
+    effects = set(listener.effects)
+    return tuple(sorted(effects | {SNOW} if WIND in effects else effects))
+
+
+def _weighted_by_name(
+    shares: np.ndarray, effects: tuple[str, ...], named: tuple[str, ...]
+) -> np.ndarray:
+    weights = dict.fromkeys(named, 1.0) | {NO_EFFECT: NO_EFFECT_WEIGHT}
+    weights[WIND] = weights.get(SNOW, weights.get(WIND, UNNAMED_WEIGHT))
+    shares = shares * np.float32([weights.get(name, UNNAMED_WEIGHT) for name in effects])
+    return shares / shares.sum(1, keepdims=True)
 
 
 def hear(sound: Sound, listener: Listener | None, config: SoundConfig) -> SoundTrack:
@@ -137,33 +188,44 @@ def hear(sound: Sound, listener: Listener | None, config: SoundConfig) -> SoundT
     return listen(PlacedSound.alone(sound, config).along(times, (0, sound.duration)), listener)
 
 
-def stretches(track: SoundTrack) -> list[tuple[float, float, dict[str, float]]]:
-    """Join neighbouring moments with the same likeliest class, and return the start, end and mean classes of each run."""
+def stretches(track: SoundTrack) -> list[tuple[float, float, list[int]]]:
+    """Join neighbouring moments with the same likeliest effect, and return the start, end and moments of each run."""
     times = track.aligned.times
     borders = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), track.aligned.duration]
     likeliest = track.heard.shares.argmax(1)
     runs = [list(run) for _, run in groupby(range(len(times)), likeliest.__getitem__)]
-    return [(borders[run[0]], borders[run[-1] + 1], track.heard[run].mean) for run in runs]
+    return [(borders[run[0]], borders[run[-1] + 1], run) for run in runs]
 
 
-def sound_warning(shares: Mapping[str, float], *, said: bool = False) -> Message | None:
-    """Return a warning if the edit may show something other than the sound, otherwise None.
+def beside_speech(heard: Classes) -> np.ndarray:
+    """Return 0 for each moment of speech or silence, 1 for other sounds, and values between where it is not clear."""
+    return np.clip(1.5 - 2 * heard.shares[:, heard.names.index(NO_EFFECT)], 0, 1)
 
-    Args:
-        shares: probability of each class, the likeliest first; empty if the models have no classes.
-        said: whether the user said what the sound is.
-    """
-    name, share = next(iter(shares.items()), ("", 1.0))
+
+def is_drawn(effect: str) -> bool:
+    return effect in all_effects()
+
+
+def sound_warning(track: SoundTrack) -> Message | None:
+    """Return a warning if the edit may show something other than the sound, otherwise None."""
+    said = track.is_said
+    name, share = next(iter(track.mean_meant.items()), ("", 1.0))
     percent = round(100 * share)
     if name == NO_EFFECT and said:
         return Message("the sound is said to have no effect, so nothing will change")
+    if name == NO_EFFECT and track.table:
+        return Message(
+            "the sound is heard as speech or silence ({share}%), which change nothing; "
+            "if it is something else, say so, such as {option}",
+            {"share": percent, "option": Option("sound.heard_as", "rain")},
+        )
     if name == NO_EFFECT:
         return Message(
             "the sound is heard as none of the known kinds ({share}%), so little will change; "
             "say what it is, such as {option}",
             {"share": percent, "option": Option("sound.heard_as", "rain")},
         )
-    if share < UNSURE and not said:
+    if share < UNSURE and not said and (is_drawn(name) or not track.table):
         return Message(
             "it is not clear what the sound is ({name} {share}%); say what it is, such as {option}",
             {"name": name, "share": percent, "option": Option("sound.heard_as", name)},

@@ -56,11 +56,13 @@ def analyse_sound(
     moments = times[every // 2 :: every]
     classes: list[dict[str, float]] = []
     mean: Mapping[str, float] = {}
+    sure = True
     if aligned is not None and listener is not None:
         track = listen(placed.along(part[0] + moments, part), listener)
         rows = (track.heard[[i]].mean for i in range(len(moments)))
         classes = [{name: round(share, 4) for name, share in row.items()} for row in rows]
         mean = track.mean_heard
+        sure = sound_warning(track) is None
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),
@@ -68,7 +70,7 @@ def analyse_sound(
         envelope=tuple(strength.tolist()),
         classes=tuple(zip(moments.tolist(), classes, strict=False)),
         mean=mean,
-        sure=not mean or sound_warning(mean) is None,
+        sure=sure,
         recording=_waveform(sound),
         recording_seconds=sound.duration,
         loudest=loudest,

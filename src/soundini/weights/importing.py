@@ -8,6 +8,7 @@ from typing import Literal
 
 from soundini.errors import ModelError
 from soundini.files import file_hash, files_in, make_folder_of, write_whole
+from soundini.hearing.tagger import TAGGER_FILE
 from soundini.state_files import naming
 from soundini.weights.files import (
     NOTE,
@@ -121,7 +122,7 @@ def inventory(*, check: bool = False) -> list[Status]:
 def converted_file(name: str) -> Path:
     """Return the path of a converted checkpoint, which may not exist."""
     if name == OWN_SOUND_ENCODER:
-        return Path(__file__).parent / name / "model.safetensors"
+        return TAGGER_FILE
     return models_folder() / find_format(name).weights
 
 

@@ -1,0 +1,58 @@
+"""Choose the way to the picture for sounds, if the user names no models: drawing where an effect fits, and otherwise sampling."""
+
+from soundini.config.presets import differing
+from soundini.config.recipe import Recipe
+from soundini.config.section import with_values
+from soundini.editing.edit import FileEdit
+from soundini.editing.passes import Pass
+from soundini.errors import ModelError, needing_torch
+from soundini.hearing.listener import NO_EFFECT
+from soundini.packs.config import EMBEDDED
+from soundini.packs.files import CLIP
+from soundini.request.edit import EditRequest, preset_for
+from soundini.soundtrack.hearing import is_drawn
+from soundini.weights.store import LIGHT_PACK
+
+LEAST_SAMPLED = 0.2
+"""Share of a sound that no effect draws, below which it is not sampled: a cough in a speech changes nothing."""
+
+
+def sampled_request(edit: FileEdit) -> EditRequest | None:
+    """Return the request that samples those sounds of an edit that no effect draws, or None if there are none."""
+    sampled = [_needs_sampling(one) for one in edit.passes]
+    if edit.request.models != EMBEDDED or edit.steps or not any(sampled):
+        return None
+    recipes = [
+        _for_sampling(recipe) if samples else recipe.replace(method="drawn")
+        for recipe, samples in zip(edit.request.recipes, sampled, strict=True)
+    ]
+    return edit.request.with_recipes(recipes).model_copy(update={"models": LIGHT_PACK})
+
+
+def require_clip(edit: FileEdit) -> None:
+    """Raise an error that says what was heard, unless the weights for :func:`sampled_request` are there."""
+    with needing_torch():
+        from soundini.weights.importing import converted_file
+
+    if not converted_file(CLIP).is_file():
+        heard = next(one for one in edit.passes if _needs_sampling(one)).track.main_class
+        raise ModelError(
+            "the sound is heard as {name}, which no effect draws, and sampling it needs CLIP; "
+            "run: soundini weights fetch paper-cpu",
+            name=heard.name if heard else "",
+        )
+
+
+def _needs_sampling(one: Pass) -> bool:
+    if one.recipe.method != "auto" or one.track.is_said:
+        return False
+    heard = (item for item in one.track.mean_meant.items() if item[0] != NO_EFFECT)
+    name, share = next(heard, (NO_EFFECT, 0.0))
+    return not is_drawn(name) and share >= LEAST_SAMPLED
+
+
+def _for_sampling(recipe: Recipe) -> Recipe:
+    """Carry what the user changed in a preset over to the light pack's preset of the same name."""
+    changes = {name: differing(recipe, preset_for(EMBEDDED, name)) for name in ("fast", "quality")}
+    name = min(changes, key=lambda name: len(changes[name]))
+    return with_values(preset_for(LIGHT_PACK, name), changes[name])

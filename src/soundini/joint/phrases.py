@@ -17,7 +17,7 @@ from soundini.hearing.tagger import Tagger
 if TYPE_CHECKING:
     from soundini.joint.paper import ClipTowers
 
-SHARPNESS = 3
+SHARPNESS = 4
 """Exponent of the shares of classes. A mixture of many phrases shows none of them."""
 SMALLEST_SHARE = 0.05
 OTHER_PHRASES = 0.2

@@ -108,7 +108,7 @@ class Course:
     labels={"ko": "강"},
     color="#34d399",
     velocity=DriftConfig().river,
-    needs={"layout"},
+    needs={"layout", "water", "ground"},
     edge="none",
     settings=RiverSettings,
 )

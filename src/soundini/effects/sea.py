@@ -68,7 +68,7 @@ class SeaSettings(Settings):
     color="#22d3ee",
     velocity=DriftConfig().sea,
     flows_along=True,
-    needs={"layout"},
+    needs={"layout", "water", "ground"},
     edge="none",
     settings=SeaSettings,
 )

@@ -53,7 +53,7 @@ class StormSettings(Settings):
     color="#a78bfa",
     velocity=DriftConfig().thunderstorm,
     strikes=True,
-    needs={"layout"},
+    needs={"layout", "sky"},
     settings=StormSettings,
 )
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:

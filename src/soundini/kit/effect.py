@@ -124,6 +124,7 @@ def effect(
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
+            Parts of the scene, such as ``sky``, make the page advise users whose region shows none of them.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.

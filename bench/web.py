@@ -38,7 +38,7 @@ from soundini.demo.sounds import crackle, write_wav
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
-from soundini.web.things import Things
+from soundini.web.objects import ObjectFinder
 
 NAMES = ("chromium", "chromium-browser", "google-chrome")
 SCREENS: dict[str, dict[str, Any]] = {
@@ -260,7 +260,7 @@ def clicks_on_things(folder: Path, every: int = 12) -> None:
                 depth = cv2.distanceTransform(mask.astype(np.uint8), cv2.DIST_L2, 5)
                 row, column = np.unravel_index(depth.argmax(), depth.shape)
                 began = time.perf_counter()
-                found = Things(frame.rgb).at((column + 0.5) / size[0], (row + 0.5) / size[1])
+                found = ObjectFinder(frame.rgb).at((column + 0.5) / size[0], (row + 0.5) / size[1])
                 seconds.append(time.perf_counter() - began)
                 thing = cv2.resize(found, size) > 127
                 overlaps.append((thing & mask).sum() / (thing | mask).sum())

@@ -29,6 +29,10 @@ MICROPHONE = ("--use-fake-device-for-media-stream", "--use-fake-ui-for-media-str
 NAMES = ("chromium", "chromium-browser", "google-chrome")
 
 
+def pytest_itemcollected(item):
+    item.add_marker(pytest.mark.long)
+
+
 def missing(reason):
     """Skip what cannot be tested here; CI must be able to."""
     pytest.fail(reason) if os.environ.get("CI") else pytest.skip(reason)

@@ -5,7 +5,7 @@ from contextlib import suppress
 from playwright.sync_api import Error
 
 import media_factory as make
-from web_visitor import STROKE
+from web_visitor import SLOW, STROKE
 
 NOTE_ALL = """() => { window.noted = []; const place = document.querySelector(".making");
     new MutationObserver(() => window.noted.push(place.innerText))
@@ -44,7 +44,7 @@ def test_what_is_missing_is_said_and_goes_when_it_is_there(visit, media):
     visitor.heard()
     visitor.set("sampling.stepps=2")
     told("settings", "Unknown setting sampling.stepps")
-    visitor.set("sampling.steps=2")
+    visitor.set("sound.gain=0.9")
     problems.wait_for(state="hidden")
     visitor.drawn()
     one_frame_is_seen_in_several_ways(visitor)
@@ -67,7 +67,7 @@ def one_frame_is_seen_in_several_ways(visitor):
 
 
 def test_cancel_never_turns_into_another_button_and_delete_is_undone(visit, media):
-    visitor = visit().bring(media).set("sampling.steps=600").paint(*STROKE)
+    visitor = visit().bring(media).set(*SLOW).paint(*STROKE)
     visitor.save("film")
     visitor.steps_done()
     stop = visitor.page.locator(".making").get_by_role("button", name="Cancel")

@@ -104,12 +104,12 @@ def test_the_part_is_trimmed_with_the_mouse_and_played(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.parametrize("scheme", ["light", pytest.param("dark", marks=pytest.mark.long)])
+@pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_a_phone_has_room_for_fingers_and_any_film(visit, media, axe, scheme, tmp_path):
     """The video has an odd size, which phones do not play as it is, and stands upright."""
     visitor = visit(viewport={"width": 390, "height": 844}, color_scheme=scheme)
     odd = make.write_video(tmp_path / "odd.mp4", 8, size=(261, 161), pixel_format="yuv444p")
-    visitor.bring((odd, media[1])).set("sampling.steps=1").paint(*STROKE)
+    visitor.bring((odd, media[1])).paint(*STROKE)
     assert visitor.in_sight(".stage")
     visitor.save("film")
     visitor.players()

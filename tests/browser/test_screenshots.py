@@ -23,7 +23,6 @@ FOLDER = os.environ.get("SOUNDINI_SCREENSHOTS")
 LONG = 500_000
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "width", "height"),
     [
@@ -42,9 +41,6 @@ def test_screenshots(visit, tmp_path, name, width, height):
     else:
         page.get_by_role("button", name="fire", exact=True).click()
         visitor.drawn()
-    if FOLDER is None:
-        visitor.set("sampling.steps=1")
-        page.locator(".how > .more summary").first.click()
     visitor.save("film")
     page.locator(".job").first.wait_for()
     visitor.state("done", timeout=LONG)

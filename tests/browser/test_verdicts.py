@@ -11,7 +11,7 @@ GOOD = {"flicker": 6.1, "seams": 1.37, "seam_step": 7.2, "follows": 0.7}
 @pytest.fixture
 def told(visit, media):
     """What is said of an edit with given figures."""
-    visitor = visit().bring(media).set("sampling.steps=2").paint(*STROKE)
+    visitor = visit().bring(media).paint(*STROKE)
     visitor.save("film")
     visitor.players()
     figures = {}
@@ -24,6 +24,9 @@ def told(visit, media):
 
     visitor.page.route("**/api/v1/jobs", answer)
 
+    visitor.page.locator(".result details summary").click()
+    assert not visitor.page.locator(".verdict.is-steady, .verdict.is-seamless").count()
+
     def call(**changed):
         figures.update(GOOD | changed)
         visitor.page.reload()
@@ -34,7 +37,6 @@ def told(visit, media):
     return call
 
 
-@pytest.mark.long
 def test_words_fit_the_figures(told):
     assert told() == ["Moves as the effect does", "Follows the sound", "No visible seams"]
     assert told(flicker=-1.0)[0] == "Looks steady"

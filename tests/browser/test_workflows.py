@@ -12,7 +12,7 @@ from soundini.config.presets import load_preset
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from web_visitor import BEYOND, LONG, STROKE
+from web_visitor import BEYOND, LONG, SLOW, STROKE
 
 SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
@@ -62,12 +62,12 @@ def edit_a_part(visitor):
     visitor.page.keyboard.press("Escape")
     visitor.page.get_by_role("button", name="rain", exact=True).click()
     visitor.page.get_by_text("Edited as rain").wait_for()
-    visitor.set("sampling.steps=600")
+    visitor.set(*SLOW)
     visitor.save("film")
     visitor.steps_done()
     visitor.page.reload()  # in mid-run
     visitor.steps_done()
-    assert "sampling.steps=600" in visitor.more("textarea").input_value()
+    assert SLOW[0] in visitor.more("textarea").input_value()
     visitor.until_painted((0.5, 0.55))
     assert visitor.painted((0.1, 0.1)) == [0]
     visitor.page.get_by_text("Edited as rain").wait_for()
@@ -115,12 +115,11 @@ def restore(other, recipe, media):
     other.until("document.querySelector('.notice').hidden")
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
-    assert "sampling.steps=600" in other.more("textarea").input_value()
+    assert SLOW[0] in other.more("textarea").input_value()
     assert other.page.get_by_label("To (seconds)").input_value() == "0.5"
     assert other.trouble == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("size", SIZES)
 def test_the_story(visit, media, axe, tmp_path, size):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
@@ -165,9 +164,8 @@ def test_no_mask_is_needed_and_a_click_chooses_a_thing(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_tabs_show_the_same_edits(visit, media):
-    visitor = visit().bring(media).set("sampling.steps=2").paint(*STROKE)
+    visitor = visit().bring(media).paint(*STROKE)
     first, second = visitor.page, visitor.tab()
     second.goto(visitor.address)
     visitor.page = second
@@ -178,9 +176,8 @@ def test_tabs_show_the_same_edits(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, media):
-    visitor = visit().bring(media).set("sampling.steps=600").paint(*STROKE)
+    visitor = visit().bring(media).set(*SLOW).paint(*STROKE)
     visitor.save("film")
     visitor.steps_done()
     visitor.page.goto("about:blank")
@@ -211,9 +208,8 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media, tmp_path):
-    visitor = visit().bring(media).set("sampling.steps=2").paint(*STROKE)
+    visitor = visit().bring(media).set("sound.gain=0.9").paint(*STROKE)
     visitor.save("film")
     visitor.players()
     film = tmp_path / "fire.mp4"
@@ -228,7 +224,7 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     other.bring(media)
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
-    assert "sampling.steps=2" in other.more("textarea").input_value()
+    assert "sound.gain=0.9" in other.more("textarea").input_value()
     other.drop(film)
     other.click("Edit this video itself")
     other.page.locator(".pill[data-kind=video]").get_by_text("fire.mp4").wait_for()
@@ -237,10 +233,9 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     assert other.trouble == []
 
 
-@pytest.mark.long
 def test_few_clicks_make_an_edit_of_two_seconds(visit, media, tmp_path):
     clip = make.write_video(tmp_path / "sea.mp4", 24, size=(120, 160), fps=12)
-    visitor = visit().bring((clip, media[1])).set("sampling.steps=2")
+    visitor = visit().bring((clip, media[1]))
     for kind, name in (("film", "sea-fire.mp4"), ("webm", "sea-fire.webm")):
         with visitor.page.expect_download(timeout=LONG) as download:
             visitor.save(kind)

@@ -10,7 +10,10 @@ from pathlib import Path
 
 
 class Server:
-    """``soundini web`` in a process of its own; it can be stopped as by Ctrl-C, and started again at the same address."""
+    """``soundini web`` in a process of its own; it can be stopped as by Ctrl-C, and started again at the same address.
+
+    It runs in its folder, and so finds the packages that are there.
+    """
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -26,6 +29,7 @@ class Server:
             stdout=subprocess.PIPE,
             stderr=log,
             text=True,
+            cwd=self.folder,
             env={**os.environ, "SOUNDINI_HOME": str(self.folder), "OMP_NUM_THREADS": "1"},
         )
         log.close()

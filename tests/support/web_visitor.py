@@ -7,7 +7,8 @@ from pathlib import Path
 
 LONG = 400_000
 """Milliseconds that an edit may take on a busy machine."""
-QUICK = ("region.size=32", "window.frames=12", "guidance.gradient=fast")
+SLOW = ("sampling.steps=600", "region.size=32", "window.frames=12", "guidance.gradient=fast")
+"""Settings of an edit that lasts long enough to be interrupted."""
 PLAYABLE = """[...document.querySelectorAll('.screen video')].length === 2
     && [...document.querySelectorAll('.screen video')].every(v => v.readyState >= 2 && v.error === null)"""
 
@@ -132,9 +133,9 @@ class Visitor:
         self.page.locator(".wave .peaks").wait_for(state="attached")
 
     def set(self, *settings: str) -> Visitor:
-        """Write settings of the recipe, for edits that take seconds."""
+        """Write settings of the recipe."""
         field = self.more("textarea")
-        field.fill("\n".join([*QUICK, *settings]))
+        field.fill("\n".join(settings))
         field.blur()
         return self
 

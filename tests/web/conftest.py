@@ -72,7 +72,7 @@ def form_for(media):
 def follow(service, owner, job_id, after=0):
     """A job after each event that follows a number, until it rests."""
     while True:
-        news, rests = service.news(owner, job_id, after)
+        news, rests = service.queue.news(owner, job_id, after)
         yield from (job for _, job in news)
         if rests:
             return

@@ -39,7 +39,7 @@ def test_forms_that_are_refused_at_once(service, form_for, fields, words):
     with pytest.raises(SoundiniError) as caught:
         service.submit(ME, form.model_copy(update=fields))
     assert words in str(caught.value)
-    assert service.jobs(ME) == []
+    assert service.queue.jobs(ME) == []
 
 
 def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, form_for):
@@ -68,7 +68,7 @@ def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path,
     for own in (True, False):
         chosen = {"sound": "self" if own else form_for(service).sound}
         few = form.model_copy(update={"scope": "frame", "at": 40, "start": "10", **chosen})
-        request, _ = service.edit_request(ME, few, tmp_path)
+        request = service.edit_request(ME, few, tmp_path)
         begun = int(request.start or 0)
         wanted = 0.0 if own else -(begun - 10) / 24
         assert begun > 10
@@ -151,7 +151,7 @@ def test_recipes_and_videos_made_here_give_their_form_back(service, form_for, me
     assert (found.video, found.sound) == (theirs.video, theirs.sound)
     assert (found.seed, found.preset, found.end) == (7, "quality", "4")
     found = found.model_copy(update={"box": (0, 0, 0.5, 0.5)})
-    recipe = service.edit_request(YOU, found, service.folder)[0].recipe
+    recipe = service.edit_request(YOU, found, service.folder).recipe
     assert (
         recipe.model_dump(mode="json") == json.loads(result.recipe.read_text())["request"]["recipe"]
     )

@@ -9,15 +9,18 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.config.recipe import Recipe
+from soundini.config.presets import load_preset
 from soundini.demo.sounds import crackle
-from soundini.editing.files import prepare_edit
+from soundini.editing.files import preparing_edit
+from soundini.editing.inputs import Reading
+from soundini.events import FrameDone
+from soundini.generators import finish
+from soundini.parsing.resize import shrink
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.service import EditService
-from soundini.web.small_copies import on_small_copy, with_original_places
 
-from .conftest import ME, painted, serving, wait
+from .conftest import ME, follow, painted, serving, wait
 
 
 @pytest.fixture(scope="module")
@@ -124,7 +127,7 @@ def test_they_are_streamed(service, visitor, tmp_path):
     assert numbers == [3, 4, 5, 0, 1, 2]
 
 
-def test_a_large_video_is_drawn_on_a_small_copy(service, form, tmp_path):
+def test_a_large_video_is_drawn_smaller(service, form, tmp_path):
     """Its frames keep their numbers, and the effect stays in the painted mask."""
     field = np.asarray(Image.fromarray(make.field() // 3).resize((1400, 800)))
     clip = make.write_video(tmp_path / "large.mp4", [field] * 6, fps=12)
@@ -137,26 +140,34 @@ def test_a_large_video_is_drawn_on_a_small_copy(service, form, tmp_path):
     large = form.model_copy(update={"video": video, "start": "2", "masks": (painted_mask,)})
     pictures = dict(service.play(ME, large.model_copy(update={"at": 4})))
     assert list(pictures) == [4, 5, 2, 3]
-    small = np.asarray(Image.fromarray(field).resize((800, 458)))
+    small = np.asarray(Image.fromarray(field).resize((960, 549)))
     change = np.abs(rgb(pictures[4]) - small).mean(-1)
-    assert change[:, 440:].mean() > 5 * change[:, :330].mean()
+    assert change[:, 530:].mean() > 5 * change[:, :400].mean()
 
 
 @pytest.mark.parametrize("kind", ["fire", "thunderstorm"])
-def test_effects_on_a_small_copy_are_where_they_are_in_the_original(tmp_path, kind):
-    field = np.asarray(Image.fromarray(make.field()).resize((1024, 576)))
-    frames = [np.roll(field, 9 * number, 1) for number in range(6)]
+def test_effects_are_played_where_they_are_in_the_original(tmp_path, kind):
+    field = np.asarray(Image.fromarray(make.field()).resize((512, 288)))
     original = EditRequest(
-        video=make.write_video(tmp_path / "large.mp4", frames),
+        video=make.write_video(tmp_path / "a.mp4", [np.roll(field, 9 * n, 1) for n in range(4)]),
         sound=str(make.write_sound(tmp_path / "sound.wav", crackle(1.0).samples, 44_100)),
         output=tmp_path / "out.mp4",
         start="2",
-        recipe=Recipe().replace(method="drawn", sound__heard_as=kind),
+        recipe=load_preset("fast").replace(effect__name=kind),
     )
-    request, first = on_small_copy(original, tmp_path / "small")
-    with closing(prepare_edit(original)) as large, closing(prepare_edit(request)) as small:
-        assert small.stages[-1].hearths != large.stages[-1].hearths
-        for _ in ("chosen", "read from the file"):
-            played = with_original_places(small, original, first)
-            assert played.stages[-1].hearths == large.stages[-1].hearths
-            assert played.motion.strikes.equal(large.motion.strikes)
+    changes = []
+    for side in (None, 256):
+        with closing(finish(preparing_edit(original, reading=Reading(side=side)))) as edit:
+            sources = [frame.rgb for frame in edit.sources()]
+            *_, last = (event for event in edit.run(sources) if isinstance(event, FrameDone))
+        changes.append(shrink(last.rgb.astype(np.float32) - sources[-1], (16, 9)).ravel())
+    assert np.corrcoef(changes)[0, 1] > 0.9
+
+
+def test_a_drawn_edit_reports_its_frames_and_has_no_warp_error(service, form):
+    told = list(follow(service, ME, service.submit(ME, form)))
+    shown = [job for job in told if job.step and job.state == "running"]
+    assert all(job.steps == 12 and job.preview_box == (0, 0, 1, 1) for job in shown)
+    assert shown[-1].step == 12
+    summary = told[-1].summary
+    assert (summary.temporal, summary.flicker, summary.seams) == (None, None, None)

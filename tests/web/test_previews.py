@@ -3,13 +3,15 @@ import pytest
 
 import media_factory as make
 from soundini.editing.files import prepare_edit
+from soundini.editing.models import ModelCache
+from soundini.generators import finish
 from soundini.web import jobs
-from soundini.web.job_runner import cut_edit, unheard
+from soundini.web.job_runner import preparing_preview
 
 from .conftest import ME, QUICK, SLOW, follow, frames_of, painted, running, wait
 
 WARNING = (
-    "nothing is heard after 0.2 s of 1.0 s, and the picture is the source's there; "
+    "nothing is heard after 0.2 s of 1.0 s, and the rest is unchanged; "
     "sound.loop=true repeats a short sound"
 )
 
@@ -38,7 +40,8 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
     for at in (12, 23) if sound == "short" else (0, 10):
         job_id = service.submit(ME, form.model_copy(update={"at": at}))
         job = wait(service, ME, job_id)
-        assert (job.state, job.error) == ("failed", unheard().message)
+        assert job.state == "failed"
+        assert str(job.error).startswith("nothing is heard at this moment")
     loop = form.model_copy(update={"at": 23, "settings": (*form.settings, "sound.loop=true")})
     assert wait(service, ME, service.submit(ME, loop)).state == "done"
     whole = form.model_copy(update={"scope": "all"})
@@ -47,9 +50,7 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
 
 
 @pytest.mark.parametrize("masks", ["box", "tracked box", "held", "tracked", "box and painted"])
-def test_a_preview_sees_and_hears_what_the_whole_does(
-    service, form_for, media, debug, tmp_path, masks
-):
+def test_a_preview_sees_and_hears_what_the_whole_does(service, form_for, media, tmp_path, masks):
     fields = {"box": None} if masks in ("held", "tracked") else {}
     if masks != "box" and masks != "tracked box":
         moved = np.roll(make.disc_mask(), (4, 9), (0, 1))
@@ -59,19 +60,17 @@ def test_a_preview_sees_and_hears_what_the_whole_does(
             painted(service, path, 13),
         )
     form = form_for(service, track="tracked" in masks, start="2", **fields)
-    whole = prepare_edit(service.edit_request(ME, form, tmp_path)[0], debug)
-    masks_there = list(whole.masks)
+    request = service.edit_request(ME, form, tmp_path)
+    models = ModelCache()
+    whole = prepare_edit(request, models.open(request))
     for frame in (2, 9, 15, 23):
         preview = form.model_copy(update={"scope": "frame", "at": frame})
-        request, shown = service.edit_request(ME, preview, tmp_path)
-        part = cut_edit(prepare_edit(request, debug), *shown)
+        part = finish(preparing_preview(request, preview, models))
         index = frame - whole.frames[0]
-        assert list(part.frames) == [frame]
-        np.testing.assert_allclose(next(iter(part.masks)), masks_there[index], atol=0.02)
-        assert float(part.track.strength) == pytest.approx(
-            float(whole.track.strength[index]), abs=0.05
-        )
-        assert float(part.track.heard[0] @ whole.track.heard[index]) > 0.99
+        assert part.frames == [frame]
+        masks_here, masks_there = (edit.passes[0].region.masks for edit in (part, whole))
+        np.testing.assert_allclose(masks_here[0], masks_there[index], atol=0.02)
+        assert part.track.strength[0] == pytest.approx(whole.track.strength[index], abs=0.05)
         part.close()
     whole.close()
 
@@ -90,11 +89,11 @@ def test_a_preview_overtakes_an_edit_which_then_goes_on(service, form_for, monke
     later = service.submit(ME, form_for(service))
     preview = service.submit(ME, form_for(service, scope="frame"))
     assert wait(service, ME, preview).state == "done"
-    assert service.job(ME, later).state == "queued"
-    known = service.news(ME, edit, 0)[0]
+    assert service.queue.job(ME, later).state == "queued"
+    known = service.queue.news(ME, edit, 0)[0]
     assert "queued" in [job.state for _, job in known[1:]]
     after = next(job for job in follow(service, ME, edit, known[-1][0]) if job.losses)
     assert (after.state, after.step >= before) == ("running", True)
     for job_id in (later, edit):
-        service.cancel(ME, job_id)
+        service.queue.cancel(ME, job_id)
     assert wait(service, ME, edit).state == "cancelled"

@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.config.presets import load_preset, override
+from soundini.config.presets import override
 from soundini.errors import ConfigError, MaskError
 from soundini.masks.requested import make_masks
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.request.record import Record, with_masks
 from soundini.web.uploads import film_with, recipe_box
 
@@ -28,7 +28,7 @@ def recipe_of(media, tmp_path):
             sound=str(media / "fire.wav"),
             output=tmp_path / "out.mp4",
             mask=MaskRequest.model_validate(mask or {"box": "0.2,0.2,0.5,0.5"}),
-            recipe=override(load_preset("fast"), settings),
+            recipe=override(preset_for("debug", "fast"), settings),
             **{"models": "debug", **fields},
         )
         hashes = {str(p): hashlib.sha256(p.read_bytes()).hexdigest() for p in request.inputs}
@@ -70,7 +70,7 @@ def test_shapes_come_back_as_the_same_mask(service, recipe_of, media, tmp_path, 
     put(service, ME, "sound", media / "fire.wav")
     found = service.restored(ME, put(service, ME, "recipe", recipe))
     assert found.left_out == ()
-    asked, _ = service.edit_request(ME, found.form, tmp_path)
+    asked = service.edit_request(ME, found.form, tmp_path)
     assert asked.recipe == request.recipe
     assert (asked.start, asked.end) == (request.start, request.end)
     np.testing.assert_array_equal(masks_of(asked), masks_of(request))
@@ -87,7 +87,7 @@ def test_what_is_painted_is_kept_once(service, recipe_of, media):
 def test_shapes_are_drawn_on_what_is_painted(service, form_for, media, tmp_path):
     masks = [{"frame": 3, "file": put(service, ME, "mask", media / "disc.png")}]
     form = form_for(service, box=(0, 0, 0.25, 0.5), masks=masks)
-    drawn = masks_of(service.edit_request(ME, form, tmp_path)[0])[0]
+    drawn = masks_of(service.edit_request(ME, form, tmp_path))[0]
     assert drawn[10, 10] == drawn[32, 48] == 255 > drawn[10, 80]
 
 
@@ -161,10 +161,10 @@ def test_a_recipe_carries_its_masks_to_another_session(service, form_for, media,
         put(service, YOU, "sound", media / "fire.wav")
         told = service.restored(YOU, put(service, YOU, "recipe", recipe))
         assert told.left_out == ()
-        forms = {ME: service.form(ME, job_id), YOU: told.form}
+        forms = {ME: service.queue.form(ME, job_id), YOU: told.form}
         drawn = []
         for owner, form in forms.items():
-            drawn.append(masks_of(service.edit_request(owner, form, tmp_path)[0]))
+            drawn.append(masks_of(service.edit_request(owner, form, tmp_path)))
         np.testing.assert_array_equal(*drawn)
 
 
@@ -196,7 +196,7 @@ def test_a_saved_film_carries_recipe_and_masks(service, form_for, media, tmp_pat
     np.testing.assert_array_equal(frames_of(film), frames_of(service.result(ME, job_id).video))
     mine = put(service, ME, "video", film)
     assert service.uploads.facts(ME, mine).has_recipe
-    assert service.restored(ME, mine).form == service.form(ME, job_id)
+    assert service.restored(ME, mine).form == service.queue.form(ME, job_id)
 
     put(service, YOU, "video", media / "clip.mp4")
     put(service, YOU, "sound", media / "fire.wav")

@@ -18,7 +18,7 @@ def rounds(service):
     """Does a round at a day from now, for things that are kept so long."""
 
     def do_round(day, **keep):
-        service.tidy(Keep(**keep), time.time() + day * DAY)
+        service.queue.tidy(Keep(**keep), time.time() + day * DAY)
 
     return do_round
 
@@ -63,7 +63,7 @@ def test_what_a_job_needs_is_kept_as_long_as_the_job(service, form_for, rounds):
     rounds(400, jobs=500)
     assert service.result(ME, job_id).video.exists()
     rounds(400, files=1, jobs=300)
-    assert service.jobs(ME) == []
+    assert service.queue.jobs(ME) == []
     assert there(service, form) == [False, False]
     assert list(service.folder.glob("owners/*/jobs/*")) == []
 
@@ -75,17 +75,17 @@ def test_jobs_that_wait_or_run_are_never_touched(service, form_for, rounds):
     for path in service.folder.glob(f"owners/*/jobs/*/{TICKET}"):
         os.utime(path, (0, 0))
     rounds(400, files=1, jobs=1)
-    assert [service.job(ME, name).state for name in (first, second)] == ["running", "queued"]
+    assert [service.queue.job(ME, name).state for name in (first, second)] == ["running", "queued"]
     assert there(service, form) == [True, True]
-    service.cancel(ME, second)
+    service.queue.cancel(ME, second)
     rounds(0, jobs=1)  # it has only just ended
-    assert service.job(ME, second).state == "cancelled"
-    service.cancel(ME, first)
+    assert service.queue.job(ME, second).state == "cancelled"
+    service.queue.cancel(ME, first)
     wait(service, ME, first)
 
 
 def test_everything_is_kept_unless_somebody_says_otherwise(service, form_for, rounds):
-    assert not service._cleaner.is_alive()
+    assert not service.queue._cleaner.is_alive()
     form = form_for(service)
     rounds(4000)
     assert there(service, form) == [True, True]

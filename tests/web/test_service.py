@@ -35,7 +35,7 @@ def test_an_edit_from_form_to_files(service, form_for):
     outside = np.abs(edited[-1, :, 76:].astype(int) - source[-1, :, 76:]).mean()
     assert inside > 3 * outside
     assert json.loads(result.recipe.read_text())["output"]["frames"] == 24
-    assert service.form(ME, job_id) == form
+    assert service.queue.form(ME, job_id) == form
 
 
 def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monkeypatch):
@@ -50,12 +50,12 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
     monkeypatch.setattr(tracking, "move_mask", slowly)
     job_id = service.submit(ME, form_for(service, track=True))
     assert reached.wait(30)
-    assert 0 < service.job(ME, job_id).masks < 1
-    service.cancel(ME, job_id)
+    assert 0 < service.queue.job(ME, job_id).masks < 1
+    service.queue.cancel(ME, job_id)
     go_on.set()
     job = wait(service, ME, job_id)
     assert (job.state, job.step, job.masks, len(moved)) == ("cancelled", 0, None, 1)
-    service.resume(ME, job_id)
+    service.queue.resume(ME, job_id)
     assert wait(service, ME, job_id).state == "done"
     assert len(moved) == 1 + 23
 
@@ -67,15 +67,15 @@ def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for
     assert wait(service, ME, plain).state == "done"
     again = service.submit(ME, form)
     begun = running(service, ME, again)
-    assert service.preview(ME, again).ndim == 3
-    service.cancel(ME, again)
+    assert service.queue.preview(ME, again).ndim == 3
+    service.queue.cancel(ME, again)
     stopped = wait(service, ME, again)
     assert stopped.state == "cancelled"
     assert begun.step <= stopped.step <= begun.step + 3 < stopped.steps
-    assert service.preview(ME, again) is None
+    assert service.queue.preview(ME, again) is None
     with pytest.raises(MissingError, match="not done yet"):
         service.result(ME, again)
-    service.resume(ME, again)
+    service.queue.resume(ME, again)
     assert wait(service, ME, again).state == "done"
     assert (
         service.result(ME, again).video.read_bytes() == service.result(ME, plain).video.read_bytes()
@@ -87,16 +87,16 @@ def test_one_at_a_time_in_order_and_waiting_ones_can_be_taken_out(service, form_
     first = service.submit(ME, slow)
     running(service, ME, first)
     second, third = service.submit(ME, quick), service.submit(ME, quick)
-    assert [service.job(ME, i).queue_place for i in (first, second, third)] == [None, 1, 2]
-    assert [job.id for job in service.jobs(ME)] == [third, second, first]
-    service.cancel(ME, second)
-    assert service.job(ME, second).state == "cancelled"
-    assert service.job(ME, third).queue_place == 1
-    service.cancel(ME, first)
+    assert [service.queue.job(ME, i).queue_place for i in (first, second, third)] == [None, 1, 2]
+    assert [job.id for job in service.queue.jobs(ME)] == [third, second, first]
+    service.queue.cancel(ME, second)
+    assert service.queue.job(ME, second).state == "cancelled"
+    assert service.queue.job(ME, third).queue_place == 1
+    service.queue.cancel(ME, first)
     assert wait(service, ME, third).state == "done"
-    assert service.job(ME, first).state == "cancelled"
+    assert service.queue.job(ME, first).state == "cancelled"
     with pytest.raises(ConfigError, match="this job is done"):
-        service.resume(ME, third)
+        service.queue.resume(ME, third)
 
 
 def test_a_new_server_finds_what_the_old_one_left(service_in, form_for):
@@ -108,8 +108,8 @@ def test_a_new_server_finds_what_the_old_one_left(service_in, form_for):
     seen = running(old, ME, begun)
     old.close()
     new = service_in()
-    views = {job.id: job for job in new.jobs(ME)}
-    assert [job.id for job in new.jobs(ME)] == [waiting, begun, done]
+    views = {job.id: job for job in new.queue.jobs(ME)}
+    assert [job.id for job in new.queue.jobs(ME)] == [waiting, begun, done]
     assert [views[i].state for i in (done, begun, waiting)] == [
         "done",
         "interrupted",
@@ -120,14 +120,14 @@ def test_a_new_server_finds_what_the_old_one_left(service_in, form_for):
     assert new.result(ME, done).video.is_file()
     # A client that listened to the old server goes on with the new one.
     assert next(follow(new, ME, begun, after=57)).state == "interrupted"
-    new.resume(ME, waiting)
+    new.queue.resume(ME, waiting)
     assert wait(new, ME, waiting).state == "done"
-    new.resume(ME, begun)
+    new.queue.resume(ME, begun)
     resumed = running(new, ME, begun)
     assert (
         resumed.step >= views[begun].step - 10
     )  # a state is kept every few seconds, or when it stops
-    new.cancel(ME, begun)
+    new.queue.cancel(ME, begun)
 
 
 def test_a_killed_server_leaves_tickets_that_say_running(service_in, form_for):
@@ -139,7 +139,7 @@ def test_a_killed_server_leaves_tickets_that_say_running(service_in, form_for):
     assert json.loads(text)["state"] == "running"
     old.close()
     ticket.write_text(text)
-    assert service_in().job(ME, job_id).state == "interrupted"
+    assert service_in().queue.job(ME, job_id).state == "interrupted"
 
 
 def test_a_disk_that_is_full_for_a_moment_does_not_end_the_queue(service, form_for, monkeypatch):
@@ -165,18 +165,18 @@ def test_one_server_a_folder(service, service_in):
 def test_somebody_elses_job_is_none(service, form_for):
     job_id = service.submit(ME, form_for(service))
     for ask_for in (
-        service.job,
-        service.form,
-        service.preview,
-        service.cancel,
-        service.resume,
-        service.delete,
+        service.queue.job,
+        service.queue.form,
+        service.queue.preview,
+        service.queue.cancel,
+        service.queue.resume,
+        service.queue.delete,
         service.result,
         lambda owner, i: next(follow(service, owner, i)),
     ):
         with pytest.raises(MissingError, match="there is no such job"):
             ask_for(YOU, job_id)
-    assert service.jobs(YOU) == []
+    assert service.queue.jobs(YOU) == []
     assert wait(service, ME, job_id).state == "done"
 
 
@@ -191,15 +191,15 @@ def test_only_so_much_waits(service_in, form_for):
     with pytest.raises(BusyError, match="too many edits wait"):
         service.submit(YOU, other)
     for job_id in mine:
-        service.cancel(ME, job_id)
+        service.queue.cancel(ME, job_id)
 
 
 def test_a_running_job_is_deleted_when_it_has_stopped(service, form_for):
     job_id = service.submit(ME, form_for(service, settings=SLOW))
     running(service, ME, job_id)
-    service.delete(ME, job_id)
+    service.queue.delete(ME, job_id)
     with pytest.raises(MissingError):
-        service.job(ME, job_id)
+        service.queue.job(ME, job_id)
     after = service.submit(ME, form_for(service))
     assert wait(service, ME, after).state == "done"
     assert not list(service.folder.glob(f"owners/*/jobs/{job_id}"))
@@ -215,7 +215,7 @@ def test_what_goes_wrong_is_told_in_the_visitors_words_and_the_next_job_is_done(
     service.uploads.find(ME, gone.sound).path.unlink()
     fine = service.submit(ME, form_for(service))
     assert wait(service, ME, fine).state == "done"
-    jobs = {job.id: job for job in service.jobs(ME)}
+    jobs = {job.id: job for job in service.queue.jobs(ME)}
     assert jobs[failed].state == "failed"
     assert "fire.wav" in str(jobs[failed].error)
     for job in jobs.values():

@@ -27,23 +27,19 @@ def halves(service, form_for, tmp_path):
         masks=(masks[1],),
         strength=0.5,
         heard_as="two",
-        settings=("sound.offset=0.25",),
+        settings=("effect.settings.size=2", "sound.offset=0.25"),
     )
     return form.model_copy(update={"also": (more,)})
 
 
 def test_each_sound_has_its_place_and_settings(service, halves, tmp_path):
-    request, _ = service.edit_request(ME, halves, tmp_path)
+    request = service.edit_request(ME, halves, tmp_path)
     first, second = request.each
     assert first.mask.paths != second.mask.paths
     assert (first.recipe.effect.amount, second.recipe.effect.amount) == (1, 0.5)
     assert (first.recipe.sound.heard_as, second.recipe.sound.heard_as) == ("", "two")
     assert second.recipe.sampling == first.recipe.sampling
-    later = halves.model_copy(update={"scope": "frame", "at": 23})
-    request, _ = service.edit_request(ME, later, tmp_path)
-    begun = int(request.start or 0) / 24
-    offsets = [alone.recipe.sound.offset for alone in request.each]
-    assert offsets == pytest.approx([-begun, 0.25 - begun], abs=0.01)
+    assert (first.recipe.sound.offset, second.recipe.sound.offset) == (0, 0.25)
 
 
 @pytest.mark.parametrize("scope", ["all", "frame"])

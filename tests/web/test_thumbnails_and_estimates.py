@@ -14,7 +14,7 @@ from soundini.packs.debug import debug_pack
 from soundini.parsing.layers import PARTS
 from soundini.web.examples import example_names
 from soundini.web.limits import MissingError
-from soundini.web.overlays import Drawing
+from soundini.web.overlays import OverlayState
 from soundini.web.pace import Pace
 from soundini.web.views import OverlayProgress
 
@@ -58,17 +58,17 @@ def test_a_frame_says_what_it_shows(service, tmp_path):
 def test_a_price_is_told_once_something_was_measured(service, form_for):
     form = form_for(service, start="0.5s")
     wait(service, ME, service.submit(ME, form_for(service)))
-    price = service.price(ME, form)
+    price = service.estimate(ME, form)
     assert price.frames == 12
     assert price.part_seconds == pytest.approx(0.5)
     assert price.seconds is not None
-    assert 0 < price.seconds < service.price(ME, form_for(service)).seconds
-    assert service.price(ME, form.model_copy(update={"sound": ""})) == price
+    assert 0 < price.seconds < service.estimate(ME, form_for(service)).seconds
+    assert service.estimate(ME, form.model_copy(update={"sound": ""})) == price
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):
     monkeypatch.setattr("soundini.diffusion.timing.time_network", lambda _: (0.01, 96))
-    pace = Pace()
+    pace = Pace("debug")
     recipe = load_preset("fast")
     pixels = 960 * 540
     assert pace.seconds(recipe, 24, pixels) is None
@@ -142,7 +142,7 @@ def test_a_running_job_tells_where_its_preview_lies(service, form_for):
     assert 0 <= top <= 0.2
     assert 0.65 <= left + width <= 1
     assert 0.8 <= top + height <= 1.001
-    service.cancel(ME, job_id)
+    service.queue.cancel(ME, job_id)
     rested = wait(service, ME, job_id)
     assert (rested.preview_frame, rested.preview_box) == (None, None)
 
@@ -163,25 +163,25 @@ def test_the_whole_frame_and_a_shape_at_once_are_refused(live, visitor):
 
 def test_an_overlay_tells_how_far_it_is_and_is_stopped(service, form_for, monkeypatch):
     form, seen = form_for(service, start="4"), []
-    check = Drawing.check
+    check = OverlayState.check
 
     def watched(drawing):
         check(drawing)
-        seen.append(service.drawing(ME).progress)
-        assert service.drawing(ME).picture(seen[-1].last).startswith(b"\xff\xd8")
+        seen.append(service.overlay_state(ME).progress)
+        assert service.overlay_state(ME).picture(seen[-1].last).startswith(b"\xff\xd8")
         for owner, index in ((ME, 3), (ME, seen[-1].last + 1), (YOU, 4)):
-            assert service.drawing(owner).picture(index) is None
-        assert service.drawing(YOU).progress == OverlayProgress()
+            assert service.overlay_state(owner).picture(index) is None
+        assert service.overlay_state(YOU).progress == OverlayProgress()
         if len(seen) == 5:
-            service.drawing(ME).stopped = True
+            service.overlay_state(ME).stopped = True
 
-    monkeypatch.setattr(Drawing, "check", watched)
+    monkeypatch.setattr(OverlayState, "check", watched)
     with pytest.raises(MaskError, match="was stopped"):
         service.mask_overlay(ME, form)
     assert [told.share for told in seen] == pytest.approx([n / 20 for n in range(1, 6)])
     assert [(told.first, told.last) for told in seen] == [(4, 4 + n) for n in range(5)]
-    assert service.drawing(ME).progress == OverlayProgress()
-    assert service.drawing(ME).picture(4) is None
+    assert service.overlay_state(ME).progress == OverlayProgress()
+    assert service.overlay_state(ME).picture(4) is None
     assert not list(service.folder.rglob("overlays/*.mp4"))
     monkeypatch.undo()
     assert service.mask_overlay(ME, form).is_file()

@@ -206,7 +206,7 @@ def test_jobs_that_fail(service, failed, fields, kept, english, korean):
     job_id, ticket = failed(**fields)
     assert kept in ticket
     for language, words in (("en", english), ("ko", korean)):
-        shown = translator_for(language).job(service.job(ME, job_id)).error
+        shown = translator_for(language).job(service.queue.job(ME, job_id)).error
         assert words in shown
         assert " --" not in shown
 
@@ -242,7 +242,7 @@ def test_too_many_jobs(service_in, form_for):
     said = in_each_language(caught.value)
     assert said[0] == "1 edits of yours wait or run already; wait for one, or cancel one"
     assert said[1].startswith("내 작업 1개가 이미 기다리거나 실행 중입니다.")
-    service.delete(ME, job_id)
+    service.queue.delete(ME, job_id)
 
 
 def test_a_mask_of_another_size(service, form_for):

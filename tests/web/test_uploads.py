@@ -192,7 +192,13 @@ def test_ids_that_are_none(service, name):
     ):
         with pytest.raises(MissingError, match="there is no such file"):
             ask(ME, name)
-    for ask in (service.job, service.result, service.cancel, service.resume, service.delete):
+    for ask in (
+        service.queue.job,
+        service.result,
+        service.queue.cancel,
+        service.queue.resume,
+        service.queue.delete,
+    ):
         with pytest.raises(MissingError, match="there is no such job"):
             ask(ME, name)
     with pytest.raises(MissingError):
@@ -206,7 +212,7 @@ def test_somebody_elses_file_is_none(service, media, form_for):
     theirs = form_for(service, YOU)
     with pytest.raises(MissingError, match="there is no such file"):
         service.submit(YOU, theirs.model_copy(update={"video": mine.id}))
-    assert service.jobs(YOU) == []
+    assert service.queue.jobs(YOU) == []
 
 
 def test_frames_are_those_of_the_video(service, media):

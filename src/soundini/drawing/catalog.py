@@ -1,8 +1,13 @@
 """The declarations of all effects as plain data, for the command line, the web app and the docs."""
 
+from typing import Any, Literal
+
 from pydantic import BaseModel, ConfigDict
 
 from soundini.config.help import describe, values_of
+from soundini.config.section import Section
+
+Kind = Literal["number", "integer", "boolean", "color", "choice", "text"]
 
 
 class EffectSetting(BaseModel):
@@ -16,6 +21,13 @@ class EffectSetting(BaseModel):
     default: bool | int | float | str | None
     values: str
     """Its type and range, in words."""
+    kind: Kind
+    """The control that suits it."""
+    minimum: float | None
+    maximum: float | None
+    """The limits of a number, if it has any. ``values`` says whether they are included."""
+    choices: tuple[bool | int | float | str | None, ...]
+    """The values of a ``choice``."""
 
 
 class EffectEntry(BaseModel):
@@ -32,7 +44,7 @@ class EffectEntry(BaseModel):
     color: str
     """For plots and badges, ``#rrggbb``."""
     needs: tuple[str, ...]
-    """What it needs of the scene."""
+    """What it needs of the scene: ``layout``, or one of the parts that are named, such as ``sky``."""
     settings: tuple[EffectSetting, ...]
     package: str
     """The package that it comes from; empty for soundini's own."""
@@ -50,17 +62,41 @@ def catalog() -> list[EffectEntry]:
             labels=dict(effect.labels),
             color=effect.color,
             needs=tuple(sorted(effect.needs)),
-            settings=tuple(
-                EffectSetting(
-                    name=name,
-                    description=describe(field),
-                    default=field.default,
-                    values=values_of(field),
-                )
-                for name, field in effect.settings.model_fields.items()
-            ),
+            settings=_settings_of(effect.settings),
             package=effect.package,
             version=effect.version,
         )
         for effect in all_effects().values()
     ]
+
+
+def _settings_of(declared: type[Section]) -> tuple[EffectSetting, ...]:
+    whole = declared.model_json_schema(by_alias=False)
+    defaults = declared().model_dump(mode="json")
+    settings = []
+    for name, field in declared.model_fields.items():
+        schema = whole["properties"][name]
+        schema = schema | schema.get("anyOf", [{}])[0]
+        schema |= whole.get("$defs", {}).get(schema.get("$ref", "").rpartition("/")[2], {})
+        default = defaults[name]
+        settings.append(
+            EffectSetting(
+                name=name,
+                description=describe(field),
+                default=str(default) if isinstance(default, list | dict) else default,
+                values=values_of(field),
+                kind=_kind_of(schema),
+                minimum=schema.get("minimum", schema.get("exclusiveMinimum")),
+                maximum=schema.get("maximum", schema.get("exclusiveMaximum")),
+                choices=schema.get("enum", ()),
+            )
+        )
+    return tuple(settings)
+
+
+def _kind_of(schema: dict[str, Any]) -> Kind:
+    if "enum" in schema:
+        return "choice"
+    if schema.get("format") == "color":
+        return "color"
+    return schema["type"] if schema.get("type") in ("number", "integer", "boolean") else "text"

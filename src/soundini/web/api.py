@@ -87,7 +87,7 @@ def make_router(service: EditService) -> APIRouter:
     def sound_classes() -> tuple[str, ...]:
         """List the classes that ``heard_as`` may name. Models that understand texts have none."""
         classes = service.sound_classes
-        service.warm()  # the page asks for this after its first paint, so loading the models does not delay it
+        service.queue.warm()  # the page asks for this after its first paint, so loading the models does not delay it
         return classes
 
     @router.get("/effects", tags=["settings"])
@@ -169,7 +169,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         y: Annotated[float, Query(ge=0, le=1, description="Share of its height.")],
     ) -> Response:
         """Find the connected thing at a point of a frame: a small grey picture, white inside."""
-        return picture_reply(service.thing(owner, file_id, index, x, y))
+        return picture_reply(service.object_mask(owner, file_id, index, x, y))
 
     @router.get("/files/{file_id}/strip.jpg", tags=["files"], response_class=Response)
     def strip(
@@ -221,7 +221,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/price", tags=["looking first"])
     def price(owner: Owner, form: EditForm) -> Price:
         """Estimate how long an edit of the part would take on this machine."""
-        return service.price(owner, form)
+        return service.estimate(owner, form)
 
     @router.post("/overlays", tags=["looking first"])
     def draw(owner: Owner, form: EditForm) -> OverlayView:
@@ -232,18 +232,18 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     @router.get("/overlays/progress", tags=["looking first"])
     def progress(owner: Owner) -> OverlayProgress:
         """Return the progress of the overlay that is being drawn."""
-        return service.drawing(owner).progress
+        return service.overlay_state(owner).progress
 
     @router.get("/overlays/progress/{index}.jpg", tags=["looking first"], response_class=Response)
     def drawn(owner: Owner, index: int) -> Response:
-        """Return a finished frame of it, by its number in the video. The status is 204 if it is not drawn yet."""
-        picture = service.drawing(owner).picture(index)
+        """Return a finished frame of the overlay, by its number in the video. The status is 204 if it is not drawn yet."""
+        picture = service.overlay_state(owner).picture(index)
         return Response(status_code=204) if picture is None else picture_reply(picture, "JPEG")
 
     @router.delete("/overlays/progress", status_code=204, tags=["looking first"])
     def stop(owner: Owner) -> None:
-        """Stop drawing it. The request that asked for it ends with an error."""
-        service.drawing(owner).stopped = True
+        """Stop drawing the overlay. The request that asked for it ends with an error."""
+        service.overlay_state(owner).stopped = True
 
     @router.get("/overlays/{name}.mp4", tags=["looking first"], response_class=FileResponse)
     def overlay(owner: Owner, name: str) -> FileResponse:
@@ -281,59 +281,59 @@ def _add_job_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/jobs", status_code=201, tags=["jobs"])
     def submit(owner: Owner, language: Language, form: EditForm) -> JobView[str]:
         """Submit an edit."""
-        return language.job(service.job(owner, service.submit(owner, form)))
+        return language.job(service.queue.job(owner, service.submit(owner, form)))
 
     @router.get("/jobs", tags=["jobs"])
     def jobs(owner: Owner, language: Language) -> list[JobView[str]]:
         """List your jobs, the newest first."""
-        return [language.job(job) for job in service.jobs(owner)]
+        return [language.job(job) for job in service.queue.jobs(owner)]
 
     @router.get("/jobs/{job_id}", tags=["jobs"])
     def job(owner: Owner, language: Language, job_id: str) -> JobView[str]:
         """Return the state of a job."""
-        return language.job(service.job(owner, job_id))
+        return language.job(service.queue.job(owner, job_id))
 
     @router.get("/jobs/{job_id}/form", tags=["jobs"])
     def form(owner: Owner, job_id: str) -> EditForm:
         """Return the form of a job."""
-        return service.form(owner, job_id)
+        return service.queue.form(owner, job_id)
 
     @router.patch("/jobs/{job_id}", tags=["jobs"])
     def rename(owner: Owner, language: Language, job_id: str, naming: Naming) -> JobView[str]:
         """Rename a job."""
-        service.rename(owner, job_id, naming.label)
-        return language.job(service.job(owner, job_id))
+        service.queue.rename(owner, job_id, naming.label)
+        return language.job(service.queue.job(owner, job_id))
 
     @router.post("/jobs/{job_id}/cancel", tags=["jobs"])
     def cancel(owner: Owner, language: Language, job_id: str) -> JobView[str]:
         """Stop a job within a step. It can be resumed."""
-        service.cancel(owner, job_id)
-        return language.job(service.job(owner, job_id))
+        service.queue.cancel(owner, job_id)
+        return language.job(service.queue.job(owner, job_id))
 
     @router.post("/jobs/{job_id}/resume", tags=["jobs"])
     def resume(owner: Owner, language: Language, job_id: str) -> JobView[str]:
         """Resume a job that was cancelled, interrupted or failed."""
-        service.resume(owner, job_id)
-        return language.job(service.job(owner, job_id))
+        service.queue.resume(owner, job_id)
+        return language.job(service.queue.job(owner, job_id))
 
     @router.delete("/jobs/{job_id}", status_code=204, tags=["jobs"])
     def delete(owner: Owner, job_id: str) -> None:
         """Delete a job and its results."""
-        service.delete(owner, job_id)
+        service.queue.delete(owner, job_id)
 
 
 def _add_result_routes(router: APIRouter, service: EditService) -> None:
     @router.get("/jobs/{job_id}/preview.png", tags=["results"], response_class=Response)
     def preview(owner: Owner, job_id: str) -> Response:
-        """Show the window that is being sampled. The status is 204 if there is none."""
-        picture = service.preview(owner, job_id)
+        """Show the window that is being sampled, or the frame drawn last. The status is 204 if there is none."""
+        picture = service.queue.preview(owner, job_id)
         return Response(status_code=204) if picture is None else picture_reply(picture)
 
     @router.get("/jobs/{job_id}/video", tags=["results"], response_class=FileResponse)
     def video(owner: Owner, job_id: str, download: bool = False, view: bool = False) -> Response:
         """Get the edited video, to view in any browser or to download with its recipe inside."""
         result = service.result(owner, job_id)
-        name = name_for(service.job(owner, job_id).label)
+        name = name_for(service.queue.job(owner, job_id).label)
         if download and not view:
             return saved_film_reply(result.video, recipe_box(service.recipe(owner, job_id)), name)
         return film_reply(result.view if view else result.video, name)
@@ -347,13 +347,13 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
     @router.get("/jobs/{job_id}/layer", tags=["results"], response_class=FileResponse)
     def layer(owner: Owner, job_id: str) -> Response:
         """Get the effect alone, on a transparent background, if the form asked for it."""
-        name = name_for(service.job(owner, job_id).label)
+        name = name_for(service.queue.job(owner, job_id).label)
         return film_reply(service.layer(owner, job_id), name, "attachment")
 
     @router.get("/jobs/{job_id}/recipe", tags=["results"], response_class=Response)
     def recipe(owner: Owner, job_id: str) -> Response:
         """Get the recipe that repeats the edit. It contains painted masks."""
-        name = name_for(service.job(owner, job_id).label)
+        name = name_for(service.queue.job(owner, job_id).label)
         return recipe_reply(service.recipe(owner, job_id), f"{name}.recipe.json")
 
     @router.get("/jobs/{job_id}/frame.png", tags=["results"], response_class=Response)
@@ -384,7 +384,7 @@ def _add_events_route(router: APIRouter, service: EditService) -> None:
         last_event_id: Annotated[int | None, Header(ge=0)] = None,
     ) -> StreamingResponse:
         """Stream the events of a job until it ends. Each contains the whole job."""
-        service.job(owner, job_id)
+        service.queue.job(owner, job_id)
         if watching[owner] >= service.limits.watchers:
             raise BusyError("you watch {count} jobs already; close a stream", count=watching[owner])
 
@@ -393,7 +393,7 @@ def _add_events_route(router: APIRouter, service: EditService) -> None:
             watching[owner] += 1
             try:
                 while True:
-                    news, rests = service.news(owner, job_id, known)
+                    news, rests = service.queue.news(owner, job_id, known)
                     for known, job in news:
                         content = language.job(job).model_dump_json()
                         yield f"id: {known}\nevent: job\ndata: {content}\n\n"

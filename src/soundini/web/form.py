@@ -55,7 +55,7 @@ class FurtherSound(Section):
     heard_as: str = Field(default="", max_length=2000)
     effect: str = Field(default="", max_length=100)
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
-    """Settings of the section ``sound``."""
+    """Settings of the section ``sound``, and those of its effect."""
 
 
 class EditForm(Section):
@@ -158,7 +158,7 @@ class EditForm(Section):
         shared = tuple(
             line
             for line in self.settings
-            if not line.lstrip().startswith(("sound.", "effect.settings"))
+            if not line.lstrip().startswith(("sound.", "effect.name", "effect.settings"))
         )
         nowhere = {"box": None, "ellipse": None, "whole_frame": False}
         others = (

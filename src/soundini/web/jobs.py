@@ -8,12 +8,12 @@ import shutil
 import threading
 import time
 from collections import deque
-from collections.abc import Generator, Mapping
+from collections.abc import Callable, Generator, Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
@@ -34,9 +34,6 @@ from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.uploads import ID, clean_label, last_used, owner_folder
 from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
-if TYPE_CHECKING:
-    from soundini.editing.models import ModelCache
-
 _LOG = logging.getLogger("soundini.web")
 TICKET = "ticket.json"
 WORK = "work"
@@ -53,7 +50,7 @@ _RUNNING_FIELDS = {"masks", "preview_frame", "preview_box"}
 _NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", *_RUNNING_FIELDS}
 """Fields that are not saved."""
 TURN = 6.0
-"""Seconds that an edit runs before a preview may overtake it. Its state is saved every five, so it always makes progress."""
+"""Seconds that an edit runs before a preview may overtake it."""
 _TIDY_SECONDS = 3600.0
 """Seconds between two searches for old files and jobs."""
 _DAY = 86400.0
@@ -87,8 +84,9 @@ class LiveJob:
             state changes, not at every step. ``queued`` and ``running`` become ``interrupted`` when the next server reads them.
         stop: whether it should stop within a step.
         gone: whether it is deleted once it has stopped.
-        preview: the middle frame of the current window, ``uint8 [H, W, 3]``.
+        preview: the middle frame of the current window, or the frame drawn last, ``uint8 [H, W, 3]``.
         summary: the figures of the edit, once it is finished.
+        is_unbroken: whether it has run from its first step without a pause.
     """
 
     owner: str
@@ -98,6 +96,7 @@ class LiveJob:
     gone: bool = False
     preview: np.ndarray | None = None
     summary: Summary[SavedMessage] | None = None
+    is_unbroken: bool = False
     _place: WindowShown | None = None
     _masks_reported: float = 0.0
     _began: tuple[float, int] | None = None
@@ -112,6 +111,7 @@ class LiveJob:
         self.summary = None
         self._place = None
         self._began = None
+        self.is_unbroken = self.shown.step == 0
         self.update(state="running", error=NO_ERROR)
 
     def take(self, event: JobStep) -> bool:
@@ -125,12 +125,11 @@ class LiveJob:
                     return False
                 self._masks_reported = now
                 changes = {"masks": min(1.0, event.frames / event.total)}
-            case WindowShown():
+            case WindowShown():  # reported with the step that follows it
                 self._place = event
-                self.preview = None
-                changes = {"preview_frame": None, "preview_box": None}
+                return False
             case MasksReady():
-                changes = {"steps": event.steps}
+                changes = {"steps": event.steps or event.frames}
             case FitStepDone():
                 changes = {"losses": dict(event.losses)}
             case StepDone():
@@ -156,6 +155,9 @@ class LiveJob:
         self.shown = self.shown.model_copy(update=cleared | changes)
         ticket = self.shown.model_dump_json(indent=1, exclude=_NOT_SAVED)
         write_durably(self.folder / TICKET, ticket.encode())
+
+    def is_of(self, owner: str) -> bool:
+        return self.owner == owner and not self.gone
 
     @property
     def ended(self) -> bool:
@@ -254,15 +256,28 @@ class JobQueue:
     """Runs jobs in the order in which they came, previews first.
 
     A running edit pauses for a preview, and continues after it. Jobs that an earlier server left unfinished wait until their
-    owner resumes them. Subclasses define :meth:`_load` and :meth:`_do`, which do the work.
+    owner resumes them.
 
     Every method may be called from any thread. ``owner`` names a visitor's folder. An unknown job and somebody else's job raise
     the same :class:`~soundini.web.limits.MissingError`.
+
+    Args:
+        load: loads the models in the queue's thread, before the first job or when :meth:`warm` is called.
+        run: does the work of a job in that thread.
     """
 
-    def __init__(self, folder: Path, limits: Limits, keep: Keep) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        limits: Limits,
+        keep: Keep,
+        load: Callable[[], None],
+        run: Callable[[LiveJob], Generator[JobStep, None, None]],
+    ) -> None:
         self.folder = folder
         self.limits = limits
+        self._load = load
+        self._do = run
         self._changed = threading.Condition()
         self._jobs = {job.shown.id: job for job in _read_jobs(folder)}
         self._waiting: list[LiveJob] = []
@@ -275,14 +290,6 @@ class JobQueue:
         self._cleaner = threading.Thread(target=self._keep_tidy, args=[keep], daemon=True)
         if keep != FOR_EVER:
             self._cleaner.start()
-
-    def _do(self, job: LiveJob, models: ModelCache) -> Generator[JobStep, None, None]:
-        """Run a job in the queue's thread. Errors use the visitor's names for files."""
-        raise NotImplementedError
-
-    def _load(self) -> ModelCache:
-        """Load the models in the queue's thread, before the first job or when :meth:`warm` is called."""
-        raise NotImplementedError
 
     def close(self) -> None:
         """Stop the running job within a step. It and the waiting ones can be resumed."""
@@ -302,7 +309,7 @@ class JobQueue:
             self._wanted = True
             self._changed.notify_all()
 
-    def _enter(self, owner: str, form: EditForm, label: str) -> str:
+    def enter(self, owner: str, form: EditForm, label: str) -> str:
         """Queue a new job, and return its id."""
         created = datetime.now(UTC).isoformat(timespec="milliseconds")
         with self._changed:
@@ -316,54 +323,53 @@ class JobQueue:
             self._enqueue(job)
             return name
 
-    def _of(self, owner: str) -> list[LiveJob]:
-        return [j for j in reversed(self._jobs.values()) if j.owner == owner and not j.gone]
-
-    def _find(self, owner: str, job_id: str) -> LiveJob:
+    def find(self, owner: str, job_id: str) -> LiveJob:
         job = self._jobs.get(job_id)
-        if job is None or job.owner != owner or job.gone:
+        if job is None or not job.is_of(owner):
             raise MissingError("there is no such job")
         return job
 
     def jobs(self, owner: str) -> list[JobView[Message]]:
         """Return the jobs of an owner, the newest first."""
         with self._changed:
-            return [job.view(self._place(job)) for job in self._of(owner)]
+            return [
+                job.view(self._place(job))
+                for job in reversed(self._jobs.values())
+                if job.is_of(owner)
+            ]
 
     def job(self, owner: str, job_id: str) -> JobView[Message]:
-        """Return one job."""
         with self._changed:
-            job = self._find(owner, job_id)
+            job = self.find(owner, job_id)
             return job.view(self._place(job))
 
     def form(self, owner: str, job_id: str) -> EditForm:
-        """Return the form of a job."""
-        return self._find(owner, job_id).shown.form
+        return self.find(owner, job_id).shown.form
 
     def preview(self, owner: str, job_id: str) -> np.ndarray | None:
-        """Return the middle frame of the window that is being sampled, ``uint8 [H, W, 3]``, or None."""
-        return self._find(owner, job_id).preview
+        """Return the picture that a running job shows, ``uint8 [H, W, 3]``, or None."""
+        return self.find(owner, job_id).preview
 
     def news(self, owner: str, job_id: str, after: int) -> tuple[list[JobEvent], bool]:
         """Return the events after a number, and whether the job has ended, without waiting."""
         with self._changed:
-            job = self._find(owner, job_id)
+            job = self.find(owner, job_id)
             return job.news(after), self._closing or job.ended
 
     def cancel(self, owner: str, job_id: str) -> None:
         """Stop a job within a step, or remove it from the queue. It can be resumed."""
         with self._changed:
-            job = self._find(owner, job_id)
-            if job.shown.state == "queued":
+            job = self.find(owner, job_id)
+            if job in self._waiting:
                 self._waiting.remove(job)
                 self._rest(job, state="cancelled")
-            elif job.shown.state == "running":
+            elif not job.ended:
                 job.stop = True
 
     def resume(self, owner: str, job_id: str) -> None:
         """Queue a cancelled, interrupted or failed job again. It continues where it stopped."""
         with self._changed:
-            job = self._find(owner, job_id)
+            job = self.find(owner, job_id)
             if job.shown.state == "done":
                 raise ConfigError("this job is done; there is nothing left to do")
             if not job.ended:
@@ -375,17 +381,17 @@ class JobQueue:
     def rename(self, owner: str, job_id: str, label: str) -> None:
         """Rename a job. The new name is also that of its downloads."""
         with self._changed:
-            job = self._find(owner, job_id)
+            job = self.find(owner, job_id)
             job.update(label=clean_label(label))
             self._announce(job)
 
     def delete(self, owner: str, job_id: str) -> None:
         """Delete a job and its files. A running job stops within a step first."""
         with self._changed:
-            job = self._find(owner, job_id)
+            job = self.find(owner, job_id)
             self.cancel(owner, job_id)
             job.gone = True
-            if job.shown.state != "running":
+            if job.ended:
                 self._drop(job)
 
     def tidy(self, keep: Keep, now: float) -> None:
@@ -442,15 +448,15 @@ class JobQueue:
         if len(busy) >= self.limits.waiting_in_all:
             raise BusyError("too many edits wait here already; try again later")
 
-    def _enqueue(self, job: LiveJob, place: int | None = None) -> None:
+    def _enqueue(self, job: LiveJob) -> None:
         job.stop = False
-        self._waiting.insert(len(self._waiting) if place is None else place, job)
+        self._waiting.append(job)
         self._waiting.sort(key=lambda waiting: not waiting.is_preview)
         self._announce(*self._waiting)
 
     def _place(self, job: LiveJob) -> int | None:
         if job not in self._waiting:
-            return None
+            return 1 if job.shown.state == "queued" else None  # paused for previews
         place = self._waiting.index(job) + 1
         alone = place == 1 and all(j.shown.state != "running" for j in self._jobs.values())
         return None if alone else place  # it only waits for the models
@@ -475,40 +481,61 @@ class JobQueue:
             self._changed.wait_for(lambda: self._waiting or self._wanted or self._closing)
             if self._closing:
                 return
-        models = self._load()
-        while (job := self._next()) is not None:
-            try:
-                self._run(job, models)
-            except Exception:  # for example, the disk is full and the ticket cannot be written
-                _LOG.exception("job %s", job.shown.id)
+        self._load()
+        while not self._closing:
+            self._run_next()
+            with self._changed:
+                self._changed.wait_for(lambda: self._waiting or self._closing)
 
-    def _next(self) -> LiveJob | None:
+    def _run_next(self, *, only_preview: bool = False) -> bool:
+        """Run the first job that waits, and return whether there was one."""
         with self._changed:
-            self._changed.wait_for(lambda: self._waiting or self._closing)
-            if self._closing:
-                return None
+            if not (self._preview_waits() if only_preview else self._waiting):
+                return False
             job = self._waiting.pop(0)
             with suppress(SoundiniError):  # the disk is full, which the edit will report
                 job.begin()
             self._announce(job, *self._waiting)
-            return job
+        try:
+            self._run(job)
+        except Exception:  # for example, the disk is full and the ticket cannot be written
+            _LOG.exception("job %s", job.shown.id)
+        return True
 
-    def _run(self, job: LiveJob, models: ModelCache) -> None:
+    def _preview_waits(self) -> bool:
+        return bool(self._waiting) and self._waiting[0].is_preview
+
+    def _pause_for_previews(self, job: LiveJob) -> bool:
+        """Run the previews that wait, and return whether there were any.
+
+        The edit stays in memory meanwhile, because one that was stopped would draw its frames again.
+        """
+        with self._changed:
+            if job.stop or not self._preview_waits():
+                return False
+            job.is_unbroken = False
+            self._rest(job, state="queued")
+        while not job.stop and self._run_next(only_preview=True):
+            pass
+        with self._changed:
+            self._rest(job, state="running")
+        return True
+
+    def _run(self, job: LiveJob) -> None:
         error = NO_ERROR
         field = ""
         began = time.monotonic()
-        overtaken = False
         try:
-            with closing(self._do(job, models)) as events:
+            with closing(self._do(job)) as events:
                 for event in events:
                     with self._changed:
                         if job.take(event):
                             self._announce(job)
-                        preview_waits = bool(self._waiting) and self._waiting[0].is_preview
-                        had_turn = not job.is_preview and time.monotonic() - began >= TURN
-                        overtaken = preview_waits and had_turn
-                        if job.stop or self._closing or overtaken:
-                            break
+                    had_turn = not job.is_preview and time.monotonic() - began >= TURN
+                    if had_turn and self._pause_for_previews(job):
+                        began = time.monotonic()
+                    if job.stop or self._closing:
+                        break
         except SoundiniError as problem:
             error = problem.message
             field = field_of(problem)
@@ -524,8 +551,5 @@ class JobQueue:
                 self._rest(job, state="done", summary=job.summary)
             elif error != NO_ERROR:
                 self._rest(job, state="failed", error=error, field=field)
-            elif overtaken and not (job.stop or self._closing):
-                job.update(state="queued")
-                self._enqueue(job, 0)
             else:
                 self._rest(job, state="cancelled" if job.stop else "interrupted")

@@ -42,7 +42,7 @@ def overlay_name(form: EditForm, region: RegionConfig) -> str:
 
 
 @dataclass
-class Drawing:
+class OverlayState:
     """The progress of an overlay. Without frames, none is being drawn.
 
     Args:
@@ -58,7 +58,6 @@ class Drawing:
 
     @property
     def progress(self) -> OverlayProgress:
-        """The progress as clients see it."""
         if not self.frames:
             return OverlayProgress()
         last = self.first + min(self.done, _MAX_PICTURES) - 1 if self.done else None
@@ -77,11 +76,11 @@ class Drawing:
         return None
 
 
-def write_overlay(request: EditRequest, path: Path, drawing: Drawing) -> None:
+def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None:
     """Write a small MP4 of a part with its mask drawn on it, for browsers."""
     with Video(request.video) as reader:
         first, stop = part_bounds(reader, request.start, request.end)
-        drawing.first = first
+        state.first = first
         info = reader.info
         scale = min(1.0, _LONGEST_SIDE / max(info.width, info.height))
         width, height = (2 * max(8, round(side * scale / 2)) for side in (info.width, info.height))
@@ -105,11 +104,9 @@ def write_overlay(request: EditRequest, path: Path, drawing: Drawing) -> None:
                 drawn = overlay(frame.rgb, shrunk(mask))
                 writer.write(drawn, frame.time - began, frame.duration)
                 if number < _MAX_PICTURES:
-                    Image.fromarray(drawn).save(
-                        drawing.folder / f"{first + number}.jpg", quality=80
-                    )
-                drawing.done = number + 1
-                drawing.check()
+                    Image.fromarray(drawn).save(state.folder / f"{first + number}.jpg", quality=80)
+                state.done = number + 1
+                state.check()
 
 
 def drop_old(folder: Path) -> None:

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
+SAMPLING_SECONDS = 5e-6
+"""Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
 
@@ -44,7 +46,7 @@ class Pace:
             self._correction *= seconds / expected
 
     def seconds(self, recipe: Recipe, frames: int, pixels: int) -> float | None:
-        """Estimate the seconds of an edit, or return None before anything is measured.
+        """Estimate the seconds of an edit, or return None before the models are loaded.
 
         Args:
             frames: number of frames.
@@ -53,7 +55,8 @@ class Pace:
         if not self._threads:
             return None
         drawing = DRAWING_SECONDS * pixels / 1e6 / self._threads
-        sampling = self._pixel_seconds * _sampled_pixels(recipe) * is_sampled(recipe, self._models)
+        pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
+        sampling = pixel_seconds * _sampled_pixels(recipe) * is_sampled(recipe, self._models)
         return self._correction * frames * (drawing + sampling)
 
 

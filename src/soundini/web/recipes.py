@@ -33,6 +33,7 @@ _SHAPES: tuple[ShapeKind, ...] = ("box", "ellipse", "polygon")
 _SHAPE_LABEL = "shape.png"
 _OF_FURTHER = {name: FIELD_SETTINGS[name] for name in ("strength", "track", "heard_as", "effect")}
 """Fields of a further sound that are settings of its recipe."""
+_OF_EFFECT = "effect.settings"
 _EVERYWHERE = 0.5
 """A mask above this everywhere becomes "the whole frame" in the form, because masks that are all white are refused."""
 
@@ -76,7 +77,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     others = presets[preset]
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out}
-    changed = [f"{name}={json.dumps(others[name])}" for name in others if name not in elsewhere]
+    changed = _assignments({name: others[name] for name in others if name not in elsewhere})
     record = Record.read(path)
     hashes = {} if record is None else record.inputs
     carried = {} if record is None else record.masks
@@ -148,16 +149,24 @@ def _further_sound(
     masks = [(frame or 0, find("mask", path)) for frame, path in map(keyed_path, effect.mask.paths)]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
     drawn = effect.mask.model_copy(update={"paths": (), "region": None}) != MaskRequest()
-    others = [name for name in own if not name.startswith("sound.")]
+    others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
     if not sound or drawn or others or effect.driven_by or not all(file for _, file in masks):
         return {}
     return {
         "sound": sound,
         "masks": [{"frame": frame, "file": file} for frame, file in masks],
         "region": effect.mask.region,
-        "settings": [f"{name}={json.dumps(value)}" for name, value in own.items()],
+        "settings": _assignments(own),
         **{name: fields[of] for name, of in _OF_FURTHER.items() if fields[of] is not None},
     }
+
+
+def _assignments(values: Mapping[str, Any]) -> list[str]:
+    """Write settings as ``name=value``, each of an effect's own in a line by itself."""
+    own = {f"{_OF_EFFECT}.{name}": value for name, value in values.get(_OF_EFFECT, {}).items()}
+    return [
+        f"{name}={json.dumps(v)}" for name, v in {**values, **own}.items() if name != _OF_EFFECT
+    ]
 
 
 def with_names(recipe: str, names: Mapping[str, str]) -> str:

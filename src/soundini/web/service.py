@@ -28,15 +28,7 @@ from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
 from soundini.web.examples import bring_example
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
-from soundini.web.jobs import (
-    FOR_EVER,
-    OUTPUT,
-    SOURCE,
-    JobQueue,
-    JobStep,
-    Keep,
-    LiveJob,
-)
+from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
 from soundini.web.uploads import ID, Uploads, owner_folder
@@ -46,21 +38,21 @@ if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
-    from soundini.web.overlays import Drawing
+    from soundini.web.objects import ObjectFinder
+    from soundini.web.overlays import OverlayState
     from soundini.web.playing import FramePlayer
-    from soundini.web.things import Things
 
 
 _EXAMPLES_OWNER = "examples"
 """Owner of the files from which pictures of examples are drawn."""
 _PARSED_SIDE = 512
-"""Maximum length of a side, in pixels, of pictures in which parts and things are found."""
-_FRAMES_OF_THINGS = 16
-"""Frames whose things are kept in memory, so that the next click in one of them is answered at once."""
+"""Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
+_KEPT_FINDERS = 16
+"""Frames whose objects are kept in memory, so that the next click in one of them is answered at once."""
 
 
-class EditService(JobQueue):
-    """Edits videos for visitors, one at a time, in its own thread. Visitors see only their own files and jobs.
+class EditService:
+    """Edits videos for visitors, one at a time, in the thread of its ``queue``. Visitors see only their own files and jobs.
 
     Every method but :meth:`close` may be called from any thread. ``owner`` names a visitor's folder, see
     :func:`soundini.web.guard.key_of`. An unknown id and an id of somebody else raise the same error.
@@ -76,27 +68,27 @@ class EditService(JobQueue):
         models: str = "embedded",
         keep: Keep = FOR_EVER,
     ) -> None:
-        folder = (folder or home_folder() / "web").absolute()
-        limits = limits or Limits()
+        self.folder = folder = (folder or home_folder() / "web").absolute()
+        self.limits = limits = limits or Limits()
         self.models = models
         self._lock = _lock_folder(folder)
         try:
-            self.uploads = Uploads(folder, limits, self.needed)
+            self.uploads = Uploads(folder, limits, lambda: self.queue.needed())
             # If two threads import diffusers at once, one of them finds it half imported.
             self._loading = threading.Lock()
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
             self._pace = Pace(models)
-            self._drawn: dict[str, Drawing] = {}
-            self._things: dict[tuple[str, int], Things] = {}
-            super().__init__(folder, limits, keep)
+            self._overlays: dict[str, OverlayState] = {}
+            self._finders: dict[tuple[str, int], ObjectFinder] = {}
+            self.queue = JobQueue(folder, limits, keep, self._load, self._run)
         except BaseException:
             self._lock.release()
             raise
 
     def close(self) -> None:
         """Stop the running edit within a step. The next server can resume it."""
-        super().close()
+        self.queue.close()
         self._lock.release()
 
     def frame(self, owner: str, file_id: str, index: int) -> np.ndarray:
@@ -128,17 +120,17 @@ class EditService(JobQueue):
         with self._loading:
             return parts_of(picture)
 
-    def thing(self, owner: str, file_id: str, index: int, x: float, y: float) -> np.ndarray:
-        """Return the mask of the thing at a point of a frame, see :meth:`soundini.web.things.Things.at`."""
-        from soundini.web.things import Things
+    def object_mask(self, owner: str, file_id: str, index: int, x: float, y: float) -> np.ndarray:
+        """Return the mask of the object at a point of a frame, see :meth:`soundini.web.objects.ObjectFinder.at`."""
+        from soundini.web.objects import ObjectFinder
 
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
         frame = file_id, index
         with self._loading:
-            if frame not in self._things:
-                things = Things(self.small_frame(owner, file_id, index, _PARSED_SIDE))
-                self._things = dict([*self._things.items(), (frame, things)][-_FRAMES_OF_THINGS:])
-            return self._things[frame].at(x, y)
+            if frame not in self._finders:
+                finder = ObjectFinder(self.small_frame(owner, file_id, index, _PARSED_SIDE))
+                self._finders = dict([*self._finders.items(), (frame, finder)][-_KEPT_FINDERS:])
+            return self._finders[frame].at(x, y)
 
     def strip(
         self,
@@ -179,14 +171,13 @@ class EditService(JobQueue):
             return facts, part, recipe_of(form, self.limits, self.models)
 
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
-        """Return the request of a form's edit, see :func:`soundini.web.edit_requests.edit_request`."""
         from soundini.web.edit_requests import edit_request
 
         files = {name: self.uploads.find(owner, name) for name in form.files}
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         return edit_request(form, recipes, files, folder, self.models)
 
-    def price(self, owner: str, form: EditForm) -> Price:
+    def estimate(self, owner: str, form: EditForm) -> Price:
         """Estimate how long an edit takes. The form needs no mask."""
         facts, (begin, end), recipe = self._read(owner, form)
         frames = max(1, round((end - begin) * facts.frame_rate))
@@ -234,11 +225,11 @@ class EditService(JobQueue):
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
-        from soundini.web.overlays import Drawing, drop_old, overlay_name, write_overlay
+        from soundini.web.overlays import OverlayState, drop_old, overlay_name, write_overlay
 
         form = form.model_copy(update={"sound": SELF, "scope": "all", "layer": None})
         refuse_gaps(form)
-        frames = self.price(owner, form).frames
+        frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
         with about("masks"):
             self._check_masks(owner, form)
@@ -246,27 +237,26 @@ class EditService(JobQueue):
         folder.mkdir(parents=True, exist_ok=True)
         path = folder / f"{overlay_name(form, region)}.mp4"
         with tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place:
-            self._drawn[owner] = drawing = Drawing(Path(place), frames)
+            self._overlays[owner] = state = OverlayState(Path(place), frames)
             try:
                 with self._drawing, in_labels(self._labels(owner, form)):
                     if not path.exists():
                         request = self.edit_request(owner, form, Path(place))
-                        write_overlay(request, path, drawing)
+                        write_overlay(request, path, state)
                     path.touch()
                     drop_old(folder)
             finally:
-                if self._drawn.get(owner) is drawing:
-                    del self._drawn[owner]
+                if self._overlays.get(owner) is state:
+                    del self._overlays[owner]
         return path
 
-    def drawing(self, owner: str) -> Drawing:
+    def overlay_state(self, owner: str) -> OverlayState:
         """Return the progress of the overlay that is being drawn for a visitor."""
-        from soundini.web.overlays import Drawing
+        from soundini.web.overlays import OverlayState
 
-        return self._drawn.get(owner) or Drawing()
+        return self._overlays.get(owner) or OverlayState()
 
     def overlay(self, owner: str, name: str) -> Path:
-        """Return a finished overlay by its name."""
         path = owner_folder(self.folder, owner) / "overlays" / f"{name}.mp4"
         if not ID.fullmatch(name) or not path.is_file():
             raise MissingError("there is no such overlay")
@@ -395,7 +385,7 @@ class EditService(JobQueue):
         with about("masks"):
             self._check_masks(owner, form)
         self.uploads.refuse_full()
-        return self._enter(owner, form, label)
+        return self.queue.enter(owner, form, label)
 
     def thumbnail(self, owner: str, job_id: str, height: int | None = None) -> np.ndarray:
         """Return the middle frame of a finished edit, ``uint8 [H, W, 3]``, by default in full size."""
@@ -413,7 +403,7 @@ class EditService(JobQueue):
         """Return the files of a job that is done."""
         from soundini.web.job_runner import view_of
 
-        job = self._find(owner, job_id)
+        job = self.queue.find(owner, job_id)
         if job.shown.state != "done":
             raise MissingError("this job is not done yet")
         video = job.folder / OUTPUT
@@ -425,7 +415,9 @@ class EditService(JobQueue):
 
     def layer(self, owner: str, job_id: str) -> Path:
         """Return the transparent layer of a finished job, if its form asked for one."""
-        layer = self.result(owner, job_id).video.with_suffix(f".{self.form(owner, job_id).layer}")
+        layer = self.result(owner, job_id).video.with_suffix(
+            f".{self.queue.form(owner, job_id).layer}"
+        )
         if not layer.is_file():
             raise MissingError(
                 "this edit has no layer; choose one among the settings, and edit again"
@@ -436,7 +428,7 @@ class EditService(JobQueue):
         """Return the recipe of a finished job in JSON, with its painted masks and the names of its files."""
         from soundini.web.recipes import with_names
 
-        form = self.form(owner, job_id)
+        form = self.queue.form(owner, job_id)
         names: dict[str, str] = {}
         for kind, file in (("video", form.video), ("sound", form.sound)):
             with suppress(SoundiniError):  # deleted, or the video's own sound
@@ -448,27 +440,26 @@ class EditService(JobQueue):
         from soundini.web.recipes import restored
 
         done = [
-            (job.folder / OUTPUT, job.shown.form)
-            for job in self._of(owner)
-            if job.shown.state == "done"
+            (self.queue.find(owner, job.id).folder / OUTPUT, job.form)
+            for job in self.queue.jobs(owner)
+            if job.state == "done"
         ]
         return restored(self.uploads, owner, file_id, done, self.models)
 
-    def _do(self, job: LiveJob, models: ModelCache) -> Generator[JobStep, None, None]:
-        """Run a job in the queue's thread."""
+    def _run(self, job: LiveJob) -> Generator[JobStep, None, None]:
+        """Run a job in the queue's thread. Errors use the visitor's names for files."""
         from soundini.web.job_runner import run_job
 
         form = job.shown.form
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}
         with in_labels(labels):
             request = self.edit_request(job.owner, form, job.folder)
-            self._pace.calibrate(models.open(request))
+            self._pace.calibrate(self._models.open(request))
             began = time.monotonic()
-            resumed = job.shown.step > 0
-            with closing(run_job(request, form, job.folder, models)) as events:
+            with closing(run_job(request, form, job.folder, self._models)) as events:
                 for event in events:
                     # previews take most of their time to read the whole part
-                    if isinstance(event, EditDone) and form.scope == "all" and not resumed:
+                    if isinstance(event, EditDone) and form.scope == "all" and job.is_unbroken:
                         spent = time.monotonic() - began
                         facts = self.uploads.facts(job.owner, form.video)
                         pixels = facts.width * facts.height
@@ -479,18 +470,19 @@ class EditService(JobQueue):
                         event = replace(event, warnings=warnings)
                     yield event
 
-    def _load(self) -> ModelCache:
-        """Load the models in the queue's thread."""
+    @cached_property
+    def _models(self) -> ModelCache:
         from soundini.editing.models import ModelCache
 
-        models = ModelCache()
+        return ModelCache()
+
+    def _load(self) -> None:
         with suppress(SoundiniError):  # the first job will report it
             recipe = preset_for(self.models, "fast")
             nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
             with self._loading:
-                pack = models.open(nothing)
+                pack = self._models.open(nothing)
             self._pace.calibrate(pack)
-        return models
 
 
 def _shrunk(picture: np.ndarray, height: int, width: int) -> np.ndarray:

@@ -1,16 +1,21 @@
 // Show one frame with several sounds, variants or strengths side by side. A click on a picture takes over its settings.
 import { url } from "./api.js";
-import { change, draft, soundRows, watch } from "./draft.js";
-import { make, sentence, soundName, text, textOr } from "./dom.js";
+import { change, draft, effectSettingsIn, soundRows, watch } from "./draft.js";
+import { make, sentence, text, textOr } from "./dom.js";
+import { effects, soundName } from "./effects.js";
 import { classes } from "./hearing.js";
 import { BUSY, cancel, sheetOf, show, stopping, submit } from "./jobs.js";
 import { wholeForm } from "./layers.js";
 import { restoreForm } from "./media.js";
 import { complain } from "./problems.js";
 
-const SOUNDS = ["fire", "thunderstorm", "rain", "snow_wind", "sea", "underwater"];
+const MOST_SOUNDS = 6;
 const KINDS = {
-  sounds: () => SOUNDS.filter((name) => classes.includes(name)).map((name) => ({ heardAs: name })),
+  sounds: () =>
+    effects
+      .filter(({ name }) => classes.includes(name))
+      .slice(0, MOST_SOUNDS)
+      .map(({ name }) => ({ heardAs: name, effectSettings: {} })),
   seeds: ({ seed }) => [0, 1, 2, 3].map((more) => ({ seed: seed + more })),
   strengths: () => [0.5, 1, 1.5, 2].map((strength) => ({ strength })),
 };
@@ -39,7 +44,7 @@ const compare = async (kind) => {
     forms.push({
       ...(await wholeForm("frame", changes)),
       seed,
-      ...(draft.method === "soundini" ? { method: "drawn" } : {}),
+      ...(["auto", "soundini"].includes(draft.method) ? { method: "drawn" } : {}),
     });
   await submit(forms);
 };
@@ -71,8 +76,8 @@ const take = (job) => {
     draft.video?.id !== form.video ||
     String(soundRows().map(({ sound }) => sound.id)) !== String(sounds.map(({ sound }) => sound));
   if (isOther) return restoreForm(form);
-  const { heard_as: heardAs, strength } = sounds[draft.row];
-  return change({ heardAs, strength, seed: form.seed });
+  const { heard_as: heardAs, strength, settings } = sounds[draft.row];
+  return change({ heardAs, strength, effectSettings: effectSettingsIn(settings), seed: form.seed });
 };
 const figure = (job) => {
   const picture = make("img", { alt: "" });

@@ -55,20 +55,6 @@ export const ICONS = {
   back: "M19 12H5M11 6l-6 6 6 6",
   full: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",
 };
-// An icon for each class of sounds.
-const SOUNDS = {
-  fire: "M12 3c1 4 5 5.500 5 11a5 5 0 0 1-10 0c0-2.500 1.500-3.500 2-6 1.500 1 2 2 2 3.500C12.500 9.500 13 6 12 3z",
-  explosion: "M12 2l2 6 6-3-3 6 6 2-6 2 3 6-6-3-2 5-2-5-6 3 3-6-6-2 6-2-3-6 6 3z",
-  thunderstorm: "M7 13a4 4 0 1 1 1-7.900A5 5 0 0 1 17 7a3 3 0 0 1 0 6M13 10l-3 5h4l-3 6",
-  rain: "M7 13a4 4 0 1 1 1-7.900A5 5 0 0 1 17 7a3 3 0 0 1 0 6zM8 16l-1 4M12.500 16l-1 4M17 16l-1 4",
-  sea: "M2 10c3 0 3-3 6-3s3 3 6 3 3-3 6-3h2M2 16c3 0 3-3 6-3s3 3 6 3 3-3 6-3h2",
-  river: "M9 3c-4 4 4 6 0 10s1 6-1 8M15 3c-4 4 4 6 0 10s1 6-1 8",
-  snow_wind: "M12 3v18M4 7.500l16 9M20 7.500l-16 9M9 4.500l3 2.500 3-2.500M9 19.500l3-2.500 3 2.500",
-  underwater:
-    "M8 18a3 3 0 1 0 0-6 3 3 0 0 0 0 6zM16 11a2.500 2.500 0 1 0 0-5 2.500 2.500 0 0 0 0 5zM17 20a1.500 1.500 0 1 0 0-3 1.500 1.500 0 0 0 0 3z",
-};
-export const soundIcon = (name) => icon(SOUNDS[name] ?? ICONS.sound);
-export const soundName = (name) => textOr(`class.${name}`, name);
 
 // Capitalise a message, unless it begins with the name of a file or a setting.
 export const sentence = (words) => (/^[a-z]+[ ,]/.test(words) ? words[0].toUpperCase() + words.slice(1) : words);

@@ -17,8 +17,9 @@ const NOTHING = {
   feather: "",
   dilate: 0,
   seed: 0,
-  method: "soundini",
+  method: "auto",
   heardAs: "",
+  effectSettings: {}, // those of the effect's own that are changed, by name
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -27,7 +28,7 @@ const NOTHING = {
 };
 
 // A row is a sound, where it acts and how. The fields of the open row are the draft's own.
-const ROW = ["sound", "layers", "track", "strength", "heardAs", "loop", "offset", "points"];
+const ROW = ["sound", "layers", "track", "strength", "heardAs", "effectSettings", "loop", "offset", "points"];
 export const MOST_ROWS = 4;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
@@ -39,6 +40,9 @@ const MOST = 200;
 const stored = () => {
   try {
     const { whole, ...kept } = JSON.parse(sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE) ?? "{}");
+    // Drafts from before effects had settings name the method that was the default then.
+    if (!kept.effectSettings && kept.method === "soundini") kept.method = "auto";
+    kept.others = (kept.others ?? []).map((row) => ({ ...rowOf(NOTHING), ...row }));
     if (!whole) return { ...NOTHING, ...kept };
     past.push({ before: { layers: kept.layers ?? [] }, names: "layers", time: 0 }); // from an earlier release, which had a tick for the whole frame
     return { ...NOTHING, ...kept, layers: [], track: false };
@@ -139,7 +143,22 @@ const lines = () =>
     .map((line) => line.trim())
     .filter(Boolean);
 
-export const soundSettings = ({ loop, offset, points }) => [
+const OF_EFFECT = "effect.settings.";
+export const effectSettingsIn = (settings) => {
+  const found = {};
+  for (const line of settings.filter((line) => line.startsWith(OF_EFFECT))) {
+    const [name, ...rest] = line.slice(OF_EFFECT.length).split("=");
+    try {
+      found[name.trim()] = JSON.parse(rest.join("="));
+    } catch {
+      found[name.trim()] = rest.join("="); // text needs no quotes
+    }
+  }
+  return found;
+};
+
+export const soundSettings = ({ loop, offset, points, effectSettings }) => [
+  ...Object.entries(effectSettings).map(([name, value]) => `${OF_EFFECT}${name}=${JSON.stringify(value)}`),
   ...(loop ? ["sound.loop=true"] : []),
   ...(offset ? [`sound.offset=${offset}`] : []),
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
@@ -213,7 +232,8 @@ const rowFields = (form, first, known) => {
     layers,
     track: form.track ?? layers.length > 1,
     strength: form.strength,
-    heardAs: form.heard_as,
+    heardAs: form.effect || form.heard_as,
+    effectSettings: effectSettingsIn(form.settings),
     loop: setIn(form.settings, "sound.loop") === "true",
     offset: Number(setIn(form.settings, "sound.offset") ?? 0),
     points: (setIn(form.settings, POINTS) || "")
@@ -243,7 +263,7 @@ export const fieldsOf = (form, known) => {
     method: form.method,
     words: "",
     settings: form.settings
-      .filter((line) => !/^(output\.audio|sound\.(loop|offset|envelope_points))=/.test(line))
+      .filter((line) => !/^(output\.audio|sound\.(loop|offset|envelope_points)|effect\.settings\.[^=]*)=/.test(line))
       .join("\n"),
   };
 };

@@ -1,7 +1,9 @@
 // Show what the models hear. One click corrects it.
 import { get, post } from "./api.js";
 import { change, draft, formOf, frameAt, partStart, POINTS, put, watch } from "./draft.js";
-import { debounce, make, soundIcon, soundName, text } from "./dom.js";
+import { debounce, make, text } from "./dom.js";
+import * as effectSettings from "./effect-settings.js";
+import { effectChip, soundName } from "./effects.js";
 import { complain, problemOf } from "./problems.js";
 import { showHeard, toLoudest } from "./lane.js";
 import { lacking } from "./suits.js";
@@ -56,26 +58,19 @@ export const element = make(
   chips,
   unsure,
   short,
+  effectSettings.element,
   inWords,
   problem,
 );
 
 const showChips = () => {
-  const chip = (name, label, shown) =>
-    make(
-      "button",
-      {
-        type: "button",
-        class: `chip of-${name || "heard"}`,
-        "aria-pressed": String(draft.heardAs === name),
-        onclick: () => change({ heardAs: name }),
-      },
-      ...(shown ? [shown] : []),
-      make("span", {}, label),
-    );
+  const choosing = (name) => ({
+    "aria-pressed": String(draft.heardAs === name),
+    onclick: () => name !== draft.heardAs && change({ heardAs: name, effectSettings: {} }),
+  });
   chips.replaceChildren(
-    chip("", text("heard.as_heard")),
-    ...classes.map((name) => chip(name, soundName(name), soundIcon(name))),
+    make("button", { type: "button", class: "chip", ...choosing("") }, text("heard.as_heard")),
+    ...classes.map((name) => effectChip(name, choosing(name))),
   );
   chips.hidden = !classes.length;
 };
@@ -83,6 +78,7 @@ const likeliest = (heard) => Object.entries(heard.mean)[0] ?? ["", 0];
 const show = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = classes.includes(draft.heardAs);
+  effectSettings.showSettingsOf(draft.heardAs || name);
   said.textContent = meant
     ? text("heard.now", { name: soundName(draft.heardAs) })
     : name
@@ -154,6 +150,7 @@ watch(["video", "layers", "heardAs"], advise);
 watch(["sound"], () => {
   kept = null;
   showHeard(null);
+  effectSettings.showSettingsOf(draft.heardAs);
   said.textContent = text("heard.listening");
   advice.textContent = "";
   unsure.hidden = short.hidden = silent.hidden = true;

@@ -107,7 +107,7 @@ const more = make(
     make("label", { class: "field check" }, loop, make("span", {}, text("look.loop"))),
     field(
       "method",
-      oneOf("method", ["soundini", "blended-diffusion", "layered-atlases", "vqgan-clip"], (value) =>
+      oneOf("method", ["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"], (value) =>
         text(`method.${value}`),
       ),
     ),

@@ -1,6 +1,7 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
 import { get, patch, post, remove, url } from "./api.js";
-import { duration, soundName, text } from "./dom.js";
+import { duration, text } from "./dom.js";
+import { soundName } from "./effects.js";
 
 export const BUSY = ["queued", "running"];
 const LOOK_AGAIN = 2500;

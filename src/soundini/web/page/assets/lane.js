@@ -1,7 +1,8 @@
 // The sound of the open row: its waveform, the curve of the effect's strength, and what is heard. It can be moved sideways, and the
 // curve can be bent.
 import { change, draft, facts, frameAt, partSeconds, partStart, timeOf, watch } from "./draft.js";
-import { draw, make, seconds, soundName, text } from "./dom.js";
+import { draw, make, seconds, text } from "./dom.js";
+import { soundName, tinted } from "./effects.js";
 
 const SILENT = 0.02;
 const REACH = 0.07; // share of the part that one pull bends on either side
@@ -260,11 +261,11 @@ export const showHeard = (analysed) => {
   for (const { name, start, end } of pieces) {
     const piece = make(
       "span",
-      { class: `of-${name || "nothing"}`, title: name ? soundName(name) : "" },
+      { class: name ? null : "of-nothing", title: name ? soundName(name) : "" },
       name ? soundName(name) : "",
     );
     piece.style.width = `${(100 * (end - start)) / heard.seconds}%`;
-    ribbon.append(piece);
+    ribbon.append(tinted(piece, name));
   }
   const said = pieces
     .filter(({ name }) => name)

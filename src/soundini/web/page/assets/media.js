@@ -1,7 +1,8 @@
 // Receive videos, sounds, masks and recipes that are dropped, chosen or recorded, and examples.
 import { get, post, Problem, upload, url } from "./api.js";
 import { addRow, change, draft, facts, fieldsOf, forget, MOST_ROWS, put, rows, undo, watch } from "./draft.js";
-import { brief, icon, ICONS, language, make, soundIcon, soundName, text } from "./dom.js";
+import { brief, icon, ICONS, language, make, text } from "./dom.js";
+import { effectChip, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
 import { chooseSome } from "./loudest.js";
 import { player } from "./player.js";
@@ -65,7 +66,7 @@ const pill = (kind) => {
 const pills = { video: pill("video"), sound: pill("sound") };
 
 // Settings that a new sound starts with.
-const NEW_SOUND = { heardAs: "", offset: 0, points: [], loop: false };
+const NEW_SOUND = { heardAs: "", effectSettings: {}, offset: 0, points: [], loop: false };
 
 // Cancel running uploads of these kinds, because the latest choice counts.
 const coming = {};
@@ -382,7 +383,6 @@ addEventListener("drop", (event) => {
   }
 });
 
-const SHOWN = "fire";
 // The first view: a place to drop a video, and examples.
 const examples = make("div", { class: "examples" });
 // Sounds of the examples, for visitors who have a video but no sound.
@@ -401,20 +401,20 @@ const take = async (name) => {
 };
 const showExamples = async () => {
   const there = await get("/examples").catch(() => []);
-  if (there.length && !facts()) playShowcase();
+  if (there.length && !facts()) playShowcase(there[0].name);
   examples.replaceChildren(
     ...there.map(({ name }) => {
       const result = make("img", {
         src: url.examplePicture(name),
         alt: "",
         loading: "lazy",
-        onerror: () => result.replaceWith(soundIcon(name)),
+        onerror: () => result.replaceWith(icon(ICONS.sound)),
       });
       const card = make(
         "button",
         {
           type: "button",
-          class: `example of-${name}`,
+          class: "example",
           onclick: async () => {
             card.disabled = true;
             const signal = claim("video", "sound");
@@ -432,20 +432,11 @@ const showExamples = async () => {
         result,
         make("span", {}, soundName(name)),
       );
-      return card;
+      return tinted(card, name);
     }),
   );
   examples.parentElement.hidden = !there.length;
-  samples.replaceChildren(
-    ...there.map(({ name }) =>
-      make(
-        "button",
-        { type: "button", class: `chip of-${name}`, onclick: () => take(name) },
-        soundIcon(name),
-        make("span", {}, soundName(name)),
-      ),
-    ),
-  );
+  samples.replaceChildren(...there.map(({ name }) => effectChip(name, { onclick: () => take(name) })));
 };
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
@@ -459,8 +450,8 @@ const dropHere = make(
 const first = make("div", { class: "first" }, dropHere);
 // In the first view, the edit of an example is playing over its source.
 const showcase = make("div", { class: "showcase", hidden: true });
-const playShowcase = () => {
-  const [screen] = player(url.exampleFilm(SHOWN, "source"), url.exampleFilm(SHOWN, "edit"), true);
+const playShowcase = (name) => {
+  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true);
   for (const film of screen.querySelectorAll("video")) {
     film.muted = true;
     film.addEventListener("canplay", () => film.play().catch(() => {}), { once: true });

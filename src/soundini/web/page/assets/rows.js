@@ -1,7 +1,8 @@
 // Show further sounds as rows below the timeline. A click opens a row, so that its settings can be changed.
 import { post, url } from "./api.js";
 import { draft, dropRow, facts, formOf, openRow, rows, soundRows, watch } from "./draft.js";
-import { debounce, draw, icon, ICONS, make, soundName, text } from "./dom.js";
+import { debounce, draw, icon, ICONS, make, text } from "./dom.js";
+import { soundName, tinted } from "./effects.js";
 import { guide, own, soundAt, waveform } from "./lane.js";
 import { clickedIn } from "./layers.js";
 
@@ -51,7 +52,7 @@ const show = async (row, wave, button) => {
   const found = await listen(row);
   if (!found || !button.isConnected) return;
   wave.replaceChildren(waveform(found.peaks, 20));
-  button.classList.add(`of-${row.heardAs || Object.keys(found.mean)[0] || "heard"}`);
+  tinted(button, row.heardAs || Object.keys(found.mean)[0]);
 };
 const line = (row, place) => {
   const wave = draw("svg", {

@@ -1,15 +1,15 @@
 // Find sounds whose effect needs something that the picture does not show.
 import { draft, facts } from "./draft.js";
+import { effectOf } from "./effects.js";
 import { layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { partsOf } from "./parts.js";
 
-const NEEDS = { thunderstorm: ["sky"], sea: ["water", "ground"], river: ["water", "ground"] };
 const LEAST = 0.03; // least share of the region that must show it
 
 // Return the names of parts that a sound needs, if the region has none of them.
 export const lacking = async (name) => {
-  const needs = NEEDS[name];
-  if (!needs || !draft.video) return [];
+  const needs = effectOf(name)?.needs.filter((need) => need !== "layout") ?? [];
+  if (!needs.length || !draft.video) return [];
   const { video, frame } = draft;
   const layer = layerAt(frame);
   if (onlyParts()) return namesIn(layer).some((part) => needs.includes(part)) ? [] : needs;

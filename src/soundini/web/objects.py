@@ -1,10 +1,11 @@
-"""Finds the one connected object under a point of a frame: an animal, a person, a car."""
+"""Find the one connected object under a point of a frame: an animal, a person, a car."""
 
 import cv2
 import numpy as np
 
 from soundini.parsing.layers import PARTS, Layers
 from soundini.parsing.parser import embedded_parser
+from soundini.parsing.resize import fit_within
 
 _SIDE = 320
 """Pixels of the longer side of the picture in which an object is searched."""
@@ -25,14 +26,11 @@ _EPSILON = 1e-5
 _FAR_LOGIT = -9.0
 
 
-class Things:
-    """The objects in one frame, ``uint8 [H, W, 3]``."""
+class ObjectFinder:
+    """Finds objects in one frame, ``uint8 [H, W, 3]``."""
 
     def __init__(self, frame: np.ndarray) -> None:
-        height, width = frame.shape[:2]
-        scale = min(1.0, _SIDE / max(height, width))
-        size = max(1, round(width * scale)), max(1, round(height * scale))
-        picture = cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
+        picture = fit_within(frame, _SIDE)
         layers = Layers(embedded_parser()(frame), picture.astype(np.float32) / 255)
         self._probabilities = {name: layers.of(name) for name in PARTS}
         lab = cv2.cvtColor(picture, cv2.COLOR_RGB2LAB)
@@ -59,20 +57,20 @@ class Things:
         probability = np.sum([self._probabilities[part] for part in names], axis=0)
         likely = np.clip(probability, _MIN_PROBABILITY, 1 - _MIN_PROBABILITY)
         prior = np.log(likely / (1 - likely))
-        thing = _connected(probability >= min(0.5, probability[row, column]), row, column)
+        found = _connected(probability >= min(0.5, probability[row, column]), row, column)
         for _ in range(_ROUNDS):
-            better = self._refined(thing, prior, row, column)
+            better = self._refined(found, prior, row, column)
             if not better.any():
                 break
-            thing = better
-        return thing.astype(np.uint8) * 255
+            found = better
+        return found.astype(np.uint8) * 255
 
-    def _refined(self, thing: np.ndarray, prior: np.ndarray, row: int, column: int) -> np.ndarray:
-        reach = max(3, round(_RING_WIDTH * np.sqrt(thing.sum())))
+    def _refined(self, found: np.ndarray, prior: np.ndarray, row: int, column: int) -> np.ndarray:
+        reach = max(3, round(_RING_WIDTH * np.sqrt(found.sum())))
         disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * reach + 1, 2 * reach + 1))
-        near = cv2.dilate(thing.astype(np.uint8), disc) > 0
-        inside = self._histogram(thing)
-        outside = self._histogram(near & ~thing)
+        near = cv2.dilate(found.astype(np.uint8), disc) > 0
+        inside = self._histogram(found)
+        outside = self._histogram(near & ~found)
         ratio = np.log((inside + _EPSILON) / (outside + _EPSILON))[self._bins]
         evidence = prior + np.clip(ratio, -_MOST_EVIDENCE, _MOST_EVIDENCE)
         fitted = _guided_filter(self._lightness, evidence.astype(np.float32))

@@ -1,0 +1,23 @@
+// The effects that the server can draw, as they are declared. Other packages may add some.
+import { get } from "./api.js";
+import { language, make, text } from "./dom.js";
+
+export const effects = await get("/effects").catch(() => []);
+export const effectOf = (name) => effects.find((effect) => effect.name === name);
+
+// Return the label of a kind of sound, which need not have an effect.
+export const soundName = (name) => {
+  const labels = effectOf(name)?.labels;
+  return labels?.[language] ?? labels?.en ?? (name === "none" ? text("heard.other") : name);
+};
+
+// Give an element the colour of an effect, and return it.
+export const tinted = (element, name) => {
+  const color = effectOf(name)?.color;
+  element.classList.toggle("tinted", Boolean(color));
+  element.style.setProperty("--effect", color ?? "");
+  return element;
+};
+
+export const effectChip = (name, attributes) =>
+  tinted(make("button", { type: "button", class: "chip", ...attributes }, make("span", {}, soundName(name))), name);

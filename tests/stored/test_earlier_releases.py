@@ -83,10 +83,10 @@ def test_server_goes_on(stored):
     before, job, owner = log.read_text(), log.parents[1].name, key_of(OWNERS[number])
     service = EditService(root / "web", Limits(), "debug", FOR_EVER)
     try:
-        service.resume(owner, job)
-        while not service.news(owner, job, 0)[1]:
+        service.queue.resume(owner, job)
+        while not service.queue.news(owner, job, 0)[1]:
             time.sleep(0.05)
-        last = service.job(owner, job)
+        last = service.queue.job(owner, job)
     finally:
         service.close()
     assert last.state == "done", last.error

@@ -12,9 +12,10 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
-    *("settings_files.py", "files.py"),
+    *("cues", "drawing", "effects", "kit", "sampling"),
+    *("settings_files.py", "files.py", "errors.py"),
     # a visitor's settings may ask for weights
-    *("perceptual/distances.py", "weights/importing.py", "packs/pack.py"),
+    *("perceptual/distances.py", "weights/importing.py", "packs/pack.py", "packs/files.py"),
 )
 """What an edit through the page can reach; what else is wrong with models is for whoever runs the server."""
 NOT_REACHED = {
@@ -31,6 +32,8 @@ NOT_REACHED = {
     ),
     "web/app.py:listen": "the server does not start",
     "web/service.py:_lock_folder": "the server does not start",
+    "packs/files.py:find_pack": "the server does not start",
+    "packs/files.py:sound_classes": "the server's models",
     "web/jobs.py:_run": "a defect",
     "editing/editor.py": "arrays and arguments from Python",
     "settings_files.py:construct_mapping": "YAML is for files of the command line",

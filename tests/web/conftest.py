@@ -1,9 +1,11 @@
 import re
+import ssl
 import subprocess
 import sys
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from functools import partial
 
 import httpx
 import numpy as np
@@ -20,6 +22,8 @@ from soundini.web.service import EditService
 
 QUICK = ("sampling.steps=2", "region.size=32", "window.frames=4", "window.overlap=1")
 SLOW = ("sampling.steps=200", "region.size=64", "window.frames=4", "window.overlap=1")
+TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+"""Without it, every client would first read all certificates."""
 ME, YOU = "a" * 32, "b" * 32
 
 
@@ -54,6 +58,13 @@ def service(service_in):
     return service_in()
 
 
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    """A service for all tests of a file, whose visitors know nothing of each other."""
+    with closing(EditService(tmp_path_factory.mktemp("web"), models="debug")) as service:
+        yield service
+
+
 @pytest.fixture
 def form_for(media):
     """A form of that clip, its files uploaded for an owner."""
@@ -67,6 +78,12 @@ def form_for(media):
         return EditForm(**ids, **asked)
 
     return make_form
+
+
+@pytest.fixture
+def short_form(form_for):
+    """The form of its first three frames, for tests that only need some finished edit."""
+    return partial(form_for, end="3")
 
 
 def follow(service, owner, job_id, after=0):
@@ -132,7 +149,7 @@ def visitor():
     clients = []
 
     def make_visitor(address, **options):
-        clients.append(httpx.Client(base_url=address, timeout=60, **options))
+        clients.append(httpx.Client(base_url=address, timeout=60, verify=TLS, **options))
         return clients[-1]
 
     yield make_visitor
@@ -140,9 +157,9 @@ def visitor():
         client.close()
 
 
-@pytest.fixture
-def live(service):
-    with serving(service) as address:
+@pytest.fixture(scope="module")
+def live(shared):
+    with serving(shared) as address:
         yield address
 
 

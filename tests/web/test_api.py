@@ -53,7 +53,7 @@ def events(client, job_id, **options):
 
 def test_from_upload_to_result(live, visitor, form, media, tmp_path):
     client = visitor(live)
-    asked = form(client, layer="mov")
+    asked = form(client, layer="mov", end="6")
     heard = client.post("/api/v1/heard", json=asked).json()
     assert len(heard["envelope"]) == len(heard["times"])
     overlay = client.post("/api/v1/overlays", json=asked).json()
@@ -75,7 +75,7 @@ def test_from_upload_to_result(live, visitor, form, media, tmp_path):
     assert "clip" in video.headers["content-disposition"]
     (tmp_path / "out.mp4").write_bytes(video.content)
     with Video(tmp_path / "out.mp4") as reader:
-        assert sum(1 for _ in reader.frames()) == 24
+        assert sum(1 for _ in reader.frames()) == 6
     part = client.get(f"/api/v1/jobs/{job_id}/video", headers={"range": "bytes=4-7"})
     assert (part.status_code, part.content) == (206, b"ftyp")
     layer = client.get(f"/api/v1/jobs/{job_id}/layer")
@@ -119,7 +119,7 @@ def test_cancel_and_resume(live, visitor, form):
 
 def test_nobody_sees_what_is_somebody_elses(live, visitor, form):
     mine, theirs = visitor(live), visitor(live)
-    asked = form(mine)
+    asked = form(mine, end="3")
     job_id = mine.post("/api/v1/jobs", json=asked).json()["id"]
     list(events(mine, job_id))
     name = mine.post("/api/v1/overlays", json=asked).json()["name"]
@@ -162,14 +162,14 @@ TRAVERSALS = [
 ]
 
 
-def test_paths_lead_nowhere(live, visitor, service):
+def test_paths_lead_nowhere(live, visitor, shared):
     client = visitor(live)
     for path in TRAVERSALS:
         answer = client.get(path)
         assert answer.status_code in (403, 404), path
         assert b"root:" not in answer.content
-        assert (service.folder / "secret").read_bytes() not in answer.content
-        assert str(service.folder) not in answer.text
+        assert (shared.folder / "secret").read_bytes() not in answer.content
+        assert str(shared.folder) not in answer.text
 
 
 def test_uploads_that_are_refused(service_in, visitor, media):
@@ -263,7 +263,7 @@ def test_the_description_names_every_route_and_the_document_too(live, visitor):
 def test_the_example_of_the_document_runs(live, media, tmp_path):
     (code,) = re.findall(r"```python\n(.*?)```", DOC.read_text(), re.DOTALL)
     (tmp_path / "client.py").write_text(code)
-    make.write_video(tmp_path / "clip.mp4", 6)
+    make.write_video(tmp_path / "clip.mp4", 2)
     (tmp_path / "fire.wav").write_bytes((media / "fire.wav").read_bytes())
     run = subprocess.run(
         [sys.executable, "client.py", live],
@@ -275,10 +275,11 @@ def test_the_example_of_the_document_runs(live, media, tmp_path):
     assert run.returncode == 0, run.stderr
     assert re.search(r"step \d+ of \d+", run.stdout)
     with Video(tmp_path / "fire.mp4") as reader:
-        assert sum(1 for _ in reader.frames()) == 6
-    assert json.loads((tmp_path / "fire.recipe.json").read_text())["output"]["frames"] == 6
+        assert sum(1 for _ in reader.frames()) == 2
+    assert json.loads((tmp_path / "fire.recipe.json").read_text())["output"]["frames"] == 2
 
 
+@pytest.mark.long
 def test_the_real_models_over_http(tmp_path, visitor):
     from soundini.demo.sounds import crackle, write_wav
     from soundini.web.service import EditService

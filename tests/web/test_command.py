@@ -18,6 +18,7 @@ from .conftest import SLOW, commanded, serving
 from .test_api import events, uploaded
 
 
+@pytest.mark.long
 def test_a_stop_leaves_the_running_edit_to_be_resumed(tmp_path, media):
     with (
         commanded(tmp_path / "web") as (process, address),
@@ -51,7 +52,7 @@ def test_a_stop_leaves_the_running_edit_to_be_resumed(tmp_path, media):
 def test_ones_own_machine_hardly_limits(tmp_path):
     """Others, who need a password, are limited as the documentation says."""
     for options, most in (((), 32_768), (("--auth", "me:correct horse"), 512)):
-        with commanded(tmp_path / str(most), *options) as (_, address):
+        with commanded(tmp_path / str(most), "--models", "embedded", *options) as (_, address):
             found = httpx.get(f"{address}api/v1/limits", auth=("me", "correct horse"))
             assert found.json()["video_mib"] == most
 

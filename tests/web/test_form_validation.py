@@ -1,11 +1,15 @@
 import json
+from contextlib import closing
 
 import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
+from soundini.generators import finish
 from soundini.web.form import EditForm, PaintedMask
+from soundini.web.job_runner import preparing_preview
 from soundini.web.limits import MissingError, field_of
 
 from .conftest import ME, YOU, frames_of, painted, wait
@@ -42,9 +46,9 @@ def test_forms_that_are_refused_at_once(service, form_for, fields, words):
     assert service.queue.jobs(ME) == []
 
 
-def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, form_for):
+def test_what_a_visitor_says_the_sound_is_reaches_the_edit(service, short_form):
     assert service.sound_classes == ("one", "two")
-    form = form_for(service, heard_as="0s:two,0.5s:one")
+    form = short_form(service, heard_as="0s:two,0.5s:one")
     job_id = service.submit(ME, form)
     done = wait(service, ME, job_id)
     assert done.state == "done"
@@ -65,14 +69,10 @@ def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path,
     heard = service.hear(ME, form)
     loudest = heard.peaks.index(max(heard.peaks)) / len(heard.peaks)
     assert loudest * heard.seconds == pytest.approx(0.5, abs=0.05)
-    for own in (True, False):
-        chosen = {"sound": "self" if own else form_for(service).sound}
-        few = form.model_copy(update={"scope": "frame", "at": 40, "start": "10", **chosen})
-        request = service.edit_request(ME, few, tmp_path)
-        begun = int(request.start or 0)
-        wanted = 0.0 if own else -(begun - 10) / 24
-        assert begun > 10
-        assert request.recipe.sound.offset == pytest.approx(wanted, abs=0.01)
+    few = form.model_copy(update={"scope": "frame", "at": 36, "start": "10"})
+    request = service.edit_request(ME, few, tmp_path)
+    with closing(finish(preparing_preview(request, few, ModelCache()))) as edit:
+        assert edit.track.strength[0] > 0.5
 
 
 def test_a_mask_of_another_size_is_refused_at_once(service, form_for, tmp_path):

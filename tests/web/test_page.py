@@ -12,8 +12,6 @@ import soundini
 from soundini.web.replies import LANGUAGES, choose_language
 from soundini.web.translation import page_texts
 
-from .conftest import serving
-
 PAGE = Path(soundini.__file__).parent / "web/page"
 SCRIPTS = sorted((PAGE / "assets").glob("*.js"))
 WORDS = {name: page_texts(name) for name in LANGUAGES}
@@ -26,14 +24,9 @@ MOST_BYTES = 300_000
 
 
 @pytest.fixture(scope="module")
-def page(tmp_path_factory):
-    """A client at a server that has a page."""
-    from soundini.web.service import EditService
-
-    service = EditService(tmp_path_factory.mktemp("web"), models="debug")
-    with serving(service) as address, httpx.Client(base_url=address) as client:
+def page(live):
+    with httpx.Client(base_url=live) as client:
         yield client
-    service.close()
 
 
 def varying(words):

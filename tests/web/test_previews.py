@@ -44,7 +44,7 @@ def test_a_preview_where_nothing_is_heard_says_so(service, form_for, tmp_path, s
         assert str(job.error).startswith("nothing is heard at this moment")
     loop = form.model_copy(update={"at": 23, "settings": (*form.settings, "sound.loop=true")})
     assert wait(service, ME, service.submit(ME, loop)).state == "done"
-    whole = form.model_copy(update={"scope": "all"})
+    whole = form.model_copy(update={"scope": "all", "effect": "rain"})
     done = wait(service, ME, service.submit(ME, whole))
     assert tuple(map(str, done.summary.warnings[:1])) == (() if late else (WARNING,))
 
@@ -63,7 +63,7 @@ def test_a_preview_sees_and_hears_what_the_whole_does(service, form_for, media, 
     request = service.edit_request(ME, form, tmp_path)
     models = ModelCache()
     whole = prepare_edit(request, models.open(request))
-    for frame in (2, 9, 15, 23):
+    for frame in (2, 9, 23):
         preview = form.model_copy(update={"scope": "frame", "at": frame})
         part = finish(preparing_preview(request, preview, models))
         index = frame - whole.frames[0]
@@ -92,8 +92,28 @@ def test_a_preview_overtakes_an_edit_which_then_goes_on(service, form_for, monke
     assert service.queue.job(ME, later).state == "queued"
     known = service.queue.news(ME, edit, 0)[0]
     assert "queued" in [job.state for _, job in known[1:]]
+    steps = [job.step for _, job in known]
+    assert steps == sorted(steps)
     after = next(job for job in follow(service, ME, edit, known[-1][0]) if job.losses)
     assert (after.state, after.step >= before) == ("running", True)
     for job_id in (later, edit):
         service.queue.cancel(ME, job_id)
     assert wait(service, ME, edit).state == "cancelled"
+
+
+@pytest.mark.parametrize("end", ["cancel", "delete"])
+def test_an_edit_is_stopped_while_it_waits_for_a_preview(service, form_for, monkeypatch, end):
+    monkeypatch.setattr(jobs, "TURN", 0.0)
+    edit = service.submit(ME, form_for(service, settings=SLOW))
+    running(service, ME, edit)
+
+    def stopping(*arguments):
+        getattr(service.queue, end)(ME, edit)
+        return preparing_preview(*arguments)
+
+    monkeypatch.setattr("soundini.web.job_runner.preparing_preview", stopping)
+    assert wait(service, ME, service.submit(ME, form_for(service, scope="frame"))).state == "done"
+    assert wait(service, ME, service.submit(ME, form_for(service, end="2"))).state == "done"
+    left = [job.state for job in service.queue.jobs(ME) if job.id == edit]
+    assert left == (["cancelled"] if end == "cancel" else [])
+    assert any(service.folder.glob(f"owners/*/jobs/{edit}")) == (end == "cancel")

@@ -149,11 +149,11 @@ def test_a_shape_that_is_none_is_told_in_a_line(service, recipe_of, media):
         service.restored(ME, put(service, ME, "recipe", recipe))
 
 
-def test_a_recipe_carries_its_masks_to_another_session(service, form_for, media, tmp_path):
+def test_a_recipe_carries_its_masks_to_another_session(service, short_form, media, tmp_path):
     """Painted keyframes, and one of them joined with a box, come back as the same pictures."""
     masks = [{"frame": 0, "file": put(service, ME, "mask", media / "disc.png")}]
     for more in ({"box": None}, {"box": (0, 0, 0.25, 0.5)}):
-        job_id = service.submit(ME, form_for(service, masks=masks, **more))
+        job_id = service.submit(ME, short_form(service, masks=masks, **more))
         assert wait(service, ME, job_id).state == "done"
         recipe = tmp_path / "r.json"
         recipe.write_text(with_masks(service.result(ME, job_id).recipe))
@@ -168,9 +168,9 @@ def test_a_recipe_carries_its_masks_to_another_session(service, form_for, media,
         np.testing.assert_array_equal(*drawn)
 
 
-def test_carried_masks_that_were_changed_are_left_out(service, form_for, media, tmp_path):
+def test_carried_masks_that_were_changed_are_left_out(service, short_form, media, tmp_path):
     masks = [{"frame": 0, "file": put(service, ME, "mask", media / "disc.png")}]
-    job_id = service.submit(ME, form_for(service, box=None, masks=masks))
+    job_id = service.submit(ME, short_form(service, box=None, masks=masks))
     assert wait(service, ME, job_id).state == "done"
     content = json.loads(with_masks(service.result(ME, job_id).recipe))
     (name,) = content["carried_masks"]
@@ -188,9 +188,9 @@ def saved(service, job_id, path):
     return path
 
 
-def test_a_saved_film_carries_recipe_and_masks(service, form_for, media, tmp_path):
+def test_a_saved_film_carries_recipe_and_masks(service, short_form, media, tmp_path):
     masks = [{"frame": 0, "file": put(service, ME, "mask", media / "disc.png")}]
-    job_id = service.submit(ME, form_for(service, box=None, masks=masks))
+    job_id = service.submit(ME, short_form(service, box=None, masks=masks))
     assert wait(service, ME, job_id).state == "done"
     film = saved(service, job_id, tmp_path / "sea-fire.mp4")
     np.testing.assert_array_equal(frames_of(film), frames_of(service.result(ME, job_id).video))
@@ -211,8 +211,8 @@ def test_a_saved_film_carries_recipe_and_masks(service, form_for, media, tmp_pat
     assert not service.uploads.facts(YOU, told.form.video).has_recipe
 
 
-def test_a_film_whose_recipe_is_damaged_is_a_film(service, form_for, tmp_path):
-    job_id = service.submit(ME, form_for(service))
+def test_a_film_whose_recipe_is_damaged_is_a_film(service, short_form, tmp_path):
+    job_id = service.submit(ME, short_form(service))
     assert wait(service, ME, job_id).state == "done"
     whole = saved(service, job_id, tmp_path / "whole.mp4").read_bytes()
     for cut in (1, 30, 200):

@@ -61,8 +61,8 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
 
 
 def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for):
-    quick = ("sampling.steps=8", "region.size=32", "window.frames=6")
-    form = form_for(service, settings=quick, end="16")
+    quick = ("sampling.steps=8", "region.size=32", "window.frames=4", "window.overlap=1")
+    form = form_for(service, settings=quick, end="7")
     plain = service.submit(ME, form)
     assert wait(service, ME, plain).state == "done"
     again = service.submit(ME, form)
@@ -82,8 +82,8 @@ def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for
     )
 
 
-def test_one_at_a_time_in_order_and_waiting_ones_can_be_taken_out(service, form_for):
-    slow, quick = form_for(service, settings=SLOW), form_for(service)
+def test_one_at_a_time_in_order_and_waiting_ones_can_be_taken_out(service, short_form):
+    slow, quick = short_form(service, settings=SLOW), short_form(service)
     first = service.submit(ME, slow)
     running(service, ME, first)
     second, third = service.submit(ME, quick), service.submit(ME, quick)
@@ -99,12 +99,12 @@ def test_one_at_a_time_in_order_and_waiting_ones_can_be_taken_out(service, form_
         service.queue.resume(ME, third)
 
 
-def test_a_new_server_finds_what_the_old_one_left(service_in, form_for):
+def test_a_new_server_finds_what_the_old_one_left(service_in, short_form):
     old = service_in()
-    form = form_for(old, settings=SLOW)
-    done = old.submit(ME, form_for(old))
+    form = short_form(old, settings=SLOW)
+    done = old.submit(ME, short_form(old))
     assert wait(old, ME, done).state == "done"
-    begun, waiting = old.submit(ME, form), old.submit(ME, form_for(old))
+    begun, waiting = old.submit(ME, form), old.submit(ME, short_form(old))
     seen = running(old, ME, begun)
     old.close()
     new = service_in()
@@ -162,8 +162,8 @@ def test_one_server_a_folder(service, service_in):
         service_in()
 
 
-def test_somebody_elses_job_is_none(service, form_for):
-    job_id = service.submit(ME, form_for(service))
+def test_somebody_elses_job_is_none(service, short_form):
+    job_id = service.submit(ME, short_form(service))
     for ask_for in (
         service.queue.job,
         service.queue.form,
@@ -194,26 +194,26 @@ def test_only_so_much_waits(service_in, form_for):
         service.queue.cancel(ME, job_id)
 
 
-def test_a_running_job_is_deleted_when_it_has_stopped(service, form_for):
-    job_id = service.submit(ME, form_for(service, settings=SLOW))
+def test_a_running_job_is_deleted_when_it_has_stopped(service, short_form):
+    job_id = service.submit(ME, short_form(service, settings=SLOW))
     running(service, ME, job_id)
     service.queue.delete(ME, job_id)
     with pytest.raises(MissingError):
         service.queue.job(ME, job_id)
-    after = service.submit(ME, form_for(service))
+    after = service.submit(ME, short_form(service))
     assert wait(service, ME, after).state == "done"
     assert not list(service.folder.glob(f"owners/*/jobs/{job_id}"))
 
 
 def test_what_goes_wrong_is_told_in_the_visitors_words_and_the_next_job_is_done(
-    service, form_for, media
+    service, short_form, media
 ):
-    silent = form_for(service, settings=("sound.offset=100",))
-    gone = form_for(service)
+    silent = short_form(service, settings=("sound.offset=100",))
+    gone = short_form(service)
     service.submit(ME, silent)
     failed = service.submit(ME, gone)
     service.uploads.find(ME, gone.sound).path.unlink()
-    fine = service.submit(ME, form_for(service))
+    fine = service.submit(ME, short_form(service))
     assert wait(service, ME, fine).state == "done"
     jobs = {job.id: job for job in service.queue.jobs(ME)}
     assert jobs[failed].state == "failed"

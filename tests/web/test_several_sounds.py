@@ -21,7 +21,7 @@ def halves(service, form_for, tmp_path):
         mask[:, columns] = 255
         path = make.write_image(tmp_path / f"{name}.png", mask)
         masks.append(painted(service, path, 0))
-    form = form_for(service, box=None, masks=(masks[0],))
+    form = form_for(service, box=None, masks=(masks[0],), end="10")
     more = FurtherSound(
         sound=form.sound,
         masks=(masks[1],),
@@ -44,7 +44,7 @@ def test_each_sound_has_its_place_and_settings(service, halves, tmp_path):
 
 @pytest.mark.parametrize("scope", ["all", "frame"])
 def test_an_edit_by_two_sounds(service, halves, scope):
-    form = halves.model_copy(update={"scope": scope, "at": 20})
+    form = halves.model_copy(update={"scope": scope, "at": 9})
     job = wait(service, ME, service.submit(ME, form))
     assert (job.state, str(job.error)) == ("done", "")
     assert job.label == "clip.mp4 + fire.wav + fire.wav"

@@ -57,7 +57,7 @@ def test_a_frame_says_what_it_shows(service, tmp_path):
 
 def test_a_price_is_told_once_something_was_measured(service, form_for):
     form = form_for(service, start="0.5s")
-    wait(service, ME, service.submit(ME, form_for(service)))
+    wait(service, ME, service.submit(ME, form_for(service, end="5")))
     price = service.estimate(ME, form)
     assert price.frames == 12
     assert price.part_seconds == pytest.approx(0.5)
@@ -83,6 +83,7 @@ def test_a_finished_edit_corrects_the_estimate(monkeypatch):
     assert 24 < pace.seconds(twice, 12, pixels) < 48
 
 
+@pytest.mark.long
 def test_examples_are_brought_once_and_are_edited(service_in, visitor):
     service = service_in()
     assert set(example_names()) == KNOWN

@@ -2,6 +2,7 @@
 
 import io
 import json
+from contextlib import nullcontext
 from pathlib import Path
 
 import numpy as np
@@ -36,11 +37,12 @@ def bad(tmp_path_factory, media):
 
 
 @pytest.fixture
-def told(service_in, visitor):
+def told(live, service_in, visitor):
     """Asks a server in both languages, and gives what it says in each."""
 
     def tell(ask, service=None, *arguments, status, **limits):
-        with serving(service or service_in(**limits), *arguments) as address:
+        own = serving(service or service_in(**limits), *arguments) if service or limits else None
+        with own or nullcontext(live) as address:
             answers = []
             for language in LANGUAGES:
                 client = visitor(address, headers={"accept-language": language})
@@ -75,7 +77,8 @@ UPLOADS = [
 
 @pytest.mark.parametrize(("name", "kind", "status", "english", "korean"), UPLOADS)
 def test_uploads(told, bad, name, kind, status, english, korean):
-    in_english, in_korean = told(uploading(bad / name, kind), status=status, video_mib=1)
+    limits = {"video_mib": 1} if status == 413 else {}
+    in_english, in_korean = told(uploading(bad / name, kind), status=status, **limits)
     assert english in in_english
     assert korean in in_korean
     assert f"내 {name}" in in_english
@@ -151,7 +154,7 @@ FORMS = [
 
 
 @pytest.mark.parametrize(("fields", "status", "english", "korean"), FORMS)
-def test_forms(told, service, form_for, media, fields, status, english, korean):
+def test_forms(told, media, fields, status, english, korean):
     def ask(client):
         """Submits files of the visitor's own."""
         own = {}
@@ -159,9 +162,9 @@ def test_forms(told, service, form_for, media, fields, status, english, korean):
             params = {"kind": kind, "label": name}
             content = (media / name).read_bytes()
             own[kind] = client.post("/api/v1/files", params=params, content=content).json()["id"]
-        return client.post("/api/v1/jobs", json=form_for(service).model_dump() | own | fields)
+        return client.post("/api/v1/jobs", json={"box": [0.2, 0.2, 0.4, 0.6]} | own | fields)
 
-    in_english, in_korean = told(ask, service, status=status)
+    in_english, in_korean = told(ask, status=status)
     assert english in in_english
     assert korean in in_korean
 
@@ -211,22 +214,21 @@ def test_jobs_that_fail(service, failed, fields, kept, english, korean):
         assert " --" not in shown
 
 
-def test_jobs_that_fail_are_told_over_http_in_each_language(service_in, visitor, media):
-    with serving(service_in()) as address:
-        client = visitor(address)
-        ids = {
-            kind: client.post(
-                "/api/v1/files", params={"kind": kind}, content=(media / name).read_bytes()
-            ).json()["id"]
-            for kind, name in (("video", "clip.mp4"), ("sound", "fire.wav"))
-        }
-        asked = {**ids, "whole_frame": True, "settings": QUICK, "start": "0.9s", "end": "4"}
-        job = client.post("/api/v1/jobs", json=asked).json()["id"]
-        korean = {"accept-language": "ko-KR,ko;q=0.9"}
-        stream = client.get(f"/api/v1/jobs/{job}/events", headers=korean).text
-        assert "0.9s부터 4까지는 빈 구간입니다" in stream
-        assert "빈 구간" in client.get("/api/v1/jobs", headers=korean).json()[0]["error"]
-        assert "is empty" in client.get(f"/api/v1/jobs/{job}").json()["error"]
+def test_jobs_that_fail_are_told_over_http_in_each_language(live, visitor, media):
+    client = visitor(live)
+    ids = {
+        kind: client.post(
+            "/api/v1/files", params={"kind": kind}, content=(media / name).read_bytes()
+        ).json()["id"]
+        for kind, name in (("video", "clip.mp4"), ("sound", "fire.wav"))
+    }
+    asked = {**ids, "whole_frame": True, "settings": QUICK, "start": "0.9s", "end": "4"}
+    job = client.post("/api/v1/jobs", json=asked).json()["id"]
+    korean = {"accept-language": "ko-KR,ko;q=0.9"}
+    stream = client.get(f"/api/v1/jobs/{job}/events", headers=korean).text
+    assert "0.9s부터 4까지는 빈 구간입니다" in stream
+    assert "빈 구간" in client.get("/api/v1/jobs", headers=korean).json()[0]["error"]
+    assert "is empty" in client.get(f"/api/v1/jobs/{job}").json()["error"]
 
 
 def in_each_language(error):
@@ -278,19 +280,18 @@ def test_who_asks_too_often(told):
     assert in_korean == "한꺼번에 너무 많이 요청했습니다. 몇 초 기다리세요."
 
 
-def test_an_address_that_is_not_a_form(told, service):
+def test_an_address_that_is_not_a_form(told):
     def ask(client):
         return client.post(
             "/api/v1/jobs", content=b"{", headers={"content-type": "application/json"}
         )
 
-    in_english, in_korean = told(ask, service, status=422)
+    in_english, in_korean = told(ask, status=422)
     assert "JSON decode error" in in_english
     assert "JSON이 아닙니다." in in_korean
 
 
-def test_english_is_told_to_whoever_asks_for_neither(service_in, visitor):
-    with serving(service_in()) as address:
-        for headers in ({}, {"accept-language": "de, fr;q=0.5"}, {"accept-language": ";;q=,"}):
-            answer = visitor(address).get("/api/v1/jobs/nothing", headers=headers)
-            assert answer.json()["detail"] == "there is no such job"
+def test_english_is_told_to_whoever_asks_for_neither(live, visitor):
+    for headers in ({}, {"accept-language": "de, fr;q=0.5"}, {"accept-language": ";;q=,"}):
+        answer = visitor(live).get("/api/v1/jobs/nothing", headers=headers)
+        assert answer.json()["detail"] == "there is no such job"

@@ -143,9 +143,9 @@ def test_room_and_number_are_limited_by_visitor(service_in, media):
         add(full, media / "clip.mp4", "video")
 
 
-def test_room_is_made_of_what_nothing_needs_and_nobody_used_for_long(service_in, form_for, media):
+def test_room_is_made_of_what_nothing_needs_and_nobody_used_for_long(service_in, short_form, media):
     service = service_in(files=5, waiting=1)
-    needed = form_for(service)
+    needed = short_form(service)
     job = service.submit(ME, needed)
     old, older, fresh = (add(service, media / "disc.png", "mask") for _ in range(3))
     for file, hours in ((old, 2), (older, 3), (service.uploads.find(ME, needed.sound), 9)):

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
-SAMPLING_SECONDS = 5e-6
+SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""

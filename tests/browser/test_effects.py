@@ -47,7 +47,7 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     page = visitor.page
     visitor.click("pollen cloud", within=".heard")
     page.get_by_text("Edited as pollen cloud").wait_for()
-    dot = "getComputedStyle(document.querySelector('.chip[aria-pressed=true]'), '::before')"
+    dot = "getComputedStyle(document.querySelector('.heard [aria-pressed=true]'), '::before')"
     assert page.evaluate(f"{dot}.backgroundColor") == "rgb(238, 238, 34)"
     page.get_by_text("Settings of pollen cloud").click()
     page.get_by_label("Color", exact=True).fill("#0000ff")

@@ -162,6 +162,7 @@ class Visitor:
 
     def painted(self, *points: tuple[float, float]) -> list[int]:
         """How opaque the mask is at points in shares of the frame, 0 to 255."""
+        self.page.locator(".stage .mask").wait_for(state="attached")
         return self.page.evaluate(
             """points => { const mask = document.querySelector(".stage .mask"), { width, height } = mask;
                 const pen = Object.assign(document.createElement("canvas"), { width, height })

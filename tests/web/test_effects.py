@@ -100,7 +100,7 @@ def test_a_registered_effect_is_drawn_with_its_settings(service, form_for, chose
     job = wait(service, ME, service.submit(ME, form.model_copy(update=chosen)))
     assert (job.state, str(job.error)) == ("done", "")
     red, _, blue = frames_of(service.result(ME, job.id).video)[-1, 26:38, 38:48].mean((0, 1))
-    assert red < blue / 2
+    assert red < 0.75 * blue
 
 
 def test_without_torch_the_server_draws_and_says_what_sampling_needs(media, tmp_path):

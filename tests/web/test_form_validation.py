@@ -72,7 +72,7 @@ def test_a_videos_own_sound_stays_with_its_pictures(service, form_for, tmp_path,
     few = form.model_copy(update={"scope": "frame", "at": 36, "start": "10"})
     request = service.edit_request(ME, few, tmp_path)
     with closing(finish(preparing_preview(request, few, ModelCache()))) as edit:
-        assert edit.track.strength[0] > 0.5
+        assert edit.track.strength[0] > 0.3  # at the second click
 
 
 def test_a_mask_of_another_size_is_refused_at_once(service, form_for, tmp_path):

@@ -140,9 +140,9 @@ def test_a_large_video_is_drawn_smaller(service, form, tmp_path):
     large = form.model_copy(update={"video": video, "start": "2", "masks": (painted_mask,)})
     pictures = dict(service.play(ME, large.model_copy(update={"at": 4})))
     assert list(pictures) == [4, 5, 2, 3]
-    small = np.asarray(Image.fromarray(field).resize((960, 549)))
+    small = np.asarray(Image.fromarray(field).resize((800, 457)))
     change = np.abs(rgb(pictures[4]) - small).mean(-1)
-    assert change[:, 530:].mean() > 5 * change[:, :400].mean()
+    assert change[:, 440:].mean() > 5 * change[:, :330].mean()
 
 
 @pytest.mark.parametrize("kind", ["fire", "thunderstorm"])

@@ -28,7 +28,7 @@ from soundini.web.job_runner import preparing_preview
 from soundini.web.limits import MIB
 from soundini.web.uploads import folder_bytes
 
-MAX_SIDE = 960
+MAX_SIDE = 800
 """Maximum length of a side of a frame, in pixels."""
 _DETAIL = 640
 """Pixels of a region that effects are drawn with. Fewer take less time."""

@@ -29,7 +29,7 @@ const fieldFor = (setting) => {
   const { name, description } = setting;
   const [input, read, write] = controlFor(setting);
   const label = sentence(`${name.replaceAll("_", " ")} `).trim();
-  const number = input.type === "range" ? make("output", { "aria-hidden": "true" }) : null;
+  const number = input.type === "range" ? make("span", { class: "hint" }) : null;
   input.setAttribute("aria-label", label);
   input.addEventListener(number ? "input" : "change", () => {
     const effectSettings = { ...draft.effectSettings, [name]: read() };

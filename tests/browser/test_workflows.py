@@ -52,8 +52,8 @@ def see_the_edit(visitor, media, axe):
     assert visitor.faults(axe) == []
 
 
-def edit_a_part(visitor):
-    """Half a second is edited; on the way the page is loaded anew, and the edit cancelled and resumed."""
+def choose_a_part(visitor):
+    """Half a second is chosen, and the sound is corrected."""
     part = visitor.page.get_by_label("To (seconds)")
     part.fill("0.5")
     part.press("Enter")
@@ -62,7 +62,10 @@ def edit_a_part(visitor):
     visitor.page.keyboard.press("Escape")
     visitor.page.get_by_role("button", name="rain", exact=True).click()
     visitor.page.get_by_text("Edited as rain").wait_for()
-    visitor.set(*SLOW)
+
+
+def edit_with_interruptions(visitor):
+    """On the way the page is loaded anew, and the edit is cancelled and resumed."""
     visitor.save("film")
     visitor.steps_done()
     visitor.page.reload()  # in mid-run
@@ -106,7 +109,7 @@ def keep(visitor, media, folder):
     return recipe
 
 
-def restore(other, recipe, media):
+def restore(other, recipe, media, setting):
     """The recipe in another browser asks for the same edit."""
     other.choose("recipe", recipe)
     other.page.get_by_text(f"Now add {media[0].name}: the rest").wait_for()
@@ -115,7 +118,7 @@ def restore(other, recipe, media):
     other.until("document.querySelector('.notice').hidden")
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
-    assert SLOW[0] in other.more("textarea").input_value()
+    assert setting in other.more("textarea").input_value()
     assert other.page.get_by_label("To (seconds)").input_value() == "0.5"
     assert other.trouble == []
 
@@ -126,13 +129,19 @@ def test_the_story(visit, media, axe, tmp_path, size):
     width, height = SIZES[size]
     visitor = visit(viewport={"width": width, "height": height})
     see_the_edit(visitor, media, axe)
-    edit_a_part(visitor)
+    choose_a_part(visitor)
+    settings = SLOW if size == "desktop" else ("sound.gain=0.9",)
+    visitor.set(*settings)
+    if size == "desktop":
+        edit_with_interruptions(visitor)
+    else:
+        visitor.save("film")
     compare(visitor)
     assert visitor.page.evaluate("document.documentElement.scrollWidth") <= width
     assert visitor.page.evaluate(BEYOND) == []
     recipe = keep(visitor, media, tmp_path)
     assert visitor.trouble == []
-    restore(visit(), recipe, media)
+    restore(visit(), recipe, media, settings[0])
 
 
 def test_one_click_on_an_example_shows_a_picture(visit):

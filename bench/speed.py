@@ -165,9 +165,11 @@ the processor time with what x264 takes to decode and encode the same frames jus
 |---|---:|---:|---:|---:|---:|
 {table}
 
-The mean is {1000 * mean / count:.0f} ms of processor time a frame, or {1000 * mean / count / x264_ms:.1f} times x264, of which encoding takes {encoding_ms:.0f} ms.
+The mean is {1000 * mean / count:.0f} ms of processor time a frame, or {1000 * mean / count / x264_ms:.1f} times x264.
+Encoding takes {encoding_ms:.0f} ms of it.
 An edit of one frame takes {start:.1f} s, mostly to start, and each further frame {1000 * (mean - start) / (count - 1):.0f} ms.
-A preview of a clip of {PREVIEWED_SECONDS} seconds takes {preview:.1f} s, as long as x264 takes for {1000 * preview / x264_ms:.0f} frames.
+A preview of a clip of {PREVIEWED_SECONDS} seconds takes {preview:.1f} s,
+as long as x264 takes for {1000 * preview / x264_ms:.0f} frames.
 """,
     )
 

@@ -83,4 +83,4 @@ def test_an_edit_as_none_says_so_before_it_starts(run, video, sound, out):
         *("edit", video, "-s", sound, "--box", BOX, "-o", out, "--heard-as", "none", "--dry-run")
     )
     assert code == 0
-    assert "edited as none of the known kinds" in printed
+    assert "said to have no effect" in printed

@@ -8,18 +8,7 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit import (
-    Canvas,
-    Color,
-    Factor,
-    Scene,
-    Settings,
-    Size,
-    blend,
-    effect,
-    lerp,
-    recolor,
-)
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, blend, effect, lerp, recolor
 from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, draw_billows
 from soundini.kit.flames import FIRE
 from soundini.kit.particles import debris
@@ -99,7 +88,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     dust *= 0.3 + scene.noise("dust", 45 * scene.unit)
     if strength * float(dust.max()) > 0.004:
         dusty = 0.15 + 0.55 * float(scene.picture.mean()) + 0.3 * burns * color
-        canvas.paint(np.clip(dust, 0, 0.85 / strength), dusty, row=row)
+        canvas.paint(np.minimum(dust, 0.85 / strength), dusty, row=row)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     canvas.light(
         debris(scene, burst.row, burst.column, burst.size, count), color, row=row, amount=1
@@ -110,7 +99,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
 
 
 def _place(scene: Scene) -> Burst:
-    """Choose where it bursts: on the ground, near a random place. It stays there when the camera moves.
+    """Choose where it bursts: on the ground, near a random point. It stays there when the camera moves.
 
     Where no ground is seen it bursts below the picture, and fills what is seen behind people.
     """
@@ -119,7 +108,7 @@ def _place(scene: Scene) -> Burst:
     high, wide = scene.box_size
     in_region = scene.has_region
     right, down = (0.0, 0.0) if in_region else scene.moment.camera_since_onset
-    # The places as they were when it struck.
+    # The cells as they were when it struck.
     y = scene.coarse_grid[0] - down
     x = scene.coarse_grid[1] - right
     row = rows.start + (0.8 if in_region else 0.65) * high
@@ -161,11 +150,18 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     cloud = cv2.resize(cloud, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
     down = (CLOUD_BOTTOM - CLOUD_TOP) * size / len(cloud)
     right = 2 * CLOUD_SIDE * size / cloud.shape[1]
-    way = np.array(
-        [[right, 0, column - CLOUD_SIDE * size], [0, down, burst.row + CLOUD_TOP * size]]
+    corner = np.array([column - CLOUD_SIDE * size, burst.row + CLOUD_TOP * size])
+    left, top = np.maximum(corner - 1, 0).astype(int)
+    end = np.maximum(corner + np.array([right, down]) * cloud.shape[1::-1] + 2, 0).astype(int)
+    box = np.s_[top : end[1], left : end[0]]
+    picture = picture[box]
+    visible = visible[box]
+    if not picture.size:
+        return
+    way = np.column_stack(
+        [np.diag([right, down]), corner + np.array([right / 2 - left, down / 2 - top])]
     )
-    way[:, 2] += 0.5 * np.array([right, down])
-    cloud = cv2.warpAffine(cloud, way, scene.size[::-1])
+    cloud = cv2.warpAffine(cloud, way, picture.shape[1::-1])
     cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1)
     colors = scale(cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)
     np.add(scale(picture, 1 - cover * visible), colors, out=picture)

@@ -65,7 +65,7 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     assert (recipe["method"], recipe["effect"]["settings"]) == ("auto", chosen)
     assert visitor.trouble == []
 
-    other = visit("?lang=ko").bring(media)
+    other = visit().bring(media).open("?lang=ko")
     other.choose("recipe", tmp_path / "edit.recipe.json")
     other.page.get_by_text("꽃가루 설정").wait_for()
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == chosen

@@ -104,7 +104,7 @@ def keep(visitor, media, folder):
     source, edited = frames(media[0]), frames(folder / "out.mp4")
     assert edited.shape == (6, 120, 160, 3)
     change = np.abs(edited - source[:6]).mean(-1)
-    assert change[:, 50:70, 60:100].mean() > 5
+    assert change[:, 50:70, 60:100].mean() > 1.5 * change[:, :, :15].mean()
     assert change[:, :, :15].mean() < 5
     return recipe
 

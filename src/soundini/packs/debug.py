@@ -9,9 +9,10 @@ from soundini.diffusion.denoiser import UNetDenoiser
 from soundini.diffusion.schedule import NoiseSchedule
 from soundini.flow.dis import DISFlow
 from soundini.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
+from soundini.packs.files import DEBUG_CLASSES
 from soundini.packs.pack import ModelPack
 
-DEBUG_CLASSES = ("one", "two")
+
 """The pack's kinds of sound."""
 
 

@@ -13,9 +13,6 @@ from soundini.packs.files import DEBUG_CLASSES
 from soundini.packs.pack import ModelPack
 
 
-"""The pack's kinds of sound."""
-
-
 class _TinyTower(nn.Module):
     """A linear layer on an image averaged to 8x8 cells."""
 

@@ -55,6 +55,8 @@ class TaggerRecipe(TrainRecipe):
     """Optimiser steps."""
     frozen: int = Field(default=0, ge=0)
     """Steps at the beginning in which only the new layers learn."""
+    fixed_layers: int = Field(default=0, ge=0)
+    """First modules of the sound network that never learn, which saves time."""
     trunk_lr: float = Field(default=0.01, ge=0)
     """Peak learning rate of each convolution, as a share of the root mean square of its weights."""
     warmup: int = Field(default=40, ge=1)
@@ -72,10 +74,10 @@ class TaggerRecipe(TrainRecipe):
     )
     """Weight of each loss."""
     shares: dict[str, float] = Field(
-        default={"drawn": 0.5, "sampled": 0.15, "speech": 0.04, "unlabelled": 0.31}
+        default={"drawn": 0.58, "sampled": 0.15, "speech": 0.03, "unlabelled": 0.24}
     )
     """Share of each pool of recordings, see :class:`soundini.lab.tagger_windows.Windows`."""
-    mixtures: dict[str, float] = Field(default={"speech": 0.1, "music": 0.04, "background": 0.15})
+    mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.1})
     """Share of the windows to which each kind of sound is added."""
 
 
@@ -176,6 +178,7 @@ def train_tagger(
         torch.manual_seed(recipe.seed)
         network = TaggerNetwork(len(table), recipe.dropout)
     network.trunk.load_state_dict(load_file(embedded_folder() / "joint/sound_network.safetensors"))
+    network.trunk.requires_grad_(False)
     # folded batch norms have left the convolutions with very different scales
     rates: list[tuple[nn.Module, float]] = [
         (layer, recipe.trunk_lr * float(layer.weight.detach().square().mean().sqrt()))
@@ -189,7 +192,7 @@ def train_tagger(
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng([recipe.seed, step])
         batch = windows.draw(recipe.batch, rng)
-        network.trunk.requires_grad_(step >= recipe.frozen)
+        network.trunk.layers[recipe.fixed_layers :].requires_grad_(step >= recipe.frozen)
         generator = torch.Generator().manual_seed(int(rng.integers(2**31)))
         logits, embeddings = network(log_power(torch.from_numpy(batch.power)), generator)
         each = losses(logits, embeddings, batch)

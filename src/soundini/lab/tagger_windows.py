@@ -22,7 +22,8 @@ _CONTRADICTED = 0.3
 """Factor on the teacher's score of a class whose effect a label contradicts."""
 _LABEL_SHARE = 0.9
 """Share of the label in the target of the effects. The teacher has the rest."""
-_UNLABELLED_WEIGHT = 0.5
+_UNLABELLED_WEIGHT = 0.25
+"""Weight of the effects of a recording without a label. Under speech, the teacher often misses them."""
 _SILENT_SHARE = 0.01
 
 
@@ -105,7 +106,7 @@ class Windows:
         weights = _levelled(weights, [pool for pool, _ in keys], 0.0)
         self._any = np.cumsum(weights * [shares[pool] for pool, _ in keys])
         self._added = {
-            "speech": np.cumsum(weights * [clip.labels == ("Speech",) for clip in clips]),
+            "speech": np.cumsum(weights * [pool == "speech" for pool, _ in keys]),
             "music": np.cumsum(weights * [clip.labels == ("Music",) for clip in clips]),
             "background": np.cumsum(weights * [clip.seconds > 5 for clip in clips]),
         }
@@ -114,9 +115,9 @@ class Windows:
         """Return the pool of a recording, and its effect or class."""
         if not clip.labels:
             scores = self._targets.teacher_scores(clip, np.flatnonzero(clip.audible))
-            return "unlabelled", self._targets.classes[
-                scores.argmax()
-            ] if scores.max() > 0.2 else ""
+            name = self._targets.classes[scores.argmax()] if scores.max() > 0.2 else ""
+            is_speech = name == "Speech" and clip.seconds > 2 and np.sort(scores)[-2] < 0.05
+            return "speech" if is_speech else "unlabelled", name
         effect = self._targets.table[clip.labels[0]].effect
         pool = {NO_EFFECT: "speech", SAMPLED: "sampled"}.get(effect, "drawn")
         return pool, effect if pool == "drawn" else clip.labels[0]

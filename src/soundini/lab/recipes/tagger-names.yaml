@@ -13,10 +13,10 @@ unsure: >-
 paths:
   Music:
     seconds: 8
-    words: music|musics|bgm|songs?|soundtracks?|ost|f music|mustango|lobby|jukebox|radio station
+    words: music|musics|bgm|songs?|soundtracks?|ost|f music|mustango|lobby|jukebox
   Speech:
     seconds: 2
-    words: commentary|blizzard (unconditional|biased|primed|tts)\w*|voxceleb|ted speakers|ted real|females|males|speech emotion|class speech|barney|calm sounds voices|voxserv|librispeech
+    words: commentary|hifi gan demo|vits demo|blizzard (unconditional|biased|primed|tts)\w*|voxceleb|ted speakers|ted real|females|males|speech emotion|class speech|barney|calm sounds voices|voxserv|librispeech
   Fireworks:
     seconds: 0.5
     words: firework simulator|fireworks js|kaaro fireworks
@@ -100,7 +100,6 @@ classes:
   Aircraft: air ?plane|aircraft|jet|plane
   Helicopter: helicopter|chopper
   Engine: engine(?! siren)|tractor
-  Lawn mower: lawn ?mower
   Chainsaw: chain ?saw
   Doorbell: door ?bell
   Creak: creak\w*

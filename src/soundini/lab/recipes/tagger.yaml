@@ -1,7 +1,9 @@
-steps: 1500
-frozen: 150
+steps: 2600
+frozen: 200
+fixed_layers: 5
 batch: 32
 lr: 2e-3
-trunk_lr: 0.01
+trunk_lr: 0.015
+decay: 0.6
 ema: 0.995
 save_every: 100

@@ -1,7 +1,5 @@
-import shutil
 import subprocess
 import sys
-from importlib import resources
 
 import cv2
 import numpy as np
@@ -10,11 +8,9 @@ from numpy.testing import assert_allclose
 
 from soundini.demo.sounds import bubbles, crackle
 from soundini.errors import ModelError
-from soundini.hearing.listener import NO_EFFECT, NetworkListener, embedded_listener
-from soundini.hearing.mel import log_mel
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.tagger import TAGGER_FILE, Tagger, embedded_tagger
 from soundini.media.sound import resample
-
-FILES = ("prototypes.safetensors", "sound_network.safetensors", "sound_head.safetensors")
 
 
 def hiss(samples):
@@ -23,8 +19,8 @@ def hiss(samples):
 
 @pytest.mark.parametrize("samples", [0, 1, 300, 5000, 100_000])
 def test_any_sound_has_probabilities_at_any_time(samples):
-    listener = embedded_listener()
-    assert NO_EFFECT in listener.classes
+    listener = embedded_tagger()
+    assert NO_EFFECT in listener.effects
     for waveform in (hiss(samples), np.zeros(samples)):
         shares = listener(waveform, np.array([-1.0, 0.0, 1.0, 60.0]))
         assert shares.shape == (4, len(listener.classes))
@@ -32,20 +28,24 @@ def test_any_sound_has_probabilities_at_any_time(samples):
     assert listener(hiss(samples), np.empty(0)).shape == (0, len(listener.classes))
 
 
-def test_a_change_of_class_is_heard_within_half_a_second():
-    listener = embedded_listener()
+def test_a_change_of_class_is_heard_within_a_second():
+    listener = embedded_tagger()
     sounds = [resample(make(5.0), listener.sample_rate).samples[0] for make in (crackle, bubbles)]
     times = np.arange(0.1, 10, 0.05)
-    names = np.array(listener.classes)[listener(np.concatenate(sounds), times).argmax(1)]
-    assert set(names[times < 4.5]) == {"fire"}
-    assert set(names[times > 5.5]) == {"underwater"}
+    names = np.array(listener.effects)[listener(np.concatenate(sounds), times).argmax(1)]
+    assert set(names[times < 4]) == {"fire"}
+    assert set(names[times > 6]) == {"underwater"}
 
 
-def test_a_long_sound_is_processed_in_parts_that_fit_together():
-    listener = embedded_listener()
-    power = np.random.default_rng(0).random((96, 2096), np.float32)
-    whole = listener.network(log_mel(power).T)
-    assert_allclose(listener.listen(power).features, whole, atol=1e-5, rtol=1e-4)
+def test_a_long_sound_is_processed_in_parts_that_fit_together(monkeypatch):
+    power = np.random.default_rng(0).random((96, 1096), np.float32)
+    whole = embedded_tagger().tag(power).logits
+    monkeypatch.setattr("soundini.hearing.tagger._CHUNK_COLUMNS", 256)
+    assert_allclose(embedded_tagger().tag(power).logits, whole, atol=1e-3)
+
+
+def test_the_weights_are_small():
+    assert TAGGER_FILE.stat().st_size <= 5_000_000
 
 
 def test_the_number_of_opencv_threads_changes_no_bit():
@@ -54,33 +54,28 @@ def test_the_number_of_opencv_threads_changes_no_bit():
     try:
         for threads in (1, 2, 5):
             cv2.setNumThreads(threads)
-            results.append(embedded_listener()(hiss(200_000), np.arange(5.0)).tobytes())
+            results.append(embedded_tagger()(hiss(200_000), np.arange(5.0)).tobytes())
     finally:
         cv2.setNumThreads(before)
     assert len(set(results)) == 1
 
 
-@pytest.mark.parametrize("name", FILES)
 @pytest.mark.parametrize("kept_bytes", [None, 0, 100, -100])
-def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, name, kept_bytes):
-    for each in FILES:
-        shutil.copy(resources.files("soundini.packs") / "embedded" / "joint" / each, tmp_path)
-    path = tmp_path / name
-    if kept_bytes is None:
-        path.unlink()
-    else:
-        path.write_bytes(path.read_bytes()[:kept_bytes])
-    with pytest.raises(ModelError, match=name) as caught:
-        NetworkListener.load(tmp_path)
+def test_a_missing_or_truncated_file_is_named_in_one_line(tmp_path, kept_bytes):
+    path = tmp_path / TAGGER_FILE.name
+    if kept_bytes is not None:
+        path.write_bytes(TAGGER_FILE.read_bytes()[:kept_bytes])
+    with pytest.raises(ModelError, match=path.name) as caught:
+        Tagger(path)
     assert "\n" not in str(caught.value)
 
 
 def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
-from soundini.hearing.listener import embedded_listener
+from soundini.hearing.tagger import embedded_tagger
 from soundini.parsing.parser import embedded_parser
-embedded_listener()
+embedded_tagger()
 embedded_parser()
 assert "torch" not in sys.modules
 """

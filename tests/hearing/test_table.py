@@ -1,7 +1,5 @@
 """The table of classes, and the shares of effects that follow from it."""
 
-from pathlib import Path
-
 import numpy as np
 import pytest
 
@@ -28,16 +26,27 @@ def test_every_new_effect_has_a_class():
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        ("class,effect\nDog,\n", "no column phrases"),
-        (HEAD + "Dog,,,ground,still\n", "Dog has no phrase"),
-        (HEAD + "Dog,,fur,moon,still\n", "parts of Dog"),
-        (HEAD + "Dog,,fur,ground\n", "motion of Dog"),
+        ("name,effect\nDog,\n", "no column class"),
+        (HEAD + "Dog,,,ground,still\n", "line 2 has no phrases"),
+        (HEAD + "Dog,,fur,moon,still\n", "'moon' is none of sky, ground"),
+        (HEAD + "Dog,,fur,ground,jump\n", "'jump' is none of still"),
+        (HEAD + "Frogs,,moss,ground,still\n", "the nearest is Frog"),
     ],
 )
-def test_a_wrong_table_says_what_is_wrong(tmp_path: Path, text: str, why: str):
-    (tmp_path / "table.csv").write_text(text, encoding="utf-8")
+def test_a_wrong_table_says_what_is_wrong(text, why):
     with pytest.raises(ConfigError, match=why):
-        read_table(tmp_path / "table.csv")
+        read_table(text)
+
+
+def test_own_rows_replace_those_of_their_classes():
+    table = read_table("Class;Phrases\nFrog;wet moss | slime\n")
+    assert table["Frog"].phrases == ("wet moss", "slime")
+    assert table["Dog"] == read_table()["Dog"]
+
+
+def test_what_is_neither_known_nor_speech_is_sampled():
+    effects = Effects(["none", "rain", SAMPLED])
+    assert effects.names[effects.shares(np.array([[-7.0, -4, -6]])).argmax()] == SAMPLED
 
 
 def test_speech_alone_is_none_and_hides_nothing():
@@ -48,6 +57,6 @@ def test_speech_alone_is_none_and_hides_nothing():
 
 
 def test_an_effect_gains_nothing_from_having_many_classes():
-    effects = Effects(["rain", *[SAMPLED] * 50])
-    shares = effects.shares(np.zeros((1, 51)))[0]
+    effects = Effects(["none", "rain", *[SAMPLED] * 50])
+    shares = effects.shares(np.array([[30.0, *[0] * 51]]))[0]
     assert shares[effects.names.index("rain")] == shares[effects.names.index(SAMPLED)]

@@ -6,8 +6,8 @@ import pytest
 import torch
 
 from paper_factory import paper_recipe
-from soundini.sampling.window import guidance_terms
 from soundini.packs.loading import load_pack
+from soundini.sampling.window import guidance_terms
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 

@@ -151,7 +151,10 @@ def test_the_material_stays_on_its_surface_while_the_camera_pans(pack, monkeypat
 
 
 def test_the_material_moves_by_itself(pack, monkeypatch):
-    table = {name: replace(look, velocity=(0, -1)) for name, look in looks.LOOKS.items()}
+    table = {
+        name: replace(look, motion=replace(look.motion, velocity=(0, -1)))
+        for name, look in looks.LOOKS.items()
+    }
     monkeypatch.setattr(looks, "LOOKS", table)
 
     def motion(speed):

@@ -7,7 +7,8 @@ import numpy as np
 
 from soundini.config.recipe import SoundConfig
 from soundini.errors import UnheardError
-from soundini.hearing.listener import Listener
+from soundini.hearing.listener import NO_EFFECT, Listener
+from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound, sound_start
@@ -59,10 +60,10 @@ def analyse_sound(
     sure = True
     if aligned is not None and listener is not None:
         track = listen(placed.along(part[0] + moments, part), listener)
-        rows = (track.heard[[i]].mean for i in range(len(moments)))
+        rows = (_drawable(track.heard[[i]].mean) for i in range(len(moments)))
         classes = [{name: round(share, 4) for name, share in row.items()} for row in rows]
-        mean = track.mean_heard
-        sure = sound_warning(track) is None
+        mean = _drawable(track.mean_heard)
+        sure = next(iter(mean), None) != NO_EFFECT and sound_warning(track) is None
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),
@@ -75,6 +76,13 @@ def analyse_sound(
         recording_seconds=sound.duration,
         loudest=loudest,
     )
+
+
+def _drawable(shares: dict[str, float]) -> dict[str, float]:
+    """Count what would be sampled as having no effect, since the page only draws."""
+    if SAMPLED in shares:
+        shares[NO_EFFECT] += shares.pop(SAMPLED)
+    return dict(sorted(shares.items(), key=lambda item: -item[1]))
 
 
 def _waveform(sound: Sound) -> tuple[float, ...]:

@@ -1,0 +1,131 @@
+"""With no option, a sound is drawn, sampled, or changes nothing. Own tables decide which, whatever the network hears."""
+
+import json
+
+import numpy as np
+import pytest
+
+import media_factory as make
+import paper_factory
+from soundini import ModelError, SoundEditor, edit_file, load_preset
+from soundini.demo.sounds import bubbles, shower, write_wav
+from soundini.hearing.table import read_table
+from soundini.media.sound import Sound
+from soundini.media.video import Video
+from soundini.request.record import Record
+
+from .conftest import assert_refused
+
+
+def table_for(**changes):
+    """Give the classes of some effects another one."""
+    rows = [
+        (name, changes[row.effect]) for name, row in read_table().items() if row.effect in changes
+    ]
+    return "class,effect,phrases\n" + "".join(f'"{name}",{to},wet moss\n' for name, to in rows)
+
+
+@pytest.fixture
+def patter(tmp_path):
+    write_wav(tmp_path / "take.wav", shower(2.0))
+    return tmp_path / "take.wav"
+
+
+@pytest.fixture
+def moss(tmp_path):
+    (tmp_path / "moss.csv").write_text(table_for(rain=""), "utf-8-sig")
+    return ("--table", tmp_path / "moss.csv")
+
+
+@pytest.fixture
+def with_clip(home):
+    paper_factory.import_tiny_clip(home)
+
+
+@pytest.fixture
+def brief(monkeypatch):
+    from soundini.request import edit
+
+    few = {"sampling.steps": 2, "region.size": 64, "guidance.augment.views": 1}
+    monkeypatch.setitem(edit._LIGHT_PRESETS, "fast", few)
+
+
+def frames_of(path):
+    with Video(path) as video:
+        return np.stack([frame.rgb for frame in video.frames()]).astype(int)
+
+
+def test_a_sound_with_an_effect_is_drawn(run, video, patter, out):
+    code, printed, _ = run("edit", video, "-s", patter, "-o", out)
+    assert code == 0
+    assert "heard as rain" in printed
+    assert "it is drawn, in about" in printed
+
+
+def test_another_sound_is_sampled(run, video, patter, moss, out, with_clip, brief):
+    code, printed, _ = run("edit", video, "-s", patter, *moss, "--seed", 4, "-o", out)
+    assert code == 0
+    assert 'it shows "wet moss"' in printed
+    assert "it is sampled by paper-cpu, in about" in printed
+    request = Record.read(out.with_suffix(".recipe.json")).request
+    assert (request.models, request.recipe.seed) == ("paper-cpu", 4)
+    assert "wet moss" in request.recipe.sound.table
+    assert np.abs(frames_of(out) - frames_of(video)).mean() > 3
+
+
+def test_one_edit_draws_one_sound_and_samples_another(
+    run, video, patter, moss, out, with_clip, brief
+):
+    second = ("--and", "-s", patter, "--box", "0,0,0.5,1")
+    code, printed, _ = run("edit", video, "-s", patter, *moss, *second, "-o", out, "--dry-run")
+    assert code == 0
+    assert "drawn        rain" in printed
+    assert printed.count("evaluations") == 1
+
+
+def test_without_clip_the_command_that_gets_it_is_named(run, video, patter, moss, out):
+    result = run("edit", video, "-s", patter, *moss, "-o", out)
+    assert_refused(result, "heard as Rain", "soundini weights fetch paper-cpu")
+    assert list(out.parent.iterdir()) == []
+    recipe = load_preset("fast").replace(sound__table=table_for(rain=""))
+    with pytest.raises(ModelError, match="weights fetch paper-cpu"):
+        edit_file(video, patter, out, recipe=recipe)
+
+
+def test_a_terminal_is_asked_for_clip(run, video, patter, moss, out, monkeypatch):
+    asked = []
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("builtins.input", lambda question: asked.append(question) or "n")
+    code, printed, _ = run("edit", video, "-s", patter, *moss, "-o", out)
+    assert (code, len(asked)) == (2, 1)
+    assert "nothing was fetched" in printed
+
+
+def test_a_named_pack_is_kept(run, video, patter, moss, out):
+    code, printed, _ = run("edit", video, "-s", patter, *moss, "--models", "embedded", "-o", out)
+    assert code == 0
+    assert "no effect draws; --models paper-cpu samples it" in printed
+
+
+def test_talk_between_two_sounds_changes_nothing():
+    """Bubbles stand in for speech."""
+    parts = shower(4.0), bubbles(5.0), shower(4.0, seed=1)
+    sound = Sound(np.concatenate([part.samples for part in parts], 1), parts[0].sample_rate)
+    frames = np.stack([make.texture(48, 64)] * 13)
+    table = table_for(underwater="none")
+    recipe = load_preset("fast").replace(sound__table=table, sound__envelope="off")
+    edited = SoundEditor.from_pretrained()(frames, sound, frame_rate=1, recipe=recipe).frames
+    changed = (edited != frames).any((1, 2, 3))
+    assert changed[[0, 1, 2, 10, 11, 12]].all()
+    assert not changed[6]
+
+
+def test_hear_gives_effects_classes_and_a_phrase(run, patter, moss):
+    heard = json.loads(run("hear", patter, "--json")[1])
+    kept = "fire explosion thunderstorm rain sea river snow_wind underwater none"
+    new = "music fireworks siren shatter birds night applause smoke sparks quake gust impact"
+    assert {*kept.split(), *new.split()} <= heard["mean"].keys()
+    assert len(heard["classes"]["Rain"]) == len(heard["times"])
+    assert heard["phrase"] == SoundEditor.from_pretrained().describe(shower(2.0)) != ""
+    assert 'in words: "wet moss"' in run("hear", patter, *moss)[1]
+    assert_refused(run("hear", patter, "--table", "absent.csv"), "absent.csv")

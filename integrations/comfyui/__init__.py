@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Any
 
 import comfy.model_management
@@ -14,21 +14,23 @@ from PIL import Image
 from soundini import MediaError, Recipe, Sound, SoundEditor, layer, load_preset, masks_of_parts
 from soundini.effects.registry import all_effects
 from soundini.events import FrameDone, MasksReady, StepDone
-from soundini.request.edit import preset_for
+from soundini.request.edit import is_sampled, preset_for
 
 _STRENGTH = (
     "How much of the effect there is: 0.5 is half the flames, 1 as much as the sound asks for."
 )
 _MAX_AMOUNT = 4.0
 """Limit of ``effect.amount``. Graphs of earlier releases may hold a larger strength."""
+_AUDIO = "The sound; loud is strong, silence is nothing. A chosen effect needs none."
 _BY_SOUND = "as heard"
 _EFFECT = "The effect to draw. By default the sound chooses it."
+_MODELS = "Or paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
 """Longest side in pixels of the previews."""
 _EMBEDDED_BYTES = 4 * 2**30
-"""GPU memory to free for an edit with the embedded models: ample, not measured. Other packs get all."""
+"""GPU memory to free for sampling with the embedded models: ample, not measured. Other packs get all."""
 _ALL_BYTES = 1e30
 
 
@@ -50,23 +52,22 @@ class EditBySound:
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:  # noqa: N802
-        """Declare the inputs."""
         fps = {"default": 24.0, "min": 1.0, "max": 240.0, "step": 0.01}
         strength = {"default": 1.0, "min": 0.0, "max": 10.0, "step": 0.05}
         return {
             "required": {
                 "images": ("IMAGE", {"tooltip": "The frames of a video."}),
-                "audio": ("AUDIO", {"tooltip": "The sound; loud is strong, silence is nothing."}),
                 "fps": ("FLOAT", {**fps, "tooltip": "Frames a second."}),
                 "strength": ("FLOAT", {**strength, "tooltip": _STRENGTH}),
                 "seed": ("INT", {"default": 0, "min": 0, "max": 2**53 - 1}),
                 "preset": (["fast", "quality"],),
             },
             "optional": {
+                "audio": ("AUDIO", {"tooltip": _AUDIO}),
                 "mask": ("MASK", {"tooltip": "White is edited; one for all frames, or one each."}),
                 "region": ("STRING", {"default": "", "tooltip": f"Instead of a mask: {PARTS}."}),
                 "heard_as": ("STRING", {"default": "", "tooltip": "What the sound is: rain."}),
-                "models": ("STRING", {"default": "embedded", "tooltip": "Or paper-cpu, or a folder."}),
+                "models": ("STRING", {"default": "embedded", "tooltip": _MODELS}),
                 "keep_loaded": ("BOOLEAN", {"default": True, "tooltip": _KEEP_LOADED}),
                 "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
                 "effect": ([_BY_SOUND, *all_effects()], {"tooltip": _EFFECT}),
@@ -76,11 +77,11 @@ class EditBySound:
     def edit(
         self,
         images: torch.Tensor,
-        audio: dict[str, Any],
         fps: float,
         strength: float,
         seed: int,
         preset: str,
+        audio: dict[str, Any] | None = None,
         mask: torch.Tensor | None = None,
         region: str = "",
         heard_as: str = "",
@@ -90,21 +91,22 @@ class EditBySound:
         effect: str = _BY_SOUND,
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
-        with _gradients(), _memory(models, keep_loaded):
+        recipe = _recipe(models, preset, strength, text)
+        chosen = None if effect == _BY_SOUND else effect
+        with _gradients(), _editor(models, recipe, keep_loaded) as editor:
             source = _frames(images)
             edited = images[..., :3].cpu().float().clone()
             colours, alpha = torch.zeros_like(edited), torch.zeros(edited.shape[:3])
-            editor = _editor(models)
             events = editor.stream(
                 source,
-                _sound(audio),
+                None if chosen and audio is None else _sound(audio),
                 mask=None if mask is None else _fitted(mask, source.shape[1:3]),
                 region=region.strip() or None,
                 frame_rate=fps,
-                recipe=_recipe(models, preset, strength, text),
+                recipe=recipe,
                 seed=seed,
                 heard_as=heard_as.strip() or None,
-                effect=None if effect == _BY_SOUND else effect,
+                effect=chosen,
             )
             bar, steps, step, done = comfy.utils.ProgressBar(len(source)), 0, 0, 0
             with closing(events):
@@ -141,14 +143,12 @@ class HearSound:
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:  # noqa: N802
-        """Declare the inputs."""
         fps = {"default": 24.0, "min": 1.0, "max": 240.0, "step": 0.01}
         return {"required": {"audio": ("AUDIO",), "fps": ("FLOAT", fps)}}
 
     def hear(self, audio: dict[str, Any], fps: float) -> tuple[str, list[float]]:
         """Return the kinds of sound with their shares, and the strength at each frame."""
-        with _gradients():
-            shares, strength = _editor("embedded").hear(_sound(audio), frame_rate=fps)
+        shares, strength = _drawing_editor().hear(_sound(audio), frame_rate=fps)
         likely = {name: share for name, share in shares.items() if share >= 0.05}
         return ",".join(f"{name}={share:.2f}" for name, share in likely.items()), strength.tolist()
 
@@ -163,23 +163,27 @@ class RegionByName:
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:  # noqa: N802
-        """Declare the inputs."""
         region = {"default": "sky", "tooltip": f"One or several, joined by commas: {PARTS}."}
         return {"required": {"images": ("IMAGE",), "region": ("STRING", region)}}
 
     def find(self, images: torch.Tensor, region: str) -> tuple[torch.Tensor]:
         """Return a mask for each frame."""
         bar, masks = comfy.utils.ProgressBar(len(images)), []
-        with _gradients():
-            for mask in masks_of_parts(region, _frames(images)):
-                comfy.model_management.throw_exception_if_processing_interrupted()
-                masks.append(torch.from_numpy(mask))
-                bar.update(1)
+        for mask in masks_of_parts(region, _frames(images)):
+            comfy.model_management.throw_exception_if_processing_interrupted()
+            masks.append(torch.from_numpy(mask))
+            bar.update(1)
         return (torch.stack(masks),)
 
 
+@cache
+def _drawing_editor() -> SoundEditor:
+    """Load what hears and draws, which is small and stays on the CPU."""
+    return SoundEditor.from_pretrained("embedded", device="cpu")
+
+
 @lru_cache(maxsize=1)
-def _editor(models: str) -> SoundEditor:
+def _sampling_editor(models: str) -> SoundEditor:
     """Load the models onto ComfyUI's device. They stay loaded for the next run."""
     device = comfy.model_management.get_torch_device()
     return SoundEditor.from_pretrained(
@@ -188,15 +192,18 @@ def _editor(models: str) -> SoundEditor:
 
 
 @contextmanager
-def _memory(models: str, keep_loaded: bool) -> Iterator[None]:
-    """Let ComfyUI unload models of its own before an edit, and free what the edit used."""
+def _editor(models: str, recipe: Recipe, keep_loaded: bool) -> Iterator[SoundEditor]:
+    """Provide an editor. If it samples, let ComfyUI unload models of its own first, and free what the edit used."""
+    if not is_sampled(recipe, models):
+        yield _drawing_editor()
+        return
     needed = _EMBEDDED_BYTES if models == "embedded" else _ALL_BYTES
     comfy.model_management.free_memory(needed, comfy.model_management.get_torch_device())
     try:
-        yield
+        yield _sampling_editor(models)
     finally:
         if not keep_loaded:
-            _editor.cache_clear()
+            _sampling_editor.cache_clear()
         comfy.model_management.soft_empty_cache()
 
 
@@ -227,7 +234,7 @@ def _fitted(mask: torch.Tensor, size: tuple[int, ...]) -> np.ndarray:
 
 def _sound(audio: dict[str, Any] | None) -> Sound:
     if audio is None:
-        raise MediaError("there is no sound: the video has none; connect Load Audio instead")
+        raise MediaError("there is no sound: connect Load Audio, or choose an effect")
     samples = audio["waveform"][0].cpu().float()
     if len(samples) > 2:  # surround
         samples = samples.mean(0, keepdim=True)

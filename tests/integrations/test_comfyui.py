@@ -11,7 +11,8 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini import SoundEditor
+from soundini import MediaError, SoundEditor
+from soundini.effects.registry import all_effects
 
 NODES = Path(__file__).parents[2] / "integrations" / "comfyui" / "__init__.py"
 
@@ -54,11 +55,16 @@ def comfy(monkeypatch):
 
 
 @pytest.fixture
-def nodes(comfy, debug, monkeypatch):
-    """The node classes by name, with the tiny random models."""
+def module(comfy):
     spec = importlib.util.spec_from_file_location("soundini_nodes", NODES)
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
+    return module
+
+
+@pytest.fixture
+def nodes(module, comfy, debug, monkeypatch):
+    """The node classes by name, with the tiny random models."""
     loaded = []
 
     def load(name, device):
@@ -84,16 +90,19 @@ def do(node, *inputs, **optional):
     names = [*declared["required"], *declared.get("optional", ())]
     assert optional.keys() <= set(names)
     with torch.inference_mode():
-        return getattr(node(), node.FUNCTION)(*inputs, **optional)
+        named = dict(zip(declared["required"], inputs, strict=True))
+        return getattr(node(), node.FUNCTION)(**named, **optional)
+
+
+def edit(nodes, images, audio, strength=1.0, preset="fast", **optional):
+    return do(nodes["SoundiniEdit"], images, 8.0, strength, 3, preset, audio=audio, **optional)
 
 
 def test_edit_gives_frames_and_a_layer_that_makes_them(nodes, comfy, inputs):
     images, audio = inputs
     mask = torch.zeros(1, 24, 32)
     mask[:, 4:20, 8:24] = 1
-    edited, alpha, colours = do(
-        nodes["SoundiniEdit"], images, audio, 8.0, 1.0, 3, "fast", mask=mask
-    )
+    edited, alpha, colours = edit(nodes, images, audio, mask=mask)
     assert edited.shape == images.shape == colours.shape
     assert not torch.equal(edited, images.clamp(0, 1))
     assert torch.equal(edited[:, :4], images[:, :4].clamp(0, 1))
@@ -107,25 +116,52 @@ def test_strength_is_how_much_of_the_effect_there_is(nodes, inputs):
     images, audio = inputs
     changes = []
     for strength in (0.0, 0.5, 1.0, 10.0):
-        edited, *_ = do(nodes["SoundiniEdit"], images, audio, 8.0, strength, 3, "fast")
+        edited, *_ = edit(nodes, images, audio, strength)
         changes.append((edited - images.clamp(0, 1)).abs().mean().item())
     assert changes[0] == 0
     assert changes == sorted(changes)
     assert changes[1] < 0.8 * changes[2]
 
 
+def test_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
+    monkeypatch.delattr("soundini.packs.loading.load_pack")
+    declared = module.EditBySound.INPUT_TYPES()
+    defaults = {
+        name: kind[0] if isinstance(kind, list) else options[0]["default"]
+        for name, (kind, *options) in (declared["required"] | declared["optional"]).items()
+        if name not in ("images", "audio", "mask")
+    }
+    module.EditBySound().edit(images=inputs[0], audio=inputs[1], **defaults)
+    assert comfy.bars == [done / 8 for done in range(1, 9)]
+    assert comfy.freed == [], "ComfyUI keeps its own models"
+
+
+def test_a_chosen_effect_is_drawn_with_or_without_a_sound(module, inputs):
+    nodes = module.NODE_CLASS_MAPPINGS
+    images, audio = inputs
+    choices, _ = module.EditBySound.INPUT_TYPES()["optional"]["effect"]
+    assert choices[1:] == [*all_effects()]
+    chosen, *_ = edit(nodes, images, audio, effect="underwater")
+    said, *_ = edit(nodes, images, audio, heard_as="underwater")
+    assert torch.equal(chosen, said)
+    _, alpha, _ = edit(nodes, images, None, effect="underwater")
+    assert alpha.mean() > 0.1
+    with pytest.raises(MediaError, match="or choose an effect"):
+        edit(nodes, images, None)
+
+
 def test_cancel_stops_an_edit(nodes, comfy, inputs):
     comfy.cancelled = True
     with pytest.raises(StoppedError):
-        do(nodes["SoundiniEdit"], *inputs, 8.0, 1.0, 3, "fast")
+        edit(nodes, *inputs)
     assert comfy.bars == []
 
 
-def test_an_edit_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
+def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
     comfy.cancelled = True
     for keep_loaded in (True, False, True):
         with pytest.raises(StoppedError):
-            do(nodes["SoundiniEdit"], *inputs, 8.0, 1.0, 3, "fast", keep_loaded=keep_loaded)
+            edit(nodes, *inputs, preset="quality", keep_loaded=keep_loaded)
     assert comfy.freed == [(4 * 2**30, "cpu")] * 3
     assert comfy.emptied == 3
     assert comfy.loaded == [("embedded", "cpu")] * 2, "loaded again once they were let go"

@@ -84,7 +84,6 @@ def test_task_of_a_killed_worker_is_done_by_another(driver, tmp_path):
     assert "\n" not in lost.why
 
 
-@pytest.mark.long
 def test_task_that_kills_its_workers_is_given_up(driver, tmp_path):
     ended = results(run(tmp_path, [(1, 99), (2, 0)]))
     assert ended[1] == 4
@@ -121,7 +120,6 @@ class Picky(Squarer):
         return super().do(task)
 
 
-@pytest.mark.long
 def test_workers_that_cannot_start_do_not_stop_the_others(driver, tmp_path):
     with Pool(Picky, (tmp_path,), 2, SMALL) as pool:
         events = list(pool.run([(1, 0), (2, 0), (3, 0)]))

@@ -1,5 +1,6 @@
 import json
 import os
+import pickle
 import subprocess
 import sys
 import time
@@ -18,6 +19,7 @@ from soundini.batch.run import Begun, LocalBatch, Lost
 from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.errors import ConfigError
+from soundini.events import FrameDone, MasksReady, StepDone
 
 # Ray leaves files of its own open.
 pytestmark = pytest.mark.filterwarnings(
@@ -88,11 +90,10 @@ def contents(folder):
     return {path.name: path.read_bytes() for path in sorted(folder.glob("*.mp4"))}
 
 
-@pytest.mark.long
 def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
     made = batch(folder, output="out", **SLOW)
     expected = alone(made, folder / "out")
-    finished_windows = f"out/{JOBS}/**/windows/*.safetensors"
+    finished_windows = f"out/{JOBS}/**/windows/0*.safetensors"
     killed = []
 
     def kill(events):
@@ -118,7 +119,6 @@ def test_a_node_killed_in_mid_run_changes_no_byte(driver, folder):
     assert states(do(made)) == ["skipped"] * 3
 
 
-@pytest.mark.long
 def test_files_at_an_address_are_fetched_and_sent(driver, folder):
     there = folder / "bucket"
     there.mkdir()
@@ -158,7 +158,6 @@ def test_another_version_is_no_worker(tmp_path):
         Worker(tmp_path, "", None, 1, "0.0.0").ready()
 
 
-@pytest.mark.long
 def test_command_edits_with_real_weights_on_a_cluster(cluster, folder):
     (folder / "clip2.mp4").unlink()
     quick = ["sampling.steps=2", "window.frames=4", "window.overlap=1"]
@@ -177,3 +176,26 @@ def test_a_worker_without_a_gpu_sees_none(tmp_path, monkeypatch, uses_gpu, visib
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")  # as Ray leaves it
     Worker(tmp_path, "", None, 1, __version__, uses_gpu).ready()
     assert os.environ["CUDA_VISIBLE_DEVICES"] == visible
+
+
+@pytest.mark.parametrize(
+    ("keys", "kind"),
+    [({"effect": "rain"}, FrameDone), ({**SLOW, "set": ["sampling.steps=2"]}, StepDone)],
+    ids=["drawn", "sampled"],
+)
+def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch, keys, kind):
+    worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
+    note, reports = worker._note, []
+
+    def note_and_ask(event):
+        note(event)
+        if isinstance(event, FrameDone):  # later than the plan and the first step
+            reports.append(worker.progress())
+
+    monkeypatch.setattr(worker, "_note", note_and_ask)
+    assert worker.do(("edit", batch(folder, **keys).rows[0].edit)).state == "done"
+    plan, *rest = filter(None, reports)
+    assert isinstance(plan, MasksReady)
+    assert {type(report) for report in rest} == {kind}
+    assert all(len(pickle.dumps(report)) < 1000 for report in rest)
+    assert worker.progress() is None

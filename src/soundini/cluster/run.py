@@ -23,7 +23,7 @@ from soundini.cluster.connection import WorkerNeeds
 from soundini.cluster.pool import Pool
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, Message, Option
-from soundini.events import EditEvent, FitStepDone, StepDone
+from soundini.events import EditEvent, FitStepDone, FrameDone, MasksReady, StepDone
 from soundini.generators import finish
 from soundini.jobs.job import delete_job, jobs_folder
 from soundini.request.edit import EditRequest
@@ -118,6 +118,8 @@ class Worker:
         self._version = version
         self._models = ModelCache()
         self._uses_gpu = uses_gpu
+        self._plan: MasksReady | None = None
+        self._only_draws = False
         self._last_step: EditEvent | None = None
 
     def ready(self) -> None:
@@ -134,7 +136,10 @@ class Worker:
             os.environ["CUDA_VISIBLE_DEVICES"] = ""
 
     def progress(self) -> EditEvent | None:
-        """Return the last new event of the edit, or None."""
+        """Return the plan of the edit once, and then its last new step or frame, without the picture."""
+        if (plan := self._plan) is not None:
+            self._plan = None
+            return plan
         step = self._last_step
         self._last_step = None
         return step
@@ -163,13 +168,18 @@ class Worker:
         jobs.mkdir(parents=True, exist_ok=True)
         work = attempt(request, place, self._models, jobs, LOCK_TIMEOUT)
         outcome = finish(work, self._note)
-        self._last_step = None
+        self._plan = self._last_step = None
         if outcome.state == "done" and self._jobs is not None:
             delete_job(job_of(request.output, jobs))
         return outcome
 
     def _note(self, event: EditEvent) -> None:
-        if isinstance(event, StepDone):
+        if isinstance(event, MasksReady):
+            self._plan = event
+            self._only_draws = not event.steps
+        elif isinstance(event, FrameDone) and self._only_draws:
+            self._last_step = replace(event, rgb=event.rgb[:0])
+        elif isinstance(event, StepDone):
             self._last_step = replace(event, preview=event.preview[:0])
         elif isinstance(event, FitStepDone):
             self._last_step = event

@@ -6,13 +6,15 @@ from contextlib import closing
 import numpy as np
 import pytest
 
+import effect_plugin
 import media_factory as make
 from soundini.batch.file import Outcome
 from soundini.batch.place import Place
 from soundini.batch.run import Begun, LocalBatch, Manifest, job_of
-from soundini.editing.files import ModelCache, prepare_edit, run_edit
+from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError
-from soundini.events import StepDone
+from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, jobs_folder, read_record
 
 VIDEOS = {"video": "clips/*.mp4"}
@@ -244,7 +246,7 @@ def test_models_are_loaded_once(batch, monkeypatch, debug):
         loaded.append(name)
         return debug
 
-    monkeypatch.setattr("soundini.editing.files.load_pack", load)
+    monkeypatch.setattr("soundini.packs.loading.load_pack", load)
     made = batch(**VIDEOS, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
     doer = LocalBatch(made, ModelCache())
     events = list(doer.run(list(doer.check())))
@@ -274,3 +276,28 @@ def test_a_row_may_have_a_layer_and_is_done_once(batch, do):
     layer = [path.name for path in sorted(output.with_suffix("").iterdir())]
     assert layer == ["000005.png", "000006.png"]
     assert states(do(batch(**rows))) == ["skipped"]
+
+
+DRAWN = {**VIDEO, "models": "embedded", "set": [], "sound": []}
+
+
+def test_row_with_an_effect_needs_no_sound(batch, manifest):
+    made = batch(**DRAWN, effect="rain")
+    doer = LocalBatch(made)
+    events = list(doer.run(list(doer.check())))
+    assert states(events) == ["done"]
+    assert not steps(events)
+    assert sum(isinstance(event, FrameDone) for _, event in events) == 7
+    (line,) = manifest()
+    assert (line["output"], line["sound"], line["warp_ratio"]) == ("beach-rain.mp4", "", None)
+    assert states(doer.run(list(doer.check()))) == ["skipped"]
+
+
+def test_recipe_names_the_plugin_that_a_row_lacks(batch, folder):
+    with effect_plugin.installed():
+        doer = LocalBatch(batch(**DRAWN, effect="dusk"))
+        assert states(doer.run(list(doer.check()))) == ["done"]
+    record = json.loads((folder / "beach-dusk.recipe.json").read_text())
+    assert record["plugins"] == effect_plugin.RECORDED
+    (row,) = batch(**DRAWN, recipe="beach-dusk.recipe.json", name="again").rows
+    assert str(row.problem) == effect_plugin.MISSING

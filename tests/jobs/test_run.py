@@ -87,7 +87,8 @@ def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_pa
 def test_states_are_seldom_and_windows_are_kept_at_once(request_for, plain, tmp_path):
     folder = stopped(tmp_path / "job", request_for(), 6, between=1000)
     assert not (folder / STATE).exists()
-    assert [p.name for p in (folder / WINDOWS).iterdir()] == ["00000.safetensors"]
+    kept = sorted(path.name for path in (folder / WINDOWS).iterdir())
+    assert kept == ["00000.safetensors", "cues-0.safetensors"]
     assert steps_of(resumed(folder))[0] == (1, 5)
     assert request_for().output.read_bytes() == plain
 

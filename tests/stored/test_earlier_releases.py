@@ -10,10 +10,13 @@ from pathlib import Path
 import pytest
 
 from soundini.batch.file import Outcome, read_batch
-from soundini.batch.run import LocalBatch
+from soundini.batch.run import LocalBatch, job_of
 from soundini.config.recipe import GuidanceConfig, Recipe
 from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
+from soundini.events import StepDone
+from soundini.jobs.job import jobs_folder
+from soundini.jobs.sealed import read_sealed
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits
@@ -74,6 +77,31 @@ def test_batch_goes_on(stored, home):
     assert record["format"] == FORMAT
     used, began = (GuidanceConfig(**r["recipe"]["guidance"]) for r in (record["request"], asked))
     assert used == began
+
+
+def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, monkeypatch):
+    """Release 0.4.0 began it, and stored the layouts of its frames but no cue sheet."""
+    shutil.copytree(DATA / "places/batch", tmp_path / "batch")
+    shutil.copy(DATA / "inputs/swell.wav", tmp_path / "batch")
+    output = tmp_path / "batch/edited/burning.mp4"
+    job = shutil.copytree(DATA / "places/job", job_of(output, jobs_folder()))
+    record = job / "job.json"
+    record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
+    _, places = read_sealed(job / "windows/places-0.safetensors")
+    monkeypatch.delattr("soundini.cues.layouts._layouts_of")  # nothing is chosen again
+    batch = LocalBatch(read_batch(tmp_path / "batch/jobs.yaml"))
+    frames = []
+    for _, event in batch.run(list(batch.check())):
+        if isinstance(event, StepDone):
+            frames = read_sealed(job / "windows/cues-0.safetensors")[1]["frames"]
+    assert event.state == "done", event.error
+    assert len(frames) == 3
+    for now, before in zip(frames, places["frames"], strict=True):
+        assert now["horizon"] == before["horizon"]
+        rows = [site["row"] for site in now["sites"]["fire"]["ground"]]
+        assert rows == [site["row"] for site in before["hearths"]] != []
+    written = json.loads(output.with_suffix(".recipe.json").read_text())
+    assert written["request"]["recipe"]["method"] == "soundini"
 
 
 def test_server_goes_on(stored):

@@ -10,11 +10,11 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.adm import AdmConfig
 from soundini.diffusion.sampling import SamplingStep
-from soundini.sampling.window import WindowInputs, sample_window
 from soundini.files import HOME_VARIABLE
 from soundini.flow.raft import RAFTFlow, empty_raft
 from soundini.joint.paper import ClipConfig
 from soundini.packs.pack import ModelPack
+from soundini.sampling.window import WindowInputs, sample_window
 from soundini.weights import importing
 from soundini.weights.files import layout_of, random_tensors
 from soundini.weights.formats import (

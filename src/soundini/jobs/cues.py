@@ -20,7 +20,8 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
         arrays, facts = read_sealed(path) or ({}, {})
         fields = {name: arrays[name] for name in _ARRAYS}
         layouts = unpack_layouts(arrays, facts) if facts["has_layouts"] else ()
-        if all(len(fields[name]) == len(cues) for name in BY_FRAME):
+        lengths = {len(layouts) or len(cues), *(len(fields[name]) for name in BY_FRAME)}
+        if lengths == {len(cues)}:
             return Cues(names=tuple(facts["names"]), layouts=layouts, **fields)
     with suppress(FileNotFoundError, LookupError, TypeError, ValueError):
         # Releases 0.3.2 to 0.4.0 stored only the layouts.

@@ -91,7 +91,6 @@ class JobRecord(BaseModel):
         return value
 
     def write(self, folder: Path) -> None:
-        """Write the record to a job's folder."""
         write_durably(folder / RECORD, (self.model_dump_json(indent=1) + "\n").encode())
 
     def is_of(self, request: EditRequest, pack: Pack) -> bool:
@@ -451,7 +450,6 @@ def _drop_partials(folder: Path) -> None:
 
 
 def is_running(folder: Path) -> bool:
-    """Return whether a process is working on a job."""
     try:
         _locked(folder).release()
     except ConfigError:
@@ -535,7 +533,6 @@ class JobStatus:
 
     @classmethod
     def of(cls, folder: Path) -> JobStatus:
-        """Describe one job."""
         size = sum(path.lstat().st_size for path in folder.rglob("*") if path.is_file())
         try:
             record = read_record(folder)

@@ -144,7 +144,6 @@ class JobLog:
             self._rows.close()
 
     def report(self, event: str, **facts: object) -> None:
-        """Append a line to the log."""
         line = {"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event}
         try:
             with open_to_append(self._log) as file:

@@ -1,0 +1,34 @@
+"""An effect from another package, which a test can install and uninstall."""
+
+from contextlib import contextmanager
+from importlib.metadata import EntryPoint
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from soundini.effects import registry
+from soundini.kit import effect
+
+MISSING = "the effect dusk comes from the package evening 1.2, which is not installed; install it"
+RECORDED = {"dusk": {"package": "evening", "version": "1.2"}}
+
+
+@effect("dusk")
+def dusk(scene, canvas):
+    canvas.grade(gain=(0.5, 0.5, 0.7))
+
+
+@contextmanager
+def installed():
+    entry = EntryPoint("dusk", f"{__name__}:dusk", registry.ENTRY_POINTS)
+    vars(entry)["dist"] = SimpleNamespace(name="evening", version="1.2")
+    try:
+        with patch.object(registry, "entry_points", return_value=[entry]):
+            _forget_effects()
+            yield
+    finally:
+        _forget_effects()
+
+
+def _forget_effects():
+    registry._plugins.cache_clear()
+    registry.all_effects.cache_clear()

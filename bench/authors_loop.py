@@ -32,12 +32,12 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.diffusion.denoiser import Prediction
 from soundini.diffusion.sampling import sample
-from soundini.sampling.window import WindowInputs, guidance_terms, sample_window, sampling_plan
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.guidance.compose import GuidedDenoiser
 from soundini.packs.loading import load_pack
 from soundini.packs.pack import ModelPack
+from soundini.sampling.window import WindowInputs, guidance_terms, sample_window, sampling_plan
 
 PACK = "paper-256"
 AUTHORS = "the snapshot's loop"

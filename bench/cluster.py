@@ -23,10 +23,10 @@ from cluster_simulation import Assumptions, Growth, Measured, simulate
 from measuring import Notes, machine, write_clip, write_section
 
 from soundini.batch.file import Batch, Outcome, read_batch
-from soundini.batch.run import Begun, Lost
 from soundini.cluster.connection import QUIET, WorkerNeeds
 from soundini.cluster.pool import poll_interval
 from soundini.cluster.run import ClusterBatch
+from soundini.events import StepDone
 
 FIGURES = Path("build/bench-cluster.jsonl")
 FRAMES = 14
@@ -54,6 +54,7 @@ def make_batch(folder: Path, rows: int) -> Batch:
         "video": "clip*.mp4",
         "sound": "self",
         "mask": {"box": "149,56,128,128"},
+        "set": ["method=soundini"],
         "output": "out",
     }
     (folder / "jobs.yaml").write_text(yaml.safe_dump(content))
@@ -79,7 +80,7 @@ def measure(batch: Batch, workers: int) -> dict[str, Any]:
                 if isinstance(event, Outcome):
                     assert event.seconds is not None, event.error
                     seconds.append(event.seconds)
-                elif not isinstance(event, Begun | Lost):
+                elif isinstance(event, StepDone):
                     steps.append(event)
         spent = time.perf_counter() - start
         cpu = time.process_time() - cpu

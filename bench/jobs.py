@@ -2,7 +2,7 @@
 
     python bench/jobs.py [--frames 24] [--output docs/bench.md]
 
-The edit is that of bench/edit.py: preset `fast`, embedded models, a region of 128x128 pixels. Every call that touches the disk
+The edit samples: preset `fast` with `method=soundini`, embedded models, a region of 128x128 pixels. Every call that touches the disk
 is timed in the same process, so the share does not depend on other work on the machine.
 """
 
@@ -29,6 +29,7 @@ BOX = "149,56,128,128"
 CALLS = {
     "begin (hash inputs and weights, first record)": (Job, "create"),
     "finished windows, and states of the running one": (WindowFiles, "save"),
+    "cue sheet": (Job, "_with_stored_cues"),
     "log": (JobLog, "report"),
     "losses": (JobLog, "add"),
     "end (last record, delete the windows)": (Job, "drop_work"),
@@ -63,7 +64,7 @@ def measure(frames: int) -> str:
             sound="self",
             output=folder / "out.mp4",
             mask=MaskRequest(box=BOX),
-            recipe=load_preset("fast"),
+            recipe=load_preset("fast").replace(method="soundini"),
         )
         began = time.perf_counter()
         largest = 0
@@ -77,7 +78,7 @@ def measure(frames: int) -> str:
     total = sum(spent.values())
     return f"""## A job
 
-By `python bench/jobs.py`: {frames} frames of 426x240, a region of 128x128 pixels, at most one state every
+By `python bench/jobs.py`: {frames} sampled frames of 426x240, a region of 128x128 pixels, at most one state every
 {SECONDS_BETWEEN_STATES:g} seconds. {machine()}.
 
 | what the job adds to the edit | seconds |

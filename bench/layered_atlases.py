@@ -19,13 +19,13 @@ from measuring import clock, machine, write_section
 from soundini.baselines.layered_atlases import ClipPoints, fit_layers, lay_out, reconstruct
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.sampling.plan import plan_windows
 from soundini.flow.pairs import estimate_pairs
 from soundini.geometry import mask_to_model, to_model
 from soundini.lab.suite import EvaluationClip, load_suite, read_clip
 from soundini.masks.shapes import bounds, feather
 from soundini.packs.loading import load_pack
 from soundini.packs.pack import ModelPack
+from soundini.sampling.plan import by_stride, plan_windows
 
 
 @dataclass(frozen=True)
@@ -53,9 +53,8 @@ def fit_clip(clip: EvaluationClip, folder: Path, pack: ModelPack, recipe: Recipe
     radius = recipe.region.feather * min(covered.width, covered.height)
     masks = np.stack([feather(mask, radius) for mask in hard])
     regions = [bounds(mask) for mask in masks]
-    window = plan_windows(
-        regions, frames.shape[1:3], recipe.region, recipe.window, pack.denoiser.stride
-    )[0]
+    spans = by_stride(len(frames), recipe.window)
+    window = plan_windows(spans, regions, frames.shape[1:3], recipe.region, pack.denoiser.stride)[0]
     assert window.box is not None
     source = to_model(frames, window.box, window.size)
     mask = (3 * mask_to_model(masks, window.box, window.size)).clamp(max=1)  # like the editor

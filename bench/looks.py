@@ -132,10 +132,10 @@ def readme(looks: Looks) -> None:
 def methods(looks: Looks) -> None:
     """Compare the two stages with the paper's method from noise."""
     tiles: list[Tile] = []
-    captions = ["source", "--method drawn", "default", "--preset noise"]
+    captions = ["source", "default", "--method soundini", "--preset noise"]
     for effect in ("fire", "rain"):
-        drawn = looks.edit(STREET, effect, 9, STEADY, "method=drawn")
-        both = looks.edit(STREET, effect, 9, STEADY)
+        drawn = looks.edit(STREET, effect, 9, STEADY)
+        both = looks.edit(STREET, effect, 9, STEADY, "method=soundini")
         noise = looks.edit(STREET, effect, 9, STEADY, *FROM_NOISE)
         pictures = [drawn[0][-1], drawn[1][-1], both[1][-1], noise[1][-1]]
         tiles += zip(captions, pictures, strict=True)
@@ -150,7 +150,7 @@ def every_sound(looks: Looks) -> None:
     for clip in CLIPS:
         # An explosion begins with a flash, and looks best a third of a second later.
         counts = {name: 9 if name == "explosion" else 1 for name in LABELS}
-        edits = [looks.edit(clip, n, c, STEADY, "method=drawn") for n, c in counts.items()]
+        edits = [looks.edit(clip, n, c, STEADY) for n, c in counts.items()]
         pictures = [edits[0][0][0], *(after[-1] for _, after in edits)]
         tiles += zip(captions, pictures, strict=True)
         captions = [""] * len(captions)
@@ -162,7 +162,7 @@ def amount(looks: Looks) -> None:
     tiles: list[Tile] = []
     for effect in ("fire", "snow_wind"):
         for level in (0.25, 0.5, 1):
-            after = looks.edit(STREET, effect, 9, STEADY, "method=drawn", f"effect.amount={level}")
+            after = looks.edit(STREET, effect, 9, STEADY, f"effect.amount={level}")
             tiles.append((f"{effect}, --amount {level}", after[1][-1]))
     looks.save("amount", tiles, (360, 202), 3)
 
@@ -171,7 +171,7 @@ def region(looks: Looks) -> None:
     """Show the same sound in several places."""
     tiles: list[Tile] = []
     for name in (None, "plants", "building"):
-        after = looks.edit(STREET, "fire", 9, STEADY, "method=drawn", region=name)
+        after = looks.edit(STREET, "fire", 9, STEADY, region=name)
         tiles.append((f"--region {name}" if name else "no region", after[1][-1]))
     looks.save("region", tiles, (360, 202), 3)
 
@@ -180,7 +180,7 @@ def seed(looks: Looks) -> None:
     """Show the same sound with other seeds."""
     tiles: list[Tile] = []
     for number in range(3):
-        after = looks.edit(STREET, "fire", 9, STEADY, "method=drawn", f"seed={number}")
+        after = looks.edit(STREET, "fire", 9, STEADY, f"seed={number}")
         tiles.append((f"--seed {number}", after[1][-1]))
     looks.save("seed", tiles, (360, 202), 3)
 
@@ -189,7 +189,7 @@ def weather(looks: Looks) -> None:
     """Show what fills the whole scene."""
     tiles: list[Tile] = []
     for effect in ("rain", "snow_wind", "underwater"):
-        after = looks.edit(STREET, effect, 9, STEADY, "method=drawn")
+        after = looks.edit(STREET, effect, 9, STEADY)
         tiles.append((effect, after[1][-1]))
     looks.save("weather", tiles, (360, 202), 3)
 
@@ -198,7 +198,7 @@ def lightning(looks: Looks) -> None:
     """Show the frames around the loudest moment of a storm."""
     at = 15
     moment = f"sound.loudest_at={at}"
-    _, after = looks.edit("palmtrees.mp4", "thunderstorm", 30, moment, "method=drawn")
+    _, after = looks.edit("palmtrees.mp4", "thunderstorm", 30, moment)
     tiles = [(f"frame {i}", after[i]) for i in (at - 3, at, at + 1, at + 3, at + 9)]
     looks.save("lightning", tiles, (216, 190), len(tiles))
 
@@ -215,7 +215,7 @@ def presets(looks: Looks) -> None:
 
 def layer(looks: Looks) -> None:
     """Lay the transparent effect over black, white and the source."""
-    before, after = looks.edit(STREET, "fire", 9, STEADY, "method=drawn")
+    before, after = looks.edit(STREET, "fire", 9, STEADY)
     effect = soundini.layer(before[-1], after[-1])
     alpha = effect[..., 3:].astype(np.float32) / 255
     grounds = {"over black": 0 * before[-1], "over white": 0 * before[-1] + 255}

@@ -20,10 +20,11 @@ from speed import SOUNDS
 
 from soundini import SoundEditor
 from soundini.config.presets import override
-from soundini.kinds import KINDS
+from soundini.effects.registry import builtin_effects
 from soundini.lab.judge import Judge
 from soundini.request.edit import preset_for
 
+KINDS = tuple(builtin_effects())
 FRAMES = 12
 JUDGED_SECOND = 1 / 3
 TILE_SIZE = (320, 200)

@@ -27,11 +27,11 @@ from torch import Tensor
 from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils.flop_counter import flop_registry
 
-from soundini.sampling.window import RecomputedFlow
 from soundini.flow.raft import RAFTFlow
 from soundini.guidance.compose import GuidedDenoiser, WeightedTerm
 from soundini.guidance.terms import RangeGuidance
 from soundini.packs.loading import load_denoiser
+from soundini.sampling.window import RecomputedFlow
 from soundini.weights.importing import UNETS as ALL_UNETS
 from soundini.weights.importing import ready_weights
 

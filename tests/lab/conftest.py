@@ -31,3 +31,7 @@ def sounds(data):
         rows.append(f"{name},{label}")
     (data / "sounds.csv").write_text("\n".join(["path,label", *rows]) + "\n")
     return data
+
+
+def pytest_itemcollected(item):
+    item.add_marker("long")

@@ -113,7 +113,6 @@ def test_reading_ahead_changes_nothing(clips, tmp_path):
     assert run(clips, tmp_path / "a", 2) == run(clips, tmp_path / "b", 2, loaders=1)
 
 
-@pytest.mark.long
 def test_two_processes_train_as_one(clips, tmp_path):
     """The same global batch gives the same losses and weights, however many share it."""
     alone = run(clips, tmp_path / "alone", 3)
@@ -221,7 +220,6 @@ def home(tmp_path_factory):
     return paper_factory.import_tiny(published, folder / "home")
 
 
-@pytest.mark.long
 def test_the_command_trains_what_an_edit_listens_with(home, tmp_path, monkeypatch, capsys):
     """From clips to a checkpoint, through its import, to an edit; on the way the run is left and goes on."""
     monkeypatch.setenv(HOME_VARIABLE, str(home))

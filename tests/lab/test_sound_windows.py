@@ -16,7 +16,6 @@ from soundini.lab.sound_encoder import (
 MASKS = {"masks": 2, "max_frequency": 0.15, "max_time": 0.3}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seconds", [3, 12])
 def test_a_window_is_librosas(seconds):
     noise = np.random.default_rng(0).normal(0, 0.1, seconds * 44_100).astype(np.float32)

@@ -10,7 +10,7 @@ import media_factory as make
 from edit_requests import request
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.editing.files import ModelCache
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MediaError
 from soundini.lab import peak_memory
 from soundini.lab.suite import (

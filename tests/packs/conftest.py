@@ -6,10 +6,10 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.sampling.window import WindowInputs
 from soundini.flow.dis import DISFlow
 from soundini.flow.pairs import estimate_pairs
 from soundini.packs import loading
+from soundini.sampling.window import WindowInputs
 
 SIZE = paper_factory.UNET.sample_size
 

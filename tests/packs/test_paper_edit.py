@@ -6,10 +6,10 @@ import pytest
 import torch
 
 from paper_factory import last_step, paper_recipe
-from soundini.sampling.window import set_up_models
 from soundini.errors import ConfigError
 from soundini.flow.dis import DISFlow
 from soundini.packs import loading
+from soundini.sampling.window import set_up_models
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 

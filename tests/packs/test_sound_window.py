@@ -6,8 +6,13 @@ import pytest
 import torch
 
 from paper_factory import paper_recipe
-from soundini.sampling.window import guidance_terms
+from soundini.config.recipe import SoundConfig
+from soundini.media.sound import Sound
 from soundini.packs.loading import load_pack
+from soundini.sampling.targets import embed_track
+from soundini.sampling.window import guidance_terms
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import listen
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 
@@ -29,17 +34,14 @@ def test_a_shorter_window_follows_the_sound_more_closely(packs, name):
 
 
 def test_the_recipe_sets_the_window(packs):
-    from soundini.config.recipe import SoundConfig
-    from soundini.media.sound import Sound
-    from soundini.soundtrack.align import align_sound
-
     noise = torch.randn(1, 44_100, generator=torch.Generator().manual_seed(0)) * 0.1
     sound = Sound((noise * torch.linspace(0.1, 1, 44_100)).numpy().clip(-1, 1), 44_100)
-    whole, short = (
-        align_sound(sound, [0.2, 0.8], 1.0, packs["paper-256"].joint, SoundConfig(window=seconds))
-        for seconds in (0, 0.3)
-    )
-    assert short.embeds.diff(dim=0).norm() > whole.embeds.diff(dim=0).norm()
+
+    def change(seconds):
+        aligned = PlacedSound.alone(sound, SoundConfig(window=seconds)).along([0.2, 0.8], (0, 1))
+        return embed_track(listen(aligned, None), packs["paper-256"].joint).diff(dim=0).norm()
+
+    assert change(0.3) > change(0)
 
 
 def test_neighbours_count_for_the_papers_loss_though_they_hear_nearly_the_same(packs, inputs):

@@ -17,9 +17,9 @@ from soundini.baselines.vqgan import (
     load_vqgan,
 )
 from soundini.errors import ModelError
+from soundini.packs.config import embedded_folder
 from soundini.packs.debug import debug_pack
 from soundini.packs.loading import vqgan_folder, vqgan_weights
-from soundini.packs.config import embedded_folder
 from soundini.weights.files import read_checkpoint
 from soundini.weights.formats import recognise, vqgan_format
 from soundini.weights.importing import import_checkpoint

@@ -167,7 +167,6 @@ def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
 
 
 def read_manifest(path: Path) -> list[dict[str, str]]:
-    """Read the rows of a manifest."""
     try:
         with path.open(encoding="utf-8", newline="") as file:
             reader = csv.DictReader(file)

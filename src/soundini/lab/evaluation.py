@@ -67,8 +67,6 @@ _MIN_LEVEL = 0.01
 
 
 class EvaluationSettings(Section):
-    """Settings of an evaluation."""
-
     sounds: tuple[str, ...] = tuple(name for name in CLASSES if name != NO_EFFECT)
     """Classes of the sounds for editing clips."""
     loudness_sounds: tuple[str, ...] = ("fire", "thunderstorm", "rain", "snow_wind", "underwater")
@@ -97,7 +95,6 @@ class EvaluationSettings(Section):
     """No longer used since 0.2.0."""
 
     def recipe(self, *more: str) -> Recipe:
-        """Return the settings of an edit."""
         return override(
             load_preset(self.preset), ["method=soundini", *self.edit, f"seed={self.seed}", *more]
         )
@@ -198,17 +195,14 @@ class Subject:
 
     @cached_property
     def digest(self) -> str:
-        """Short hash of the pack's weights."""
         return pack_digest(self.pack)
 
     @cached_property
     def joint(self) -> EmbeddedJointSpace:
-        """Joint space of the pack."""
         return joint_of(self.pack)
 
     @cached_property
     def editor(self) -> SoundEditor:
-        """Editor with the pack."""
         return SoundEditor(self.pack)
 
     def keep(self, inputs: Mapping[str, Any], pictures: Mapping[str, Any]) -> str:
@@ -284,7 +278,6 @@ def joint_of(pack: ModelPack, option: str = "models") -> EmbeddedJointSpace:
 
 
 def pack_digest(pack: ModelPack) -> str:
-    """Compute a short hash of a pack's weights."""
     return short_hash({"name": pack.name, **pack.weight_hashes()})[:12]
 
 

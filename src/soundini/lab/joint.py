@@ -193,7 +193,6 @@ class Attacks(NamedTuple):
 
     @classmethod
     def joined(cls, parts: Iterable[Attacks]) -> Attacks:
-        """Concatenate several attacks."""
         return cls(*map(torch.cat, zip(*parts, strict=True)))
 
 

@@ -49,8 +49,6 @@ _MAX_JUDGED_FRAMES = 12
 
 @dataclass(frozen=True)
 class EditMeasures:
-    """Figures of an edit and its source."""
-
     sound: str
     """Class of the sound, or two classes for a sound that changes, such as ``fire-to-rain``. Empty if unknown."""
     region: TemporalFigures | None

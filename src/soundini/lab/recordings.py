@@ -103,7 +103,6 @@ class WindowSampler:
         self.by_kind = [[r for r in alone if r.kind == kind] for kind in kinds]
 
     def draw(self, count: int, rng: np.random.Generator) -> WindowBatch:
-        """Draw ``count`` windows."""
         power, kinds, taught = self._windows(count, rng)
         others, other_kinds, _ = self._windows(count, rng)
         uniform = torch.from_numpy(rng.random((3, count))).float()
@@ -140,8 +139,6 @@ class WindowSampler:
 
 
 class WindowBatch(NamedTuple):
-    """A batch of windows of sound."""
-
     windows: Tensor
     """Input of the sound network, ``[B, time, mel]``."""
     targets: Tensor

@@ -147,7 +147,6 @@ class ClipTargetCache:
         self.sha256 = sha256
 
     def key(self, clip: VggSoundClip) -> str:
-        """Compute the key of a clip."""
         sizes = [path.stat().st_size for path in (clip.video, clip.sound)]
         parts = [self.sha256, clip.youtube_id, clip.start, clip.label, clip.sound.name, *sizes]
         return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:32]

@@ -70,8 +70,6 @@ _IMPORTANCE = {NO_EFFECT: 1.6, "snow_wind": 1.2}
 
 
 class Examples(NamedTuple):
-    """Training examples of a head."""
-
     features: Tensor
     """Pooled features, ``[N, F]``. The other fields have the same length."""
     targets: Tensor

@@ -98,7 +98,6 @@ class _Clips(Section):
 
 
 def load_clips(path: Path) -> list[EvaluationClip]:
-    """Read a list of clips from a YAML file."""
     return read_settings(path, _Clips, "clips").clips
 
 
@@ -211,7 +210,6 @@ class Suite(Section):
         return self.variants | {name: added[name] for name in added if name not in self.variants}
 
     def recipe(self, variant: str) -> Recipe:
-        """Load the settings of a variant."""
         return self._recipe(variant, self.compared[variant])
 
     def _recipe(self, variant: str, settings: list[str]) -> Recipe:
@@ -253,7 +251,6 @@ def load_suite(path: Path, folder: Path) -> Suite:
 
 
 def check_shown(shown: Sequence[str], names: Sequence[str]) -> None:
-    """Check that the clips in ``shown`` exist."""
     for name in shown:
         if name not in names:
             raise ConfigError(
@@ -269,7 +266,6 @@ def short_hash(depends_on: Mapping[str, Any]) -> str:
 
 
 def machine() -> str:
-    """Describe this machine for reports."""
     return f"{os.cpu_count()} cores ({platform.machine()}), torch {torch.__version__}"
 
 
@@ -323,7 +319,6 @@ class BenchmarkJob:
 
     @cached_property
     def measures(self) -> EditMeasures:
-        """Measures of the edit."""
         return EditMeasures.of_record(self.figures["measures"])
 
     @cached_property

@@ -8,11 +8,11 @@ from soundini import memory
 from soundini.compute import pick_dtype
 from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
-from soundini.editing import cost
-from soundini.editing.cost import forecast, ways_to_compute
-from soundini.sampling.footprint import Footprint, footprint, network_bytes
 from soundini.memory import free_bytes
 from soundini.packs.loading import load_pack
+from soundini.sampling import cost
+from soundini.sampling.cost import forecast, ways_to_compute
+from soundini.sampling.footprint import Footprint, footprint, network_bytes
 
 AUTO = ("compute.chunk=auto", "compute.checkpoint=auto", "compute.offload=auto")
 SIZE = (32, 32)

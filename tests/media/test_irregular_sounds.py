@@ -14,7 +14,7 @@ from soundini.media.loudness import without_offset
 from soundini.media.sound import Sound, load_sound, require_audible
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from soundini.soundtrack.align import align_strength
+from soundini.soundtrack.align import PlacedSound
 
 
 def test_a_stretch_is_that_of_the_whole_and_as_loud(tmp_path):
@@ -152,7 +152,7 @@ def pulses(offset=0.0, channels=1):
 
 def strengths(sound):
     times = [0.125 + 0.25 * i for i in range(16)]
-    return align_strength(sound, times, 4.0, SoundConfig())[1]
+    return PlacedSound.alone(sound, SoundConfig()).along(times, (0, 4.0)).strength()[1]
 
 
 @pytest.mark.parametrize("changes", [0, 2])

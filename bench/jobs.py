@@ -2,7 +2,7 @@
 
     python bench/jobs.py [--frames 24] [--output docs/bench.md]
 
-The edit samples: preset `fast` with `method=soundini`, embedded models, a region of 128x128 pixels. Every call that touches the disk
+The edit samples: preset `fast` with `method=soundini`, and a region of 128x128 pixels. Every call that touches the disk
 is timed in the same process, so the share does not depend on other work on the machine.
 """
 

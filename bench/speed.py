@@ -19,11 +19,11 @@ from pathlib import Path
 
 import av
 from measuring import machine, run_measured, write_section
+from soundini.kinds import KINDS
 
 from soundini.config.recipe import Recipe
 from soundini.demo import demo_clip
 from soundini.demo.sounds import bubbles, crackle, shower, surf, thunder, wind, write_wav
-from soundini.kinds import KINDS
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
 

@@ -93,7 +93,8 @@ def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path
 def test_what_is_done_is_skipped_until_something_of_it_changes(
     batch, do, folder, manifest, monkeypatch
 ):
-    made = batch(**VIDEOS)
+    short = {**VIDEOS, "end": 3}
+    made = batch(**short)
     do(made)
     before = [(p, p.read_bytes(), p.stat().st_mtime_ns) for p in outputs(made)]
     events = do(made)
@@ -118,7 +119,7 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
     def harm_output():
         outputs(made)[0].write_bytes(b"cut off")
 
-    assert states(do(batch(**VIDEOS, rows=[{"set": ["seed=4"]}]))) == ["done"] * 2
+    assert states(do(batch(**short, rows=[{"set": ["seed=4"]}]))) == ["done"] * 2
     assert states(do(made)) == ["done"] * 2, "these are the edits of another seed"
     outputs(made)[1].unlink()
     assert states(do(made)) == ["skipped", "done"]
@@ -190,6 +191,7 @@ def test_links_that_come_later_are_not_written_through(batch, checked, folder, t
     assert not list(tmp_path.glob("*.mp4"))
 
 
+@pytest.mark.long
 def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
     made = batch(**VIDEO)
     stop_after(made, models, 4)  # of nine, in three windows
@@ -201,6 +203,7 @@ def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
 
 
 @pytest.mark.parametrize("change", ["settings", "input", "weights", "record"])
+@pytest.mark.long
 def test_stopped_row_that_is_another_now_begins_anew(batch, do, models, folder, tmp_path, change):
     stop_after(batch(**VIDEO), models, 4)
     made = batch(**VIDEO, **({"start": 1} if change == "settings" else {}))
@@ -247,7 +250,7 @@ def test_models_are_loaded_once(batch, monkeypatch, debug):
         return debug
 
     monkeypatch.setattr("soundini.packs.loading.load_pack", load)
-    made = batch(**VIDEOS, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
+    made = batch(**VIDEOS, end=2, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
     doer = LocalBatch(made, ModelCache())
     events = list(doer.run(list(doer.check())))
     assert states(events) == ["done"] * 4

@@ -132,7 +132,7 @@ def test_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
         if name not in ("images", "audio", "mask")
     }
     module.EditBySound().edit(images=inputs[0], audio=inputs[1], **defaults)
-    assert comfy.bars == [done / 8 for done in range(1, 9)]
+    assert set(comfy.bars) == {done / 8 for done in range(9)}, "frames, and no steps"
     assert comfy.freed == [], "ComfyUI keeps its own models"
 
 

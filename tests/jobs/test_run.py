@@ -73,6 +73,7 @@ def test_what_is_done_is_not_done_again(request_for, plain, tmp_path, steps):
     assert request.output.read_bytes() == plain
 
 
+@pytest.mark.long
 def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_path):
     settings = ("window.stride=3", "window.frames=4", "window.overlap=1")  # 0 3 6 9, 9 12 13
     whole = request_for("whole.mp4", *settings)

@@ -26,7 +26,7 @@ from soundini.lab.suite import (
     write_turning,
 )
 from soundini.media.sound import Sound, load_sound
-from soundini.packs import pack as packs
+from soundini.packs import files as packs
 
 SUITE = """
 clips: [{clip: a.mp4, box: "0,0,1,1"}]

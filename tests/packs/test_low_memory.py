@@ -9,6 +9,7 @@ from soundini.sampling.window import RecomputedFlow, flow_of, set_up_models
 pytestmark = pytest.mark.usefixtures("paper_home")
 
 
+@pytest.mark.long
 def test_low_memory_changes_nothing(packs, inputs):
     pack = packs["paper-512"]
     # one step: two would amplify what float32 rounds differently

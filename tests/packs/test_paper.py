@@ -73,6 +73,7 @@ def test_load_pack_knows_the_names(packs):
 
 
 @torch.no_grad()
+@pytest.mark.long
 def test_weights_in_half_precision_compute_what_autocast_does(home):
     """What packs of the paper do on a GPU, here on the CPU."""
     folder = models_folder() / "guided_256_uncond"

@@ -42,7 +42,7 @@ rows:
 """
 
 
-@pytest.fixture(params=OWNERS)
+@pytest.fixture(params=[*(pytest.param(n, marks=pytest.mark.long) for n in (1, 2)), 3])
 def stored(request, tmp_path):
     """The data of a release where they would lie had they been made here, and its format."""
     shutil.copytree(DATA / f"format-{request.param}", tmp_path, dirs_exist_ok=True)

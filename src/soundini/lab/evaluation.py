@@ -38,7 +38,7 @@ from soundini.lab.report import few_frames, spread_frames
 from soundini.lab.suite import EvaluationClip, check_shown, read_clip, short_hash
 from soundini.media.loudness import HOP, MOMENT, HopStatistics
 from soundini.media.sound import Sound, fit_sound, load_sound
-from soundini.packs.pack import ModelPack
+from soundini.packs.pack import Encoders, ModelPack
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import listen
 
@@ -262,7 +262,7 @@ class Subject:
         return self.clips[:: max(1, len(self.clips) // count)][:count]
 
 
-def joint_of(pack: ModelPack, option: str = "models") -> EmbeddedJointSpace:
+def joint_of(pack: Encoders, option: str = "models") -> EmbeddedJointSpace:
     """Return the joint space of a pack, which must be embedded.
 
     Args:

@@ -9,12 +9,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
-    blur,
-    scale,
-    smoothstep,
-    tint,
-)
+from soundini.kit.pixels import blur, scale, smoothstep, tint
 from soundini.kit.scene import Draws, Scene, lattice, read_lattice
 from soundini.parsing.layers import LIVING
 
@@ -56,12 +51,13 @@ def draw_wood(
     angle = np.pi * (random[:, 1] - 0.5) * LOG_TILT
     column = foot[1] + HEAP_WIDTH * wide * (random[:, 2] - 0.5)
     row = foot[0] + HEAP_HEIGHT * high * (random[:, 3] - 0.3)
-    top = max(0, int((row - long).min()))
-    part = slice(top, max(top, int((row + long).max()) + 1))
+    top, left = (max(0, int((at - long).min())) for at in (row, column))
+    bottom, right = (max(0, int((at + long).max()) + 1) for at in (row, column))
+    part = np.s_[top:bottom, left:right]
     shape = picture[part].shape[:2]
-    if not shape[0]:
+    if not all(shape):
         return
-    middle = np.stack([column, row - top], 1)
+    middle = np.stack([column - left, row - top], 1)
     way = 0.5 * long[:, None] * np.stack([np.cos(angle), np.sin(angle)], 1)
     cover = np.zeros(shape, np.uint8)
     logs = np.zeros((*shape, 3), np.uint8)
@@ -74,9 +70,9 @@ def draw_wood(
     for log in np.argsort(row).tolist():
         thick = LOG_THICKNESS * high * (0.5 + random[log, 1])
         draw(cover, log, 0, thick, [255])
-        for raised, share, light in LOG_SIDES:
+        for raised, fraction, light in LOG_SIDES:
             tone = 255 * light * (0.7 + random[log, 0]) * np.array(CHARRED)
-            draw(logs, log, raised * thick, share * thick, tone.tolist())
+            draw(logs, log, raised * thick, fraction * thick, tone.tolist())
     seen = min(1, 6 * scene.amount) * (1 - scene.layers.of(*LIVING)[part])
     picture[part] = scale(picture[part], 1 - seen * (cover / np.float32(255)))
     picture[part] += scale(logs.astype(np.float32), seen / 255)
@@ -114,20 +110,20 @@ class Stone:
         corner = size / 2 - reach
         way = np.array([[size, 0, self.column + corner - left], [0, size, self.row + corner - top]])
         stone = cv2.warpAffine(source, way, behind.shape[1::-1])
-        stone = cv2.copyTo(stone, (depth[part] <= self.row).view(np.uint8))
         stone = cv2.multiply(stone, (*light.tolist(), 1), scale=opacity)
-        shown = scale(behind, 1 - cv2.extractChannel(stone, 3))
-        behind[:] = cv2.add(shown, cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB), shown)
+        shown = scale(behind, 1 - stone[..., 3])
+        shown += cv2.cvtColor(stone, cv2.COLOR_RGBA2RGB)
+        cv2.copyTo(shown, (depth[part] <= self.row).view(np.uint8), behind)
 
 
 def wakes(scene: Scene, stones: list[Stone], downstream: float) -> np.ndarray:
-    """Return where water breaks on stones and runs on white, in [0, 1] at each coarse place.
+    """Return where water breaks on stones and runs on white, in [0, 1] at each coarse cell.
 
     Args:
         downstream: 1 if the river runs to the right, -1 if it runs to the left.
     """
     white = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    # OpenCV takes eighths of a place here.
+    # OpenCV takes eighths of a cell here.
     eighths = 8 * len(white) / scene.size[0]
     for stone in stones:
         radius = eighths * stone.radius

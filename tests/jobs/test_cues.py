@@ -8,7 +8,8 @@ import pytest
 
 import effect_plugin
 import media_factory as make
-from soundini.cues import layouts, sheet
+from soundini.cues import layouts
+from soundini.cues.sheet import write_cues
 from soundini.demo.sounds import crackle
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
@@ -70,7 +71,11 @@ def choose_other_layouts(monkeypatch):
 
 
 def halve_strengths(monkeypatch):
-    monkeypatch.setattr(sheet, "scaled_strength", lambda envelope, _: envelope / 2)
+    def halved(*inputs):
+        cues = write_cues(*inputs)
+        return replace(cues, strength=cues.strength / 2)
+
+    monkeypatch.setattr("soundini.editing.passes.write_cues", halved)
 
 
 @pytest.mark.parametrize("update", [choose_other_layouts, halve_strengths])

@@ -44,6 +44,7 @@ def film(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", CODED)
+@pytest.mark.long
 def test_frames_are_the_same_wherever_decoding_begins(film, name):
     with Video(film(name)) as video:
         whole = list(video.frames())

@@ -175,6 +175,7 @@ SOURCES = [
 
 
 @pytest.mark.parametrize(("suffix", "codec", "video"), SOURCES)
+@pytest.mark.long
 def test_source_sound_stays_in_step(tmp_path, suffix, codec, video):
     source = make.write_video(
         tmp_path / f"a{suffix}",

@@ -109,6 +109,7 @@ class _Copies(TorchDispatchMode):
         return func(*args, **kwargs)
 
 
+@pytest.mark.long
 def test_no_copy_of_a_step_waits_for_the_device(pack):
     """Once the loop runs, with RAFT."""
     recipe = override(load_preset("paper"), ["sampling.steps=3"])

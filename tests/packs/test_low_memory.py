@@ -27,6 +27,7 @@ def test_low_memory_changes_nothing(packs, inputs):
 
 
 @pytest.mark.parametrize(("settings", "passes"), [([], 1), (["compute.chunk=1"], 2 * 3)])
+@pytest.mark.long
 def test_a_chunk_passes_the_network_twice(packs, inputs, settings, passes):
     network, seen = packs["paper-256"].denoiser.unet, []
     hook = network.register_forward_pre_hook(lambda _, arguments: seen.append(len(arguments[0])))

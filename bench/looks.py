@@ -1,6 +1,6 @@
 """Draw the pictures of the README and of docs/ that show edits.
 
-    python bench/looks.py CLIPS SOUNDS [--only methods amount ...] [-o docs/images]
+    python bench/looks.py CLIPS SOUNDS [--only readme amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that are named below, which may all be published. SOUNDS is a folder with ``sounds.csv``. The
 sound is always the first recording of its label that is long enough, with its class set (``sound.heard_as``). No result is
@@ -46,11 +46,11 @@ STREET = "sam2_gallery_0.mp4"
 """The clip of all other pictures."""
 LABELS = {name: label for label, name in SOUND_CLASS.items() if label not in ("wind", "other")}
 STEADY = "sound.envelope=off"
-FROM_NOISE = ("sampling.draft=0", "sampling.steps=8", "window.frames=14", "region.size=128")
 MANY = 20
 """Sheets with this many pictures are compressed more."""
 CAPTION = 18
 """Height in pixels of the line of text above a picture."""
+
 
 Tile = tuple[str, np.ndarray]
 """A caption and a picture."""
@@ -127,20 +127,6 @@ def readme(looks: Looks) -> None:
     how = {"quality": 37, "method": 6, "kmax": 1}
     path = looks.output / "readme.webp"
     moving[0].save(path, save_all=True, append_images=moving[1:], duration=90, loop=0, **how)
-
-
-def methods(looks: Looks) -> None:
-    """Compare the two stages with the paper's method from noise."""
-    tiles: list[Tile] = []
-    captions = ["source", "default", "--method soundini", "--preset noise"]
-    for effect in ("fire", "rain"):
-        drawn = looks.edit(STREET, effect, 9, STEADY)
-        both = looks.edit(STREET, effect, 9, STEADY, "method=soundini")
-        noise = looks.edit(STREET, effect, 9, STEADY, *FROM_NOISE)
-        pictures = [drawn[0][-1], drawn[1][-1], both[1][-1], noise[1][-1]]
-        tiles += zip(captions, pictures, strict=True)
-        captions = [""] * len(captions)
-    looks.save("methods", tiles, (320, 180), 4)
 
 
 def every_sound(looks: Looks) -> None:
@@ -230,7 +216,6 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
     draw.__name__: draw
     for draw in (
         readme,
-        methods,
         every_sound,
         amount,
         region,

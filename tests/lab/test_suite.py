@@ -10,7 +10,7 @@ import media_factory as make
 from edit_requests import request
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.editing.files import ModelCache
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MediaError
 from soundini.lab import peak_memory
 from soundini.lab.suite import (
@@ -26,7 +26,7 @@ from soundini.lab.suite import (
     write_turning,
 )
 from soundini.media.sound import Sound, load_sound
-from soundini.packs import pack as packs
+from soundini.packs import files as packs
 
 SUITE = """
 clips: [{clip: a.mp4, box: "0,0,1,1"}]

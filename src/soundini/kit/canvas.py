@@ -16,6 +16,8 @@ from soundini.kit.settings import RGB, rgb
 
 UNSEEN = 1e-3  # light that changes no grey level
 SPARSE = 0.03  # fraction of lit pixels below which it is faster to pick them
+UNMOVED = 0.1  # pixels of a push that nobody sees
+SHARP = 3.0  # pixels of smear along the whole picture that nobody sees
 
 
 class Canvas:
@@ -35,7 +37,7 @@ class Canvas:
         self._scene = scene
         self._picture = scene.picture
         self._air: volumes.Air | None = None
-        self._shift = np.zeros(2)
+        self._move = camera.Move()
 
     @property
     def picture(self) -> np.ndarray:
@@ -186,7 +188,7 @@ class Canvas:
         )
 
     def bend_plants(self, distance: float) -> None:
-        """Let gusts push trees and bushes to the right, their tops by up to a distance."""
+        """Let gusts push trees and bushes to the right, their tops by up to a distance. Below 0 they bend to the left."""
         if distance and self._scene.coverage("plants") >= 0.01:
             grid = camera.bent_plants(self._scene, self.amount * distance)
             self._picture = camera.warp(self._flattened(), *grid)
@@ -197,19 +199,51 @@ class Canvas:
         grid = camera.ripples(self._scene, distance * min(1, 2 * self.amount))
         self._picture = camera.warp(self._flattened(), *grid)
 
-    def shake(self, distance: float, *, fade: float | None = None) -> None:
+    def refract(self, down: np.ndarray, right: np.ndarray) -> None:
+        """Push the picture by two fields of one size, with the coloured fringes of a lens."""
+        scene = self._scene
+        down, right = (
+            np.asarray(self.amount * scene.unit * each, np.float32) for each in (down, right)
+        )
+        if max(float(np.abs(down).max()), float(np.abs(right).max())) > UNMOVED:
+            self._picture = camera.refracted(scene, self._flattened(), down, right)
+
+    def shake(self, distance: float, *, fade: float | None = None, roll: float = 0.0) -> None:
         """Shake the camera, once all else is drawn. Under a mask nothing shakes, since the rest of the frame could not follow.
 
         Args:
             fade: seconds after each onset in which it falls to a third, for an effect that ``strikes``.
+            roll: degrees by which it tilts to either side.
         """
-        if distance and not self._scene.is_masked:
-            self._shift += camera.jolt(self._scene, self.amount * distance, fade)
+        scene = self._scene
+        if scene.is_masked:
+            return
+        jolt = camera.tremor(scene, "shake", camera.SHAKE_PERIOD, fade)
+        tilt = camera.tremor(scene, "roll", camera.ROLL_PERIOD, fade)
+        self._move.shift += self.amount * distance * scene.unit * jolt
+        self._move.roll += self.amount * roll * float(tilt[0])
+
+    def zoom(
+        self, growth: float, at: tuple[float, float] | None = None, *, smear: float = 0.0
+    ) -> None:
+        """Enlarge the picture by a fraction, once all else is drawn. Under a mask it stays, as with :meth:`shake`.
+
+        Args:
+            at: row and column of the picture that keep their place, by default the middle.
+            smear: fraction by which what is drawn so far is blurred away from there.
+        """
+        scene = self._scene
+        if scene.is_masked:
+            return
+        at = at or (scene.size[0] / 2, scene.size[1] / 2)
+        self._move.zoom = camera.zoom_matrix(self.amount * growth, *at) @ self._move.zoom
+        if self.amount * smear * max(scene.size) > SHARP:
+            self._picture = camera.smeared(self._flattened(), self.amount * smear, *at)
 
     def _finished(self, edge: Edge) -> np.ndarray:
         """Return the picture, faded out towards the edge of the region."""
         scene = self._scene
-        picture = camera.shifted(self.picture, self._shift)
+        picture = self._move.applied(self.picture)
         if scene.is_masked:
             return blend(scene.picture, picture, self.opacity * EDGES[edge](scene))
         if self.opacity < 1:

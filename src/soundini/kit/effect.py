@@ -47,6 +47,7 @@ class Effect:
     strikes: bool
     spreads: bool
     flows_along: bool
+    moves_picture: bool = False
     edge: Edge
     needs: frozenset[str]
     settings: type[Section]
@@ -104,6 +105,7 @@ def effect(
     strikes: bool = False,
     spreads: bool = False,
     flows_along: bool = False,
+    moves_picture: bool = False,
     edge: Edge = "parts",
     needs: Iterable[str] = (),
     settings: type[Section] = NoSettings,
@@ -121,6 +123,8 @@ def effect(
         strikes: whether it starts again with every onset of the sound.
         spreads: whether ``region.spread`` lets it rise above its region.
         flows_along: whether it moves along the longer side of its region.
+        moves_picture: whether it shakes, zooms or displaces much of the picture. A transparent layer cannot hold that as a
+            movement, only as a copy of the moved picture.
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
@@ -152,6 +156,7 @@ def effect(
             strikes=strikes,
             spreads=spreads,
             flows_along=flows_along,
+            moves_picture=moves_picture,
             edge=edge,
             needs=frozenset(needs) | ({"layout"} if place else set()),
             settings=settings,

@@ -1,0 +1,128 @@
+"""Impact: a flash, a shock wave and a jolt at every hit."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, rgb, smoothstep
+from soundini.kit.action import busiest
+from soundini.kit.fragments import ambient
+from soundini.kit.strokes import draw_strokes, shine
+from soundini.parsing.layers import FOREGROUND
+from soundini.parsing.resize import shrink
+
+FLASH = 0.09  # seconds in which the flash falls to a third
+JOLT = 0.13  # the same for the camera
+WAVE = 0.3  # and for the wave's speed
+SETTLES = 0.6  # and for the dust
+PUSH = 30.0  # of the picture by the wave, units
+DUST = (0.84, 0.79, 0.7)
+STREAKS = 70
+
+
+class ImpactSettings(Settings):
+    """Settings of an impact."""
+
+    flash: Factor = 1.0
+    """Factor on the light of each hit."""
+    wave: Factor = 1.0
+    """Factor on the shock wave, and on the dust that it raises."""
+    shake: Factor = 1.0
+    """How hard each hit jolts the camera. Under a mask it does not."""
+    color: Color = "#ffc880"
+    """Colour of the light."""
+
+
+@effect(
+    "impact",
+    words=("impacts", "punch", "knock", "knocking", "slam", "thud", "gunshot", "shockwave"),
+    labels={"ko": "충격"},
+    color="#fda4af",
+    strikes=True,
+    spreads=True,
+    moves_picture=True,
+    edge="narrow",
+    settings=ImpactSettings,
+    place=busiest,
+)
+def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
+    """Send out a flash and a shock wave at every hit, from where the picture moves most, and jolt the camera."""
+    settings = scene.settings
+    age = scene.moment.age
+    # A knock is over long before its wave is, so the wave keeps the strength of the loudest moment.
+    canvas.amount = min(1.0, scene.amount / max(scene.moment.decay, 0.01)) ** 0.8
+    row, column = _origin(scene)
+    size = float(np.sqrt(scene.matte[::4, ::4].mean() * scene.matte.size)) + 1
+    rows, columns = scene.grid(3)
+    down, right = (rows - row) / size, (columns - column) / size
+    far = np.hypot(down, right) + 1e-4
+    flash = settings.flash * float(np.exp(-age / FLASH))
+    radius = 1 - float(np.exp(-age / WAVE))
+    wave = settings.wave * (1 - radius) ** 0.7
+
+    canvas.paint(0.55 * np.exp(-age / 0.35) * smoothstep(far, 0.1, 0.8), "black")
+    _raise_dust(scene, canvas, row, column, size * radius)
+    front = (far - 0.95 * radius) / (0.022 + 0.05 * radius)
+    crest = np.exp(-np.minimum(front**2, 30))
+    push = -2.3 * PUSH * wave * front * crest * smoothstep(far, 0, 0.15) / far
+    push *= 1 - 0.8 * shrink(scene.layers.front, far.shape[::-1])  # faces keep their shape
+    canvas.refract(push * down, push * right)
+
+    angle = np.arctan2(down, right)
+    around = 100 * np.sin(angle) + 977 * (scene.moment.strike % 101), 100 * np.cos(angle)
+    camera = scene.moment.camera  # the rays keep their directions
+    rays = scene.noise("rays", 11, (around[0] + camera[1], around[1] + camera[0]), octaves=2)
+    reach = 0.24 + 0.7 * scene.coverage(*FOREGROUND)  # beyond whoever fills the picture
+    burst = flash * (0.4 + 2.2 * smoothstep(rays, 0.45, 0.95)) * np.exp(-far / reach)
+    ring = 0.45 * wave * (1 - radius) * crest**3 * (0.4 + rays)
+    color = rgb(settings.color)
+    canvas.light(2.2 * burst + ring, color, row=0)
+    if flash > 0.02:
+        canvas.light(flash * (0.1 + 0.7 * np.exp(-far / 0.14)), 0.5 + 0.5 * color)
+    _throw_streaks(scene, canvas, complex(column, row), size)
+
+    jolt = settings.shake * float(np.exp(-age / JOLT))
+    canvas.zoom(0.11 * jolt, (row, column), smear=0.07 * jolt**2 / max(settings.shake, 1))
+    canvas.shake(16 * settings.shake, fade=JOLT, roll=1.5 * settings.shake)
+
+
+def _origin(scene: Scene) -> tuple[float, float]:
+    """Return the row and column of the hit: the region's centre, or the figure nearest to the busiest place."""
+    if scene.has_region:
+        row, column = scene.centre.tolist()
+        return row, column
+    height = scene.size[0]
+    row, column = (height * each for each in scene.sites)
+    rows, columns = scene.coarse_grid
+    down, right = rows - row, columns - column
+    near = scene.coarse_parts(*FOREGROUND) * np.exp(-(down**2 + right**2) / (0.25 * height) ** 2)
+    near /= near.sum() + 0.002 * near.size
+    return row + float((near * down).sum()), column + float((near * right).sum())
+
+
+def _raise_dust(scene: Scene, canvas: Canvas, row: float, column: float, radius: float) -> None:
+    """Let a ring of dust run over the ground, from the place below the hit."""
+    height = scene.size[0]
+    rows, columns = scene.coarse_grid
+    ground = scene.coarse_parts("ground", "water")
+    near = np.exp(-((columns - column) ** 2 + (rows - row) ** 2) / (0.15 * height) ** 2)
+    near *= 0.01 + scene.coarse(scene.layers.front) ** 2
+    foot = float((near * scene.coarse(scene.contact)).sum() / (near.sum() + 1e-9))
+    out = np.hypot(columns - column, 3.5 * (rows - foot)) / (radius + 1)
+    puffs = scene.noise("dust", (22 * scene.unit, 45 * scene.unit), period=0.8)
+    ring = np.exp(-np.minimum(((out + 0.5 * puffs - 1) / 0.22) ** 2, 30)) * (0.3 + puffs) * ground
+    left = scene.settings.wave * float(np.exp(-scene.moment.age / SETTLES))
+    canvas.paint(np.minimum(left * ring, 0.8), ambient(scene) * DUST, row=0)
+
+
+def _throw_streaks(scene: Scene, canvas: Canvas, origin: complex, size: float) -> None:
+    age = scene.moment.age
+    angle, speed, life = scene.draws("streaks", scene.moment.strike).rng.random((3, STREAKS))
+    flown = 1 - np.exp(-np.array([0.62 * age, age]) / 0.16)
+    ways = size * (0.15 + 0.65 * speed) * np.exp(2j * np.pi * angle)
+    light = canvas.amount * scene.settings.flash * (1 - age / (0.12 + 0.3 * life))
+    if light.max() <= 0:
+        return
+    field = np.zeros(scene.size, np.uint8)
+    draw_strokes(field, origin + ways[:, None] * flown, 0.8 * light, scene.unit)
+    shine(canvas.picture, scene, (field * scene.behind(0)).astype(np.uint8), scene.settings.color)

@@ -7,7 +7,7 @@ from typing import Literal
 import numpy as np
 
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, recolor, smoothstep
-from soundini.kit.fragments import ambient, draw_fragments, tumbled, wrapped
+from soundini.kit.fragments import ambient, draw_fragments, leaves, thing_unit, wrapped
 from soundini.kit.ground import nearness
 
 AUTUMN = "#d98324"
@@ -22,20 +22,6 @@ DUST = (0.86, 0.77, 0.63)
 BEND = 34.0  # of tree tops, units
 LAYERS = ((130, 5.5, 0.5, 1), (36, 15.0, 0.95, 1.5), (3.5, 42.0, 1.9, 7))
 """Leaves from far to near: their number in a square picture, half their length, their speed, and their blur."""
-HALF_LEAF = np.array(
-    [
-        -1.35,
-        -0.9 + 0.04j,
-        -0.78 + 0.3j,
-        -0.45 + 0.52j,
-        -0.05 + 0.55j,
-        0.35 + 0.4j,
-        0.7 + 0.17j,
-        1.1,
-        -0.9 - 0.03j,
-    ]
-)
-FOLD = 0.45  # angle by which each half of a leaf rises from its rib
 SHUTTER = 0.007  # seconds of their way over which leaves are blurred
 SPEED = 1.25  # picture heights a second
 
@@ -59,6 +45,7 @@ class GustSettings(Settings):
     labels={"ko": "돌풍"},
     color="#bef264",
     velocity=(SPEED, 0.0),
+    edge="narrow",
     settings=GustSettings,
 )
 def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:
@@ -66,22 +53,19 @@ def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:
     way = 1 if scene.settings.towards == "right" else -1
     light = ambient(scene)
     canvas.bend_plants(way * BEND)
-    canvas.grade(gain=(0.95, 0.91, 0.85), saturation=0.9)
     dust = scene.settings.dust * _dust(scene, way)
     canvas.paint(np.minimum(dust, 0.8), light * DUST, row=0)
-    _draw_leaves(canvas.picture, scene, 0, way, light)
+    _draw_leaves(canvas, scene, 0, way)
     canvas.paint(np.minimum(0.3 * dust, 0.5), light * DUST)
     for layer in (1, 2):
-        _draw_leaves(canvas.picture, scene, layer, way, light)
+        _draw_leaves(canvas, scene, layer, way)
 
 
 def _dust(scene: Scene, way: int) -> np.ndarray:
     """Return the opacity of dust that comes in clouds and thin streamers, most of it low over the ground."""
     unit = scene.unit
-    rows, columns = scene.grid(4)
-    swirl = scene.noise(
-        "swirl", (170 * unit, 260 * unit), (rows, columns), speed=0.3 * way, octaves=1
-    )
+    rows, columns = grid = scene.grid(4)
+    swirl = scene.noise("swirl", (170 * unit, 260 * unit), grid, speed=0.3 * way, octaves=1)
     at = rows + 70 * unit * swirl, columns
     clouds = scene.noise("clouds", (110 * unit, 330 * unit), at, speed=0.7 * way, period=1.5)
     wisps = scene.noise("wisps", (13 * unit, 230 * unit), at, speed=1.2 * way, period=0.7)
@@ -90,43 +74,31 @@ def _dust(scene: Scene, way: int) -> np.ndarray:
     return low * smoothstep(clouds, 0.2, 0.8) * (0.4 + 0.45 * smoothstep(wisps, 0.3, 0.85))
 
 
-def _draw_leaves(
-    picture: np.ndarray, scene: Scene, layer: int, way: int, light: np.ndarray
-) -> None:
+def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
     """Draw a layer of leaves that loop and tumble. The farthest fly behind people."""
     number, length, speed, soft = LAYERS[layer]
     height, width = scene.size
-    unit = scene.unit * min(1.0, width / height) ** 0.5
+    unit = thing_unit(scene)
     wanted = number * scene.settings.leaves * scene.amount * max(width / height, 0.8)
     random = scene.draws("leaves", layer).rng.random((int(np.ceil(wanted)), 8))
-    column, row, pace, phase, spin, size, kind, shade = random.T
+    column, row, pace, phase, spin, size, kind, loops = random.T
     right, down = scene.moment.moved
     time = scene.moment.time
     margin = 2.5 * length * unit
     row = 0.62 + 0.2 * np.arctanh(1.96 * row - 0.98)  # most of them fly in one stream
     points = column * (width + 2 * margin) + 1j * row * (height + 2 * margin)
     points += speed * (0.65 + 0.7 * pace) * complex(way * right, down)
-    points += speed * unit * 55 * spin * np.exp(1j * (way * (2 + 4 * shade) * time + 40 * phase))
-    points += (
-        90j
-        * unit
-        * np.sin(
-            way * np.real(wrapped(scene, points, margin)) / (230 * unit) - 1.9 * time + 2 * layer
-        )
-    )
+    points += speed * unit * 55 * spin * np.exp(1j * (way * (2 + 4 * loops) * time + 40 * phase))
+    along = way * np.real(wrapped(scene, points, margin)) / (230 * unit)
+    points += 90j * unit * np.sin(along - 1.9 * time + 2 * layer)
     # The last leaves grow from nothing, so that none pops up when the wind rises.
     grown = np.clip((wanted - np.arange(len(random))) / (0.2 * wanted + 0.5), 0, 1)
-    sizes = length * unit * (0.6 + 0.7 * size) * grown
     flip = (5 + 9 * spin) * time + 20 * phase
     turn = way * (9 * pace - 3) * time + 30 * phase
-    half = sizes[:, None] * (HALF_LEAF + 0.12j * np.real(HALF_LEAF) ** 2)
-    other = sizes[:, None] * (HALF_LEAF.conj() + 0.12j * np.real(HALF_LEAF) ** 2)
-    palette = recolor(PALETTE, AUTUMN, scene.settings.color, glows=False)
-    own = light * palette[(kind * len(palette)).astype(int)]
-    outlines, colors = [], []
-    for side, angle in ((half, flip + FOLD), (other, flip - FOLD)):
-        outlines.append(wrapped(scene, points, margin)[:, None] + tumbled(side, angle, turn))
-        colors.append(own * (0.78 + 0.3 * np.cos(2 * angle + 0.8))[:, None])
+    halves, lit = leaves(length * unit * (0.6 + 0.7 * size) * grown, flip, turn)
+    palette = recolor(PALETTE, AUTUMN, scene.settings.color, glows=False) * ambient(scene)
+    colors = lit[..., None] * palette[(kind * len(palette)).astype(int)]
+    outlines = wrapped(scene, points, margin)[:, None] + halves
     smear = soft * unit * (1 + 1j) + SHUTTER * SPEED * speed * height
     visible = None if layer else scene.behind(0)
-    draw_fragments(picture, np.concatenate(outlines), np.concatenate(colors), smear, visible)
+    draw_fragments(canvas.picture, outlines, colors, smear, visible)

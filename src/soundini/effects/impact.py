@@ -5,18 +5,20 @@ from __future__ import annotations
 import numpy as np
 
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, rgb, smoothstep
-from soundini.kit.action import busiest
+from soundini.kit.action import busiest, eager, loudest, origin, region_side
 from soundini.kit.fragments import ambient
 from soundini.kit.strokes import draw_strokes, shine
 from soundini.parsing.layers import FOREGROUND
 from soundini.parsing.resize import shrink
 
-FLASH = 0.09  # seconds in which the flash falls to a third
+FLASH = 0.11  # seconds in which the flash falls to a third
 JOLT = 0.13  # the same for the camera
 WAVE = 0.3  # and for the wave's speed
 SETTLES = 0.6  # and for the dust
+OVER = 3.0  # seconds after which nothing is left
 PUSH = 30.0  # of the picture by the wave, units
 DUST = (0.84, 0.79, 0.7)
+RAYS = 90
 STREAKS = 70
 
 
@@ -49,10 +51,11 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
     """Send out a flash and a shock wave at every hit, from where the picture moves most, and jolt the camera."""
     settings = scene.settings
     age = scene.moment.age
-    # A knock is over long before its wave is, so the wave keeps the strength of the loudest moment.
-    canvas.amount = min(1.0, scene.amount / max(scene.moment.decay, 0.01)) ** 0.8
-    row, column = _origin(scene)
-    size = float(np.sqrt(scene.matte[::4, ::4].mean() * scene.matte.size)) + 1
+    if age > OVER:
+        return
+    canvas.amount = eager(loudest(scene))
+    row, column = origin(scene, scene.sites)
+    size = region_side(scene)
     rows, columns = scene.grid(3)
     down, right = (rows - row) / size, (columns - column) / size
     far = np.hypot(down, right) + 1e-4
@@ -69,12 +72,11 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
     canvas.refract(push * down, push * right)
 
     angle = np.arctan2(down, right)
-    around = 100 * np.sin(angle) + 977 * (scene.moment.strike % 101), 100 * np.cos(angle)
-    camera = scene.moment.camera  # the rays keep their directions
-    rays = scene.noise("rays", 11, (around[0] + camera[1], around[1] + camera[0]), octaves=2)
+    levels = scene.draws("rays", scene.moment.strike).rng.random(RAYS)
+    rays = np.interp(angle, np.linspace(-np.pi, np.pi, RAYS + 1), [*levels, levels[0]])
     reach = 0.24 + 0.7 * scene.coverage(*FOREGROUND)  # beyond whoever fills the picture
     burst = flash * (0.4 + 2.2 * smoothstep(rays, 0.45, 0.95)) * np.exp(-far / reach)
-    ring = 0.45 * wave * (1 - radius) * crest**3 * (0.4 + rays)
+    ring = 0.75 * wave * (1 - radius) * crest**3 * (0.4 + rays)
     color = rgb(settings.color)
     canvas.light(2.2 * burst + ring, color, row=0)
     if flash > 0.02:
@@ -84,20 +86,6 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
     jolt = settings.shake * float(np.exp(-age / JOLT))
     canvas.zoom(0.11 * jolt, (row, column), smear=0.07 * jolt**2 / max(settings.shake, 1))
     canvas.shake(16 * settings.shake, fade=JOLT, roll=1.5 * settings.shake)
-
-
-def _origin(scene: Scene) -> tuple[float, float]:
-    """Return the row and column of the hit: the region's centre, or the figure nearest to the busiest place."""
-    if scene.has_region:
-        row, column = scene.centre.tolist()
-        return row, column
-    height = scene.size[0]
-    row, column = (height * each for each in scene.sites)
-    rows, columns = scene.coarse_grid
-    down, right = rows - row, columns - column
-    near = scene.coarse_parts(*FOREGROUND) * np.exp(-(down**2 + right**2) / (0.25 * height) ** 2)
-    near /= near.sum() + 0.002 * near.size
-    return row + float((near * down).sum()), column + float((near * right).sum())
 
 
 def _raise_dust(scene: Scene, canvas: Canvas, row: float, column: float, radius: float) -> None:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import numpy as np
 
-from soundini.kit import Canvas, Factor, Particles, Scene, Settings, effect, smoothstep
+from soundini.kit import Canvas, Factor, Particles, Scene, Settings, effect, lerp, smoothstep
 from soundini.kit.cracks import crack_ground, crack_walls
 from soundini.kit.fragments import ambient, draw_fragments, tumbled, wrapped
 from soundini.kit.volumes import steady
+from soundini.parsing.resize import shrink
 
 DUST = (0.72, 0.64, 0.53)
 STONE = (0.47, 0.43, 0.39)
@@ -17,8 +18,8 @@ OVERSCAN = 0.07  # zoom that keeps the border of the shaking picture out of sigh
 ENOUGH_GROUND = 0.1  # fraction of the picture from which the ground cracks, and not the walls
 OPEN_AIR = (0.03, 0.2)  # fractions of sky between which less and less falls from above
 GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
-RUBBLE = ((26, 3.5, 0.9), (4, 11.0, 1.7))
-"""Stones from far to near: their number in a square picture, their radius, and their speed."""
+FAR_RUBBLE = (26, 3.5, 0.9)  # number of stones in a square picture, their radius, and their speed
+NEAR_RUBBLE = (4, 11.0, 1.7)
 CORNERS = 5
 
 
@@ -40,6 +41,7 @@ class QuakeSettings(Settings):
     color="#b08968",
     velocity=(0.0, 1.1),
     moves_picture=True,
+    edge="narrow",
     needs={"layout"},
     settings=QuakeSettings,
 )
@@ -49,58 +51,63 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
     layout = scene.layout
     roof = 1 - float(smoothstep(layout.sky, *OPEN_AIR))
     on_ground = layout.ground - layout.water > ENOUGH_GROUND
-    if settings.cracks and (on_ground or roof > 0.9):
-        crack = crack_ground if on_ground else crack_walls
-        canvas.picture = crack(scene.picture, scene, steady(scene.amount), settings.cracks)
+    opening = steady(scene.amount)
+    if settings.cracks and on_ground:
+        canvas.picture = crack_ground(canvas.picture, scene, opening, settings.cracks)
+    if settings.cracks and (scene.has_region or (roof > 0.9 and not on_ground)):
+        canvas.picture = crack_walls(canvas.picture, scene, opening, settings.cracks)
     if settings.dust:
-        light = ambient(scene)
-        dust = np.minimum(settings.dust * _dust(scene, roof), 0.85)
-        canvas.paint(dust * (1 - 0.65 * scene.coarse(scene.layers.front)), light * DUST)
-        grit = settings.dust * roof if roof > 0.05 else 0
-        canvas.particles(GRIT, light * DUST, density=grit, sheets=True)
-        for layer in range(len(RUBBLE)):
-            _drop_rubble(canvas.picture, scene, layer, settings.dust * roof, light)
+        color = ambient(scene) * DUST
+        foot = (
+            max(layout.horizon + scene.moment.camera[1] / scene.size[0], 0.3) if on_ground else 0.9
+        )
+        canvas.paint(np.minimum(settings.dust * _dust(scene, roof, foot), 0.85), color)
+        if roof > 0.05:
+            canvas.particles(GRIT, color, density=settings.dust * roof, sheets=True)
+            _drop_rubble(canvas, scene, FAR_RUBBLE, settings.dust * roof, foot)
+            _drop_rubble(canvas, scene, NEAR_RUBBLE, settings.dust * roof, None)
     canvas.zoom(OVERSCAN * settings.shake)
     canvas.shake(SHAKE * settings.shake, roll=ROLL * settings.shake)
 
 
-def _dust(scene: Scene, roof: float) -> np.ndarray:
-    """Return the opacity of dust that pours from above and billows up where the ground ends."""
+def _dust(scene: Scene, roof: float, foot: float) -> np.ndarray:
+    """Return the opacity of dust that pours from above, and billows up around a row in picture heights."""
     unit = scene.unit
-    rows = scene.coarse_grid[0] / scene.size[0]
-    spouts = scene.noise("spouts", (2000 * unit, 55 * unit), period=2.5, octaves=2)
-    pouring = scene.noise("pouring", (110 * unit, 30 * unit), speed=0.5)
-    falling = smoothstep(spouts + 0.25 * pouring, 0.68, 1.0) * (0.3 + pouring) * np.exp(-1.6 * rows)
-    puffs = scene.noise("puffs", (75 * unit, 110 * unit), speed=-0.06, period=2)
-    foot = scene.layout.horizon + scene.moment.camera[1] / scene.size[0]
-    foot = foot if scene.layout.ground > ENOUGH_GROUND else 1.0
-    rising = smoothstep(puffs, 0.25, 0.85) * np.exp(
-        -(((rows - max(foot, 0.3)) / (0.45 - 0.2 * roof)) ** 2)
-    )
-    return 0.1 + 0.8 * roof * falling + 0.8 * rising
+    grid = scene.grid(4)
+    rows = grid[0] / scene.size[0]
+    pouring = scene.noise("pouring", (45 * unit, 11 * unit), grid, speed=0.6)
+    spouts = scene.noise("spouts", (2000 * unit, 45 * unit), grid, period=2.5, octaves=1)
+    falling = smoothstep(spouts + 0.3 * pouring, 0.75, 1.2) * pouring * np.exp(-2 * rows)
+    puffs = scene.noise("puffs", (55 * unit, 80 * unit), grid, speed=-0.07, period=2)
+    rising = smoothstep(puffs, 0.2, 0.9) * np.exp(-(((rows - foot) / (0.4 - 0.18 * roof)) ** 2))
+    free = 1 - 0.6 * shrink(scene.layers.front, rows.shape[::-1])
+    return free * (0.08 + 1.1 * roof * falling + 0.6 * rising)
 
 
 def _drop_rubble(
-    picture: np.ndarray, scene: Scene, layer: int, share: float, light: np.ndarray
+    canvas: Canvas, scene: Scene, layer: tuple[int, float, float], share: float, foot: float | None
 ) -> None:
-    number, radius, speed = RUBBLE[layer]
+    """Let stones fall: behind people onto the ground that begins at a row, or past the camera if that is None."""
+    number, radius, speed = layer
     height, width = scene.size
     wanted = number * share * scene.amount * width / height
-    random = scene.draws("rubble", layer).rng.random((int(np.ceil(wanted)), 5 + CORNERS))
+    random = scene.draws("rubble", number).rng.random((int(np.ceil(wanted)), 5 + CORNERS))
     column, row, pace, size, spin = random.T[:5]
     margin = 2 * radius * scene.unit
     span = height + 2 * margin
     fallen = row * span + speed * (0.7 + 0.6 * pace) * scene.moment.moved[1]
     # Each time that a stone comes in again, it does so in another column.
     points = (column + 0.382 * ((fallen + scene.moment.camera[1]) // span)) * width + 1j * fallen
+    places = wrapped(scene, points, margin)[:, None]
     grown = np.minimum(wanted - np.arange(len(random)), 1)
     radii = (radius * scene.unit * grown * (0.4 + size))[:, None] * (0.4 + 0.9 * random[:, 5:])
     stones = radii * np.exp(2j * np.pi * np.arange(CORNERS) / CORNERS)
     stones = tumbled(stones, 0.9 * spin, 14 * (spin - 0.5) * scene.moment.time)
-    places = wrapped(scene, points, margin)[:, None]
     tops = stones * (np.arange(CORNERS) < 3)
-    colors = light * STONE * (0.75 + 0.5 * pace[:, None])
-    outlines = np.concatenate([places + stones, places + tops])
+    colors = ambient(scene) * STONE * (0.75 + 0.5 * pace[:, None])
+    outlines = places + np.stack([stones, tops])
     smear = scene.unit * speed * (0.5 + 3j)
-    visible = None if layer else scene.behind(0)
-    draw_fragments(picture, outlines, np.concatenate([0.6 * colors, 1.1 * colors]), smear, visible)
+    flying = (foot is None) | (np.imag(places[:, 0]) < height * lerp(foot or 1, 1.1, size))
+    visible = None if foot is None else scene.behind(0)
+    faces = np.stack([0.6 * colors, 1.1 * colors])
+    draw_fragments(canvas.picture, outlines[:, flying], faces[:, flying], smear, visible)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from soundini.kit import Canvas, Factor, Scene, Settings, Size, effect, smoothstep
-from soundini.kit.action import beside_people
+from soundini.kit.action import beside_people, loudest, region_side
 from soundini.kit.glass import Shards, break_pane
 
 SECTORS = 15
@@ -15,6 +15,7 @@ GRAVITY = 3.4  # sizes of the pane a second squared
 BEND = 16.0  # of the picture in a shard, units
 DARK = 0.6  # fraction of the light that is missing behind the shards at first
 CLEARS = (0.5, 1.25)  # seconds between which that light comes back
+OVER = 2.5  # seconds after which all shards have fallen
 
 
 class ShatterSettings(Settings):
@@ -45,15 +46,17 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
     """Crack the picture like glass at every hit, and let the shards fall. A soft hit leaves a small star."""
     settings = scene.settings
     age = scene.moment.age
-    loudest = canvas.amount = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
-    size = float(np.sqrt(scene.matte[::4, ::4].mean() * scene.matte.size)) + 1
+    if settings.fall and age > OVER:
+        return
+    force = canvas.amount = loudest(scene)
+    size = region_side(scene)
     draws = scene.draws("pane", scene.moment.strike)
     row, column = scene.centre if scene.has_region else scene.size[0] * np.array(scene.sites)
     hit = complex(column, row) + size * complex(draws.normal(0.12), draws.normal(0.1))
     pane = break_pane(draws.rng, round(SECTORS / settings.size**0.6))
     inner = np.abs(pane).min(1)
-    reach = min(1.3 * loudest**1.5, CRACK_SPEED * (age + 0.02))
-    cracked = smoothstep(reach - inner, 0, 0.25 * reach + 1e-6) * min(1.0, 6 * loudest)
+    reach = min(1.3 * force**1.2, CRACK_SPEED * (age + 0.02))
+    cracked = smoothstep(reach - inner, 0, 0.25 * reach + 1e-6) * min(1.0, 6 * force)
     cracked *= np.abs(pane).max(1) < 8 * reach
     order = np.argsort(-inner)
     order = order[cracked[order] > 0]

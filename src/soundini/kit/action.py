@@ -1,16 +1,48 @@
-"""Where something happens in a shot. Rows and columns are in frame heights."""
+"""Where a hit lands in a shot, and how hard. Rows and columns are in frame heights."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 import numpy as np
 
 from soundini.kit.layout import GRID_ROWS, Shot, View
 from soundini.kit.pixels import blur, grey
+from soundini.kit.scene import Scene
 from soundini.parsing.layers import FOREGROUND, LIVING
 
 SPOT = 4.0  # deviation of the place over which movement is summed, cells of the grid
 STILL = 0.01  # change of light that counts as noise
 SCENERY = 0.15  # weight of movement in what is no figure
+
+
+def loudest(scene: Scene) -> float:
+    """Return the largest amount since the last onset. A knock is over long before what it sets off."""
+    return min(1.0, scene.amount / max(scene.moment.decay, 0.01))
+
+
+def eager(amount: float) -> float:
+    """Return an amount that is nearly full from the first moment of a sound, and changes little while it lasts."""
+    return amount**0.4 * min(1.0, 8 * amount)
+
+
+def region_side(scene: Scene) -> float:
+    """Return the side of a square as large as the region, pixels. Unlike the region's box, it does not jump."""
+    return float(np.sqrt(np.minimum(4 * scene.matte[::4, ::4], 1).mean() * scene.matte.size)) + 1
+
+
+def origin(scene: Scene, site: Sequence[float]) -> tuple[float, float]:
+    """Return the row and column of a hit in pixels: the region's centre, or the figure nearest to a site."""
+    if scene.has_region:
+        row, column = scene.centre.tolist()
+        return row, column
+    height = scene.size[0]
+    row, column = (height * each for each in site)
+    rows, columns = scene.coarse_grid
+    down, right = rows - row, columns - column
+    near = scene.coarse_parts(*FOREGROUND) * np.exp(-(down**2 + right**2) / (0.25 * height) ** 2)
+    near /= near.sum() + 0.002 * near.size
+    return row + float((near * down).sum()), column + float((near * right).sum())
 
 
 def busiest(shot: Shot) -> list[list[float]]:

@@ -22,7 +22,7 @@ WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
 HAIRLINE = 0.2  # width of a crack in a wall, relative to one in the ground
 DEPTH = 26.0  # to which the far side of a crack is lit, units
-EARTH = (0.62, 0.47, 0.35)
+EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
 
 
@@ -134,9 +134,12 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
     side = cv2.blur(1 - gaps, (1, depth), anchor=(0, depth - 1))
     light = grey(scene.picture)
     lip = np.roll(gaps, max(1, round(2 * scene.unit)), 0)
-    kept = (1 - 0.55 * blur(gaps, 3 * scene.unit) + 0.65 * lip * (1 - light)) * (1 - gaps)
+    wide = blur(gaps, 3 * scene.unit)
+    kept = (1 - 0.55 * wide + 0.65 * lip * (1 - light)) * (1 - gaps)
     rock = scene.noise("rock", (16 * scene.unit, 5 * scene.unit), scene.grid(2.5), octaves=2)
-    side *= side * scene.enlarged(0.3 + rock) * (0.3 + light)
+    side *= (
+        side * wide * scene.enlarged(0.4 + rock) * (0.35 + light)
+    )  # no light gets into thin ones
     torn = scale(picture, 1 + solid * (kept - 1))
     torn += tint(side * gaps * solid, np.float32(EARTH))
     return torn

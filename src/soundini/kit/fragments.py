@@ -9,6 +9,30 @@ from soundini.kit.scene import Scene
 
 SUBPIXEL_BITS = 3
 CAST = 0.2  # fraction of the picture's mean hue that is taken for the hue of its light
+LEAF_RIB = (
+    -1.35,
+    -0.9,
+    -0.78,
+    -0.45,
+    -0.05,
+    0.35,
+    0.7,
+    1.1,
+    -0.9,
+)  # from the stalk to the tip and back
+LEAF_EDGE = (
+    0,
+    0.04,
+    0.3,
+    0.52,
+    0.55,
+    0.4,
+    0.17,
+    0,
+    -0.03,
+)  # distance from the rib at each of those
+LEAF_CURVE = 0.12
+LEAF_FOLD = 0.45  # angle by which each half rises from the rib
 
 
 def fixed_point(points: np.ndarray) -> np.ndarray:
@@ -23,6 +47,11 @@ def ambient(scene: Scene) -> np.ndarray:
     return (1 - CAST + CAST * mean / mean.mean()) * min(1.05, 0.2 + 0.8 * scene.brightness)
 
 
+def thing_unit(scene: Scene) -> float:
+    """Return the unit for things in the air. In an upright picture it is smaller than the scene's, or they would fill it."""
+    return scene.unit * min(1.0, scene.size[1] / scene.size[0]) ** 0.5
+
+
 def wrapped(scene: Scene, points: np.ndarray, margin: float) -> np.ndarray:
     """Let points that leave the picture by a margin of pixels come in on the other side. They follow the camera."""
     height, width = scene.size
@@ -32,9 +61,18 @@ def wrapped(scene: Scene, points: np.ndarray, margin: float) -> np.ndarray:
 
 
 def tumbled(outlines: np.ndarray, flip: np.ndarray, turn: np.ndarray) -> np.ndarray:
-    """Flip flat outlines ``[N, K]`` around their real axis, and turn them in the picture, by angles ``[N]``."""
-    flipped = np.real(outlines) + 1j * np.imag(outlines) * np.cos(flip)[:, None]
+    """Flip flat outlines ``[..., K]`` around their real axis, and turn them in the picture, by angles ``[...]``."""
+    flipped = np.real(outlines) + 1j * np.imag(outlines) * np.cos(flip)[..., None]
     return flipped * np.exp(1j * turn)[:, None]
+
+
+def leaves(sizes: np.ndarray, flip: np.ndarray, turn: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the halves of folded leaves, ``[2, N, K]``, and how bright each is, ``[2, N]``. See :func:`tumbled`."""
+    rib = np.array(LEAF_RIB) + 1j * LEAF_CURVE * np.square(LEAF_RIB)
+    sides = np.array([[1], [-1]])
+    halves = sizes[:, None] * (rib + 1j * sides * LEAF_EDGE)[:, None]
+    angles = flip + LEAF_FOLD * sides
+    return tumbled(halves, angles, turn), 0.78 + 0.3 * np.cos(2 * angles + 0.8)
 
 
 def draw_fragments(
@@ -44,16 +82,17 @@ def draw_fragments(
     smear: complex,
     visible: np.ndarray | None = None,
 ) -> None:
-    """Fill outlines ``[N, K]`` with colours ``[N, 3]`` into a picture, in place.
+    """Fill outlines ``[..., K]`` with colours ``[..., 3]`` into a picture, in place.
 
     Args:
         smear: width and height of the blur that their speed and the lens give them, pixels.
         visible: where nothing hides them, ``[H, W]``.
     """
-    if not len(outlines):
+    if not outlines.size:
         return
     layer = np.zeros((*picture.shape[:2], 4), np.uint8)
-    levels = (255 * colors.clip(0, 1)).tolist()
+    levels = (255 * colors.clip(0, 1)).reshape(-1, 3).tolist()
+    outlines = outlines.reshape(len(levels), -1)
     for corners, color in zip(fixed_point(outlines), levels, strict=True):
         cv2.fillPoly(layer, [corners], (*color, 255), cv2.LINE_AA, SUBPIXEL_BITS)
     layer = cv2.blur(layer, (max(1, round(smear.real)), max(1, round(smear.imag))))

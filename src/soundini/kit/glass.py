@@ -107,7 +107,9 @@ class Shards:
         sheen = np.sin(wave * (x + y) + each(np.angle(self.bend + 1e-6) + 3 * self.tilt))
         sheen = each(self.shine) * (0.25 + 0.75 * sheen * sheen)
         glass = blend(warp(picture, y, x), np.float32(SHEEN), sheen)
-        drawn = cv2.copyTo(glass, (labels > 0).view(np.uint8), behind)
+        # What was beyond the border carries no picture, and is clear glass.
+        carried = (labels > 0) & (x > 0) & (x < scene.size[1]) & (y > 0) & (y < scene.size[0])
+        drawn = cv2.copyTo(glass, carried.view(np.uint8), behind)
         return self._with_edges(scene, drawn, outlines)
 
     def _with_edges(self, scene: Scene, picture: np.ndarray, outlines: np.ndarray) -> np.ndarray:

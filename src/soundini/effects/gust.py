@@ -9,6 +9,7 @@ import numpy as np
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, recolor, smoothstep
 from soundini.kit.fragments import ambient, draw_fragments, leaves, thing_unit, wrapped
 from soundini.kit.ground import nearness
+from soundini.kit.volumes import steady
 
 AUTUMN = "#d98324"
 PALETTE = (
@@ -52,6 +53,7 @@ def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:
     """Let the wind bend plants, and drive leaves and dust through the scene."""
     way = 1 if scene.settings.towards == "right" else -1
     light = ambient(scene)
+    canvas.amount = steady(scene.amount)
     canvas.bend_plants(way * BEND)
     dust = scene.settings.dust * _dust(scene, way)
     canvas.paint(np.minimum(dust, 0.8), light * DUST, row=0)
@@ -79,7 +81,7 @@ def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
     number, length, speed, soft = LAYERS[layer]
     height, width = scene.size
     unit = thing_unit(scene)
-    wanted = number * scene.settings.leaves * scene.amount * max(width / height, 0.8)
+    wanted = number * scene.settings.leaves * canvas.amount * max(width / height, 0.8)
     random = scene.draws("leaves", layer).rng.random((int(np.ceil(wanted)), 8))
     column, row, pace, phase, spin, size, kind, loops = random.T
     right, down = scene.moment.moved
@@ -96,7 +98,7 @@ def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
     flip = (5 + 9 * spin) * time + 20 * phase
     turn = way * (9 * pace - 3) * time + 30 * phase
     halves, lit = leaves(length * unit * (0.6 + 0.7 * size) * grown, flip, turn)
-    palette = recolor(PALETTE, AUTUMN, scene.settings.color, glows=False) * ambient(scene)
+    palette = recolor(np.array(PALETTE), AUTUMN, scene.settings.color, glows=False) * ambient(scene)
     colors = lit[..., None] * palette[(kind * len(palette)).astype(int)]
     outlines = wrapped(scene, points, margin)[:, None] + halves
     smear = soft * unit * (1 + 1j) + SHUTTER * SPEED * speed * height

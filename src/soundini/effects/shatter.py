@@ -79,7 +79,7 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
         edge=0.95 * fading,
     )
     if len(pane):
-        dark = DARK * (1 - float(smoothstep(age, *CLEARS)))
+        dark = DARK * force**0.5 * (1 - float(smoothstep(age, *CLEARS)))
         canvas.picture = shards.over(scene, scene.picture, dark)
     rows, columns = scene.coarse_grid
     far = np.hypot(columns - hit.real, rows - hit.imag) / size

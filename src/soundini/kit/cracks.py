@@ -13,6 +13,7 @@ from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.pixels import blur, grey, scale, smoothstep, tint
 from soundini.kit.scene import Draws, Scene
+from soundini.kit.settings import rgb
 
 TILE = 3.0  # side of the square after which the cracks repeat, picture heights
 FAULTS = 3  # main cracks in a tile
@@ -56,7 +57,7 @@ def _cracks(seed: int) -> tuple[Crack, ...]:
         )
         reached = opens + 0.25 * (along if depth else np.abs(2 * along - 1))
         cracks.append(Crack(points, widths, reached))
-        for at in rng.integers(1, 0.8 * count, (*BRANCHES, 0)[depth]):
+        for at in rng.integers(1, 4 * count // 5, (*BRANCHES, 0)[depth]).tolist():
             aside = (
                 way
                 * rng.uniform(0.18, 0.4)
@@ -121,7 +122,7 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
     plane = Plane(scene, near, scene.size[1])
 
     def project(points: np.ndarray) -> np.ndarray:
-        rows, columns, _ = plane.project(height * points.imag, height * points.real)
+        rows, columns, _ = plane.project(height * np.imag(points), height * np.real(points))
         return columns + 1j * rows
 
     tiles = _tiles_around(complex(-plane.slid, plane.advanced) / height, range(-1, 3))
@@ -141,7 +142,7 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
         side * wide * scene.enlarged(0.4 + rock) * (0.35 + light)
     )  # no light gets into thin ones
     torn = scale(picture, 1 + solid * (kept - 1))
-    torn += tint(side * gaps * solid, np.float32(EARTH))
+    torn += tint(side * gaps * solid, rgb(EARTH))
     return torn
 
 

@@ -11,6 +11,7 @@ from soundini.kit.camera import warp
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.pixels import blend, scale
 from soundini.kit.scene import Scene
+from soundini.kit.settings import rgb
 from soundini.kit.strokes import draw_strokes
 
 FIRST_RING = 0.018  # radius of the crushed middle, in the pane's size
@@ -99,14 +100,14 @@ class Shards:
 
         def source(way: np.ndarray, start: np.ndarray) -> np.ndarray:
             offset = start - (way.conj() * places).real
-            return each(way.real) * columns + each(way.imag) * rows + each(offset)
+            return each(np.real(way)) * columns + each(np.imag(way)) * rows + each(offset)
 
         seen = centres + self.bend
         x, y = source(spin, seen.real), source(1j * spin / narrow, seen.imag)
         wave = np.float32(2 * np.pi / (SHEEN_PERIOD * scene.unit))
         sheen = np.sin(wave * (x + y) + each(np.angle(self.bend + 1e-6) + 3 * self.tilt))
         sheen = each(self.shine) * (0.25 + 0.75 * sheen * sheen)
-        glass = blend(warp(picture, y, x), np.float32(SHEEN), sheen)
+        glass = blend(warp(picture, y, x), rgb(SHEEN), sheen)
         # What was beyond the border carries no picture, and is clear glass.
         carried = (labels > 0) & (x > 0) & (x < scene.size[1]) & (y > 0) & (y < scene.size[0])
         drawn = cv2.copyTo(glass, carried.view(np.uint8), behind)

@@ -6,13 +6,15 @@ from contextlib import closing
 import numpy as np
 import pytest
 
+import effect_plugin
 import media_factory as make
 from soundini.batch.file import Outcome
 from soundini.batch.place import Place
 from soundini.batch.run import Begun, LocalBatch, Manifest, job_of
-from soundini.editing.files import ModelCache, prepare_edit, run_edit
+from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError
-from soundini.events import StepDone
+from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, jobs_folder, read_record
 
 VIDEOS = {"video": "clips/*.mp4"}
@@ -91,7 +93,8 @@ def test_rows_are_the_edits_that_they_name(batch, do, folder, manifest, tmp_path
 def test_what_is_done_is_skipped_until_something_of_it_changes(
     batch, do, folder, manifest, monkeypatch
 ):
-    made = batch(**VIDEOS)
+    short = {**VIDEOS, "end": 3}
+    made = batch(**short)
     do(made)
     before = [(p, p.read_bytes(), p.stat().st_mtime_ns) for p in outputs(made)]
     events = do(made)
@@ -116,7 +119,7 @@ def test_what_is_done_is_skipped_until_something_of_it_changes(
     def harm_output():
         outputs(made)[0].write_bytes(b"cut off")
 
-    assert states(do(batch(**VIDEOS, rows=[{"set": ["seed=4"]}]))) == ["done"] * 2
+    assert states(do(batch(**short, rows=[{"set": ["seed=4"]}]))) == ["done"] * 2
     assert states(do(made)) == ["done"] * 2, "these are the edits of another seed"
     outputs(made)[1].unlink()
     assert states(do(made)) == ["skipped", "done"]
@@ -188,6 +191,7 @@ def test_links_that_come_later_are_not_written_through(batch, checked, folder, t
     assert not list(tmp_path.glob("*.mp4"))
 
 
+@pytest.mark.long
 def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
     made = batch(**VIDEO)
     stop_after(made, models, 4)  # of nine, in three windows
@@ -199,6 +203,7 @@ def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
 
 
 @pytest.mark.parametrize("change", ["settings", "input", "weights", "record"])
+@pytest.mark.long
 def test_stopped_row_that_is_another_now_begins_anew(batch, do, models, folder, tmp_path, change):
     stop_after(batch(**VIDEO), models, 4)
     made = batch(**VIDEO, **({"start": 1} if change == "settings" else {}))
@@ -244,8 +249,8 @@ def test_models_are_loaded_once(batch, monkeypatch, debug):
         loaded.append(name)
         return debug
 
-    monkeypatch.setattr("soundini.editing.files.load_pack", load)
-    made = batch(**VIDEOS, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
+    monkeypatch.setattr("soundini.packs.loading.load_pack", load)
+    made = batch(**VIDEOS, end=2, rows=[{"set": ["compute.memory=64GB"]}, {"name": "{video}"}])
     doer = LocalBatch(made, ModelCache())
     events = list(doer.run(list(doer.check())))
     assert states(events) == ["done"] * 4
@@ -274,3 +279,28 @@ def test_a_row_may_have_a_layer_and_is_done_once(batch, do):
     layer = [path.name for path in sorted(output.with_suffix("").iterdir())]
     assert layer == ["000005.png", "000006.png"]
     assert states(do(batch(**rows))) == ["skipped"]
+
+
+DRAWN = {**VIDEO, "models": "embedded", "set": [], "sound": []}
+
+
+def test_row_with_an_effect_needs_no_sound(batch, manifest):
+    made = batch(**DRAWN, effect="rain")
+    doer = LocalBatch(made)
+    events = list(doer.run(list(doer.check())))
+    assert states(events) == ["done"]
+    assert not steps(events)
+    assert sum(isinstance(event, FrameDone) for _, event in events) == 7
+    (line,) = manifest()
+    assert (line["output"], line["sound"], line["warp_ratio"]) == ("beach-rain.mp4", "", None)
+    assert states(doer.run(list(doer.check()))) == ["skipped"]
+
+
+def test_recipe_names_the_plugin_that_a_row_lacks(batch, folder):
+    with effect_plugin.installed():
+        doer = LocalBatch(batch(**DRAWN, effect="dusk"))
+        assert states(doer.run(list(doer.check()))) == ["done"]
+    record = json.loads((folder / "beach-dusk.recipe.json").read_text())
+    assert record["plugins"] == effect_plugin.RECORDED
+    (row,) = batch(**DRAWN, recipe="beach-dusk.recipe.json", name="again").rows
+    assert str(row.problem) == effect_plugin.MISSING

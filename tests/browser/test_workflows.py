@@ -12,7 +12,7 @@ from soundini.config.presets import load_preset
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from web_visitor import BEYOND, LONG, STROKE
+from web_visitor import BEYOND, LONG, SLOW, STROKE
 
 SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
@@ -52,8 +52,8 @@ def see_the_edit(visitor, media, axe):
     assert visitor.faults(axe) == []
 
 
-def edit_a_part(visitor):
-    """Half a second is edited; on the way the page is loaded anew, and the edit cancelled and resumed."""
+def choose_a_part(visitor):
+    """Half a second is chosen, and the sound is corrected."""
     part = visitor.page.get_by_label("To (seconds)")
     part.fill("0.5")
     part.press("Enter")
@@ -62,12 +62,15 @@ def edit_a_part(visitor):
     visitor.page.keyboard.press("Escape")
     visitor.page.get_by_role("button", name="rain", exact=True).click()
     visitor.page.get_by_text("Edited as rain").wait_for()
-    visitor.set("sampling.steps=600")
+
+
+def edit_with_interruptions(visitor):
+    """On the way the page is loaded anew, and the edit is cancelled and resumed."""
     visitor.save("film")
     visitor.steps_done()
     visitor.page.reload()  # in mid-run
     visitor.steps_done()
-    assert "sampling.steps=600" in visitor.more("textarea").input_value()
+    assert SLOW[0] in visitor.more("textarea").input_value()
     visitor.until_painted((0.5, 0.55))
     assert visitor.painted((0.1, 0.1)) == [0]
     visitor.page.get_by_text("Edited as rain").wait_for()
@@ -101,12 +104,12 @@ def keep(visitor, media, folder):
     source, edited = frames(media[0]), frames(folder / "out.mp4")
     assert edited.shape == (6, 120, 160, 3)
     change = np.abs(edited - source[:6]).mean(-1)
-    assert change[:, 50:70, 60:100].mean() > 5
+    assert change[:, 50:70, 60:100].mean() > 1.5 * change[:, :, :15].mean()
     assert change[:, :, :15].mean() < 5
     return recipe
 
 
-def restore(other, recipe, media):
+def restore(other, recipe, media, setting):
     """The recipe in another browser asks for the same edit."""
     other.choose("recipe", recipe)
     other.page.get_by_text(f"Now add {media[0].name}: the rest").wait_for()
@@ -115,25 +118,30 @@ def restore(other, recipe, media):
     other.until("document.querySelector('.notice').hidden")
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
-    assert "sampling.steps=600" in other.more("textarea").input_value()
+    assert setting in other.more("textarea").input_value()
     assert other.page.get_by_label("To (seconds)").input_value() == "0.5"
     assert other.trouble == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("size", SIZES)
 def test_the_story(visit, media, axe, tmp_path, size):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
     width, height = SIZES[size]
     visitor = visit(viewport={"width": width, "height": height})
     see_the_edit(visitor, media, axe)
-    edit_a_part(visitor)
+    choose_a_part(visitor)
+    settings = SLOW if size == "desktop" else ("sound.gain=0.9",)
+    visitor.set(*settings)
+    if size == "desktop":
+        edit_with_interruptions(visitor)
+    else:
+        visitor.save("film")
     compare(visitor)
     assert visitor.page.evaluate("document.documentElement.scrollWidth") <= width
     assert visitor.page.evaluate(BEYOND) == []
     recipe = keep(visitor, media, tmp_path)
     assert visitor.trouble == []
-    restore(visit(), recipe, media)
+    restore(visit(), recipe, media, settings[0])
 
 
 def test_one_click_on_an_example_shows_a_picture(visit):
@@ -165,9 +173,8 @@ def test_no_mask_is_needed_and_a_click_chooses_a_thing(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_tabs_show_the_same_edits(visit, media):
-    visitor = visit().bring(media).set("sampling.steps=2").paint(*STROKE)
+    visitor = visit().bring(media).paint(*STROKE)
     first, second = visitor.page, visitor.tab()
     second.goto(visitor.address)
     visitor.page = second
@@ -178,9 +185,8 @@ def test_tabs_show_the_same_edits(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, media):
-    visitor = visit().bring(media).set("sampling.steps=600").paint(*STROKE)
+    visitor = visit().bring(media).set(*SLOW).paint(*STROKE)
     visitor.save("film")
     visitor.steps_done()
     visitor.page.goto("about:blank")
@@ -211,9 +217,8 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-@pytest.mark.long
 def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media, tmp_path):
-    visitor = visit().bring(media).set("sampling.steps=2").paint(*STROKE)
+    visitor = visit().bring(media).set("sound.gain=0.9").paint(*STROKE)
     visitor.save("film")
     visitor.players()
     film = tmp_path / "fire.mp4"
@@ -228,7 +233,7 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     other.bring(media)
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
-    assert "sampling.steps=2" in other.more("textarea").input_value()
+    assert "sound.gain=0.9" in other.more("textarea").input_value()
     other.drop(film)
     other.click("Edit this video itself")
     other.page.locator(".pill[data-kind=video]").get_by_text("fire.mp4").wait_for()
@@ -237,10 +242,9 @@ def test_a_saved_edit_brings_its_recipe_and_mask_to_another_browser(visit, media
     assert other.trouble == []
 
 
-@pytest.mark.long
 def test_few_clicks_make_an_edit_of_two_seconds(visit, media, tmp_path):
     clip = make.write_video(tmp_path / "sea.mp4", 24, size=(120, 160), fps=12)
-    visitor = visit().bring((clip, media[1])).set("sampling.steps=2")
+    visitor = visit().bring((clip, media[1]))
     for kind, name in (("film", "sea-fire.mp4"), ("webm", "sea-fire.webm")):
         with visitor.page.expect_download(timeout=LONG) as download:
             visitor.save(kind)

@@ -30,10 +30,10 @@ def gust(seconds: float, seed: int = 0) -> Sound:
     rng = np.random.default_rng((seed, 1))
     time = _clock(seconds)
     howl = wind(seconds, seed).samples[0]
-    swell = 0.6 - 0.4 * np.cos(2 * np.pi * (time + 0.4) / 3.1)
+    swell = 0.75 - 0.25 * np.cos(2 * np.pi * (time + 0.4) / 3.1)
     leaves = _sloped(rng, len(time), 1500) * (1 + 0.3 * band_noise(rng, len(time), RATE, 4, 25))
     buffets = _sloped(rng, len(time), 120)
-    return normalised(swell * (howl / howl.std() + 0.8 * buffets + 0.4 * swell * leaves))
+    return normalised(swell * (howl / howl.std() + 0.3 * buffets + 0.2 * swell * leaves))
 
 
 def impact(seconds: float, seed: int = 0) -> Sound:

@@ -63,7 +63,8 @@ def _cracks(seed: int) -> tuple[Crack, ...]:
                 * rng.uniform(0.18, 0.4)
                 * np.exp(1j * rng.choice([-1, 1]) * rng.uniform(0.5, 1.2))
             )
-            grow(points[at], aside, max(5, count // 3), 0.42 * widths[at], reached[at], depth + 1)
+            thinner = 0.42 * widths.item(at)
+            grow(points[at], aside, max(5, count // 3), thinner, reached.item(at), depth + 1)
 
     for number in range(FAULTS):
         middle = number * TILE / FAULTS * (1 + 1j) + rng.uniform(-0.15, 0.15) + 0.5j

@@ -5,10 +5,9 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini.effects.registry import builtin_effects
 from soundini.errors import MediaError
 from soundini.kit.scene import matte_of
-from soundini.lab.composites import CompositeCrops, draw_region
+from soundini.lab.composites import EFFECT_SHARES, CompositeCrops, draw_region
 from soundini.lab.photographs import LabelledImages
 from training_runs import coloured_photographs
 
@@ -35,7 +34,7 @@ def test_a_region_fades_inside_itself():
 
 
 def directions():
-    names = [*builtin_effects(), "none"]
+    names = [*EFFECT_SHARES]
     return dict(zip(names, torch.eye(len(names)), strict=True))
 
 
@@ -69,8 +68,8 @@ def test_two_effects_share_a_condition(photographs):
 def test_effects_without_photographs_are_rendered(tmp_path):
     make.write_pictures(tmp_path, {"generic": (0.5, 0.5, 0.5)}, 12, "{}.png")
     crops = CompositeCrops(LabelledImages(tmp_path), directions())
-    assert set(crops.effects) == {*builtin_effects(), "none"}
-    for effect in builtin_effects():
+    assert set(crops.effects) == set(EFFECT_SHARES)
+    for effect in EFFECT_SHARES.keys() - {"none"}:
         rngs = map(np.random.default_rng, range(3))
         drawn = [crops.composite(effect, 1.0, 48, rng, whole=True) for rng in rngs]
         assert np.mean([np.abs(d.target - d.source).mean() for d in drawn]) > 0.02, effect

@@ -19,6 +19,7 @@ from soundini.drawing.stream import Frame, Stream, take
 from soundini.kit.compose import Take, draw_effects
 from soundini.kit.layout import ShotLayout
 from soundini.kit.music import Music
+from soundini.kit.pixels import grey
 from soundini.kit.scene import Moment
 from soundini.parsing.parser import KEYFRAME_STEP, parse_along
 from soundini.parsing.resize import shrink
@@ -32,6 +33,8 @@ LONGEST_SIDE = 1920
 SHORTEST_SIDE = 16
 LARGEST_ASPECT = 16
 """Limits of the picture that effects are drawn into. A thinner frame is stretched for drawing."""
+MOVED_DETAIL = 1.5
+"""Change of the fine structure, in grey levels, from which a place counts as moved."""
 SHUTTER = 0.5
 """Fraction of a frame's time for which the shutter is open, if several exposures are averaged."""
 PIXELS_AT_ONCE = 8_000_000
@@ -167,7 +170,9 @@ class Drawing:
             layout=layout,
         )
         if drawn.shape != frame.source.shape:
-            drawn = _add_enlarged_change(frame.source, picture, drawn)
+            moves = any(each.effect.moves_picture for each in takes)
+            source = _without_moved_detail(frame.source, picture, drawn) if moves else frame.source
+            drawn = _add_enlarged_change(source, picture, drawn)
         return replace(
             frame, edited=blend(frame.source, drawn, opacity(strength, frame.mask, recipe))
         )
@@ -237,6 +242,15 @@ def _end_of_group(cues: Cues, start: int) -> int:
     stop = min(len(cues), start + KEYFRAME_STEP - start % KEYFRAME_STEP)
     gaps = np.flatnonzero(np.diff(cues.frames[start:stop]) != 1)
     return start + 1 + int(gaps[0]) if len(gaps) else stop
+
+
+def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
+    """Remove the frame's finest detail where an effect has moved the picture. It would stay behind as a ghost."""
+    size = frame.shape[1::-1]
+    change = grey(after).astype(np.float32) - grey(before)
+    moved = cv2.blur(np.abs(change - cv2.blur(change, (3, 3))), (5, 5)) / MOVED_DETAIL
+    soft = cv2.resize(before, size, interpolation=cv2.INTER_CUBIC)
+    return blend(frame, soft, cv2.resize(np.minimum(moved, 1), size))
 
 
 def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:

@@ -13,6 +13,7 @@ from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
+from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.files import PartialFile, check_output, check_target, file_hash
 from soundini.generators import finish
@@ -139,8 +140,21 @@ def run_edit(
         *edit.warnings,
         *(writer.warnings if writer is not None else ()),
         *(layer_notes(request.layer, edit.info) if request.layer is not None else ()),
+        *_moved_in_layer(edit),
     )
     yield FileDone(request.output, record, seconds, warnings, request.layer)
+
+
+def _moved_in_layer(edit: FileEdit) -> Iterator[Message]:
+    """Say of each effect that moves the picture what a layer cannot hold."""
+    drawn = (each.cues.effects.values() for each in edit.passes if each.drawing is not None)
+    names = {effect.name for effects in drawn for effect in effects if effect.moves_picture}
+    for name in sorted(names) if edit.request.layer is not None else ():
+        yield Message(
+            "{file}: {name} moves the picture, which a transparent layer cannot do; the layer holds a copy of "
+            "what moved, and fits only over this video",
+            {"file": edit.request.layer, "name": name},
+        )
 
 
 def _writer(edit: FileEdit, pixel_format: str | None, token: str) -> VideoWriter:

@@ -162,3 +162,23 @@ def caustic_light(scene: Scene) -> np.ndarray:
     flat = cv2.resize(project_tile(net, plane, (height, height)), (width, height - begin))
     light[begin:] += scene.layers.ground[begin:] * (flat - light[begin:])
     return np.minimum(light, 5, out=light)
+
+
+def far_backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
+    """Return where far things are seen: in the sky, or behind figures if there is too little of it."""
+    return sky if scene.layout.sky >= SMALL_SKY else scene.behind(0)
+
+
+def sunrise(scene: Scene) -> np.ndarray:
+    """Return the glow and the rays of a low sun beyond an upper corner, which figures stand in front of: ``[H, W]``."""
+    height, width = scene.size
+    rows, columns = scene.grid(4)
+    side = scene.draws("sun").rng.choice([0.02, 0.98])
+    y = rows / height + 0.06
+    x = (columns - np.float32(side * width)) / height
+    away = np.hypot(y, x) / np.float32(max(1.0, width / height) ** 0.5)
+    right, down = scene.moment.camera  # the rays stay with the sun, and the noise would not
+    at = (np.full_like(x, down), height * np.arctan2(x, y) + right)
+    rays = smoothstep(scene.noise("rays", 0.13 * height, at, period=3, octaves=2), 0.3, 0.85)
+    light = 0.9 * np.exp(-away / 0.24) + (0.16 + 0.5 * rays) * np.exp(-away / 0.6)
+    return scene.enlarged(light) * (1 - 0.5 * scene.layers.front)

@@ -1,0 +1,74 @@
+"""Night: moonlight, stars and fireflies."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, dots, effect, rgb, smoothstep
+from soundini.kit.dusk import dark_sky, darken, darkness, moon, place_moon, stars
+from soundini.kit.lamps import glow, illuminate
+from soundini.kit.particles import scatter
+from soundini.kit.pixels import tint
+
+MOONLIGHT = (0.19, 0.28, 0.45)
+ZENITH = (0.015, 0.035, 0.11)
+HORIZON = (0.11, 0.2, 0.36)
+FAR = (38, 1.2)  # fireflies in a square of the frame's height, and their radius in units
+NEAR = (9, 2.3)
+WANDER = 26.0  # units
+BLINK = 2.2  # seconds from one glow of a firefly to its next
+HALOS = ((3.5, 5), (5.0, 16))
+
+
+class NightSettings(Settings):
+    """Settings of the night."""
+
+    stars: Factor = 1.0
+    """Factor on the number of stars."""
+    moon: Factor = 1.0
+    """Factor on the size of the moon."""
+    fireflies: Factor = 1.0
+    """Factor on the number of fireflies."""
+    color: Color = "#d8f04a"
+    """Colour of the fireflies."""
+
+
+@effect(
+    "night",
+    words=("cricket", "crickets", "owl", "owls", "fireflies", "moonlight"),
+    labels={"ko": "밤"},
+    color="#6366f1",
+    settings=NightSettings,
+    place=place_moon,
+)
+def night(scene: Scene[NightSettings], canvas: Canvas) -> None:
+    """Turn day into night, with stars, moonlight and fireflies."""
+    settings = scene.settings
+    canvas.amount = darkness(scene.amount)
+    darken(scene, canvas, MOONLIGHT, saturation=0.45)
+    dark_sky(scene, canvas, ZENITH, HORIZON)
+    if scene.layout.sky > 0.01:
+        canvas.light(stars(scene, settings.stars) * canvas.sky**2, amount=canvas.amount**3)
+    if scene.sites and settings.moon:
+        row, column = (scene.size[0] * np.array(scene.sites) + scene.moment.camera[::-1]).tolist()
+        moon(scene, canvas, row, column, settings.moon)
+    flies = _fireflies(scene, "far", *FAR) * scene.behind(0) + _fireflies(scene, "near", *NEAR)
+    around = glow(scene, flies, ((22, 34),))
+    illuminate(scene, canvas.picture, tint(around, canvas.amount * rgb(settings.color)))
+    canvas.light(flies + scene.enlarged(glow(scene, flies, HALOS)), settings.color)
+    canvas.light(flies - 0.7)
+
+
+def _fireflies(scene: Scene[NightSettings], name: str, count: float, radius: float) -> np.ndarray:
+    """Draw fireflies that wander and blink. Few fly high."""
+    height, width = scene.size
+    number = scene.settings.fireflies * count * width / height
+    points, strengths = scatter(scene, name, number, speed=0, margin=2 * WANDER, sway=0)
+    phases = scene.draws(f"{name} phases").rng.random((len(points), 5))
+    time = scene.moment.time / BLINK * (0.6 + 0.6 * strengths[:, None])
+    waves = np.sin(2 * np.pi * (phases + time * (0.23, 0.31, 0.71, 0.59, 1)))
+    points += WANDER * scene.unit * (waves[:, :2] + 0.35 * waves[:, 2:4])
+    lit = (0.08 + smoothstep(waves[:, 4], -0.5, 0.8)) * smoothstep(points[:, 0] / height, 0.15, 0.5)
+    field = np.zeros(scene.size, np.float32)
+    dots(field, points, 2.2 * strengths * lit, radius * scene.unit)
+    return field

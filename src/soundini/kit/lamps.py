@@ -1,0 +1,66 @@
+"""Coloured light that falls on the scene, and the glow around its sources."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from soundini.kit.pixels import LUMA, blur, grey, screen
+from soundini.kit.scene import Scene
+from soundini.parsing.resize import shrink
+
+SPACING = 4  # units between the points of the grid on which light is computed
+PALE = 0.45  # fraction of their colour that things lose, since nothing reflects one colour only
+SHEEN = 0.05  # light that even black things reflect
+
+
+def illuminate(scene: Scene, picture: np.ndarray, light: np.ndarray) -> None:
+    """Let light of any size ``[h, w, 3]`` fall on a picture in place. Things reflect it as they do in the scene's own picture."""
+    pale = (1 - PALE) * np.eye(3) + PALE * np.ones((3, 1)) * LUMA
+    reflected = cv2.transform(scene.picture, np.column_stack([pale, np.full(3, SHEEN)]))
+    cv2.multiply(reflected, scene.enlarged(-light.astype(np.float32)), reflected)
+    # The picture approaches white, so that strong light keeps the structure of what it falls on.
+    cv2.exp(reflected, reflected)
+    reflected *= 1 - picture
+    np.subtract(1, reflected, out=picture)
+
+
+def figures(scene: Scene) -> np.ndarray:
+    """Return people, animals and vehicles on the grid of light."""
+    return shrink(scene.layers.front, scene.grid_size(SPACING))
+
+
+def facing_right(scene: Scene) -> np.ndarray:
+    """Guess how surfaces are turned, from -1 for left to 1 for right, on the grid of light.
+
+    Figures are taken to be round, and what is brighter to stand out.
+    """
+    solid = figures(scene)
+    light = grey(shrink(scene.picture, solid.shape[::-1]))
+    round_body = 0.7 * blur(solid, 2) + 2.4 * blur(solid, 9)
+    slope = solid * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
+    slope += (0.4 + 1.6 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)
+    return np.tanh(-slope)
+
+
+def glow(scene: Scene, light: np.ndarray, halos: Sequence[tuple[float, float]]) -> np.ndarray:
+    """Return the glow around lights, a field or a picture, on the grid of light.
+
+    Args:
+        halos: the brightness of each, and its width in units, from narrow to wide.
+    """
+    size = scene.grid_size(SPACING)
+    small = shrink(light, size).astype(np.float32)
+    total = np.zeros_like(small)
+    for brightness, width in halos:
+        spacing = max(SPACING, width / 2)
+        small = shrink(small, scene.grid_size(spacing))
+        total += brightness * cv2.resize(blur(small, width / spacing), size)
+    return total
+
+
+def add_glow(scene: Scene, picture: np.ndarray, light: np.ndarray) -> None:
+    """Add light in the air, of any size ``[h, w, 3]``, to a picture in place."""
+    screen(picture, scene.enlarged(light.astype(np.float32)))

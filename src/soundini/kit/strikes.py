@@ -1,0 +1,10 @@
+"""The onsets of a sound whose effects can still be seen."""
+
+from __future__ import annotations
+
+from soundini.kit.scene import Moment, Scene
+
+
+def recent_strikes(scene: Scene, seconds: float) -> list[Moment]:
+    """Return the moment as seen from each onset of the last seconds, the oldest first."""
+    return [moment for moment in (scene.moment,) if moment.age < seconds]

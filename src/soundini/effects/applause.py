@@ -20,8 +20,8 @@ BEHIND = Confetti("behind", 330, (3.5, 10), defocus=0.3, lands=True)
 IN_FRONT = (Confetti("near", 42, (11, 19), defocus=0.5), Confetti("close", 3.5, (34, 58), 4))
 FLASH_COLOR = (0.9, 0.95, 1.0)
 FLASH_GAP = 0.2  # seconds from one camera to the next, on average
-FLASH_FADE = 0.07  # seconds until a third of its light is left
-FLASH_REACH = 90  # units
+FLASH_FADE = 0.08  # seconds until a third of its light is left
+FLASH_REACH = 140  # units
 LIGHTING_CAMERA = 4  # only every fourth is near enough to light the scene, which is safe to watch
 
 
@@ -53,7 +53,7 @@ def applause(scene: Scene[ApplauseSettings], canvas: Canvas) -> None:
     flares, flash = _cameras(scene)
     rows, columns = scene.coarse_grid
     outside = (rows / scene.size[0] - 0.5) ** 2 + (columns / scene.size[1] - 0.5) ** 2
-    spotlight = settings.flashes * 0.22 * flash - 0.6 * outside
+    spotlight = settings.flashes * 0.22 * flash + 0.05 - 0.5 * outside
     canvas.picture = scale(canvas.picture, scene.enlarged(1 + scene.amount * spotlight))
     behind = scene.behind(0)
     canvas.light(settings.flashes * flares * behind, FLASH_COLOR)
@@ -70,7 +70,7 @@ def _cameras(scene: Scene) -> tuple[np.ndarray, float]:
     flash = 0.0
     reach = FLASH_REACH * scene.unit
     newest = int(scene.moment.time / FLASH_GAP)
-    for number in range(newest - 2, newest + 1):
+    for number in range(newest - 3, newest + 1):
         delay, high, across, power = scene.draws("cameras", number).rng.random(4).tolist()
         age = scene.moment.time - (number + delay) * FLASH_GAP
         if age < 0:
@@ -90,5 +90,5 @@ def _cameras(scene: Scene) -> tuple[np.ndarray, float]:
 def _flare(y: np.ndarray, x: np.ndarray) -> np.ndarray:
     """Return a bright point with a halo and four rays, which end at a distance of 1."""
     away = np.hypot(y, x)
-    rays = np.exp(-np.abs(y) / 0.014) + 0.7 * np.exp(-np.abs(x) / 0.012 - 2 * away)
+    rays = np.exp(-np.abs(y) / 0.01) + 0.7 * np.exp(-np.abs(x) / 0.009 - 2 * away)
     return (2.5 * np.exp(-away / 0.06) + 0.4 * np.exp(-away / 0.4) + rays) * (1 - away).clip(0) ** 2

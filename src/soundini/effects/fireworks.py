@@ -7,13 +7,13 @@ from typing import Literal
 import cv2
 import numpy as np
 
-from soundini.kit import Canvas, Factor, Moment, Scene, Settings, Size, effect, rgb
+from soundini.kit import Canvas, Factor, Moment, Scene, Settings, Size, effect, rgb, smoothstep
 from soundini.kit.dusk import dark_sky, darken, darkness
-from soundini.kit.lamps import SPACING, add_glow, glow, illuminate
-from soundini.kit.light import SMALL_SKY, far_backdrop
-from soundini.kit.pixels import scale, tint
+from soundini.kit.lamps import SPACING, add_glow, figures, glow, illuminate
+from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows
+from soundini.kit.pixels import LUMA, scale, tint
 from soundini.kit.shells import SECONDS, Shell
-from soundini.kit.strikes import recent_strikes
+from soundini.kit.strikes import held_amount, recent_strikes
 from soundini.parsing.resize import shrink
 
 PALETTES = {
@@ -22,14 +22,14 @@ PALETTES = {
     "warm": ("#ff3b4e", "#ffc14d", "#ff5fb0"),
     "cold": ("#45a2ff", "#b9f2ff", "#a970ff"),
 }
-TWILIGHT = (0.24, 0.25, 0.38)
+TWILIGHT = (0.25, 0.27, 0.42)
 ZENITH = (0.02, 0.025, 0.09)
-HORIZON = (0.24, 0.15, 0.29)
-RADIUS = 0.33  # of a shell in an open sky, frame heights
-DISTANT_SIZE = 0.42
+HORIZON = (0.26, 0.2, 0.38)
+RADIUS = 0.4  # of a shell in an open sky, frame heights
+DISTANT_SIZE = 0.36
 DISTANT_GAP = 0.7  # seconds from one distant shell to the next
-PLACES = 9  # columns among which a shell chooses
-HALOS = ((0.7, 4), (0.9, 26))
+GOLDEN = 0.618  # of the width from one to the next, which spreads them evenly
+HALOS = ((0.55, 4), (1.1, 26))
 
 
 class FireworksSettings(Settings):
@@ -54,28 +54,39 @@ class FireworksSettings(Settings):
 )
 def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
     """Let dusk fall, and open a shell behind the skyline at every bang."""
-    amount = canvas.amount = darkness(scene.amount / max(scene.moment.decay, 0.01))
+    amount = canvas.amount = darkness(held_amount(scene))
     darken(scene, canvas, TWILIGHT, saturation=0.7)
     dark_sky(scene, canvas, ZENITH, HORIZON)
-    bangs = [_shell(scene, "bang", each, 1.0) for each in recent_strikes(scene, SECONDS)]
+    bangs = [_bang(scene, each) for each in recent_strikes(scene, SECONDS)]
     sheet = np.zeros((*scene.size, 3), np.uint8)
     for shell in [*_distant_shells(scene), *bangs]:
         shell.draw(sheet, scene.unit)
     backdrop = far_backdrop(scene, canvas.sky)
+    if scene.layout.sky < SMALL_SKY:
+        backdrop = _darken_backdrop(scene, canvas, backdrop)
     stars = scale(sheet.astype(np.float32), backdrop * np.float32(amount / 255))
     air = glow(scene, stars, HALOS)
     light = np.zeros_like(air)
     rows, columns = scene.grid(SPACING)
-    sky = shrink(canvas.sky, rows.shape[::-1])
     far = shrink(backdrop, rows.shape[::-1])
+    turned_away = 1 - 0.4 * figures(scene)
     for shell in bangs:
         away = np.hypot(rows - shell.row, columns - shell.column) / shell.radius
-        color = amount * shell.light * (0.15 + 0.85 * shell.colors[0])
-        light += tint((1 - sky) * 1.3 / (1 + (away / 3.5) ** 2), color)
+        color = 0.08 + 0.92 * shell.colors[0] ** 1.5
+        color *= amount * shell.light * min(1.0, 0.4 / float(color @ LUMA))
+        light += tint(1.2 * turned_away / (1 + (away / 2.4) ** 2), color)
         flash = 0.22 * np.exp(-away) + 1.5 * shell.light**4 * np.exp(-7 * away)
         air += tint(far * flash, color)
-    illuminate(scene, canvas.picture, light)
+    illuminate(scene, canvas, light)
     add_glow(scene, canvas.picture, cv2.scaleAdd(stars, 1.25, scene.enlarged(air)))
+
+
+def _darken_backdrop(scene: Scene, canvas: Canvas, backdrop: np.ndarray) -> np.ndarray:
+    """Let the upper part of a scene without sky sink into the dark, and return where shells are seen there."""
+    rows, _ = scene.coarse_grid
+    high = backdrop * scene.enlarged(1 - smoothstep(rows / scene.size[0], 0.3, 0.8))
+    canvas.paint(0.65 * high, ZENITH)
+    return high
 
 
 def _distant_shells(scene: Scene[FireworksSettings]) -> list[Shell]:
@@ -84,26 +95,37 @@ def _distant_shells(scene: Scene[FireworksSettings]) -> list[Shell]:
         return []
     gap = DISTANT_GAP / scene.settings.distant
     time = scene.moment.time
+    right, down = scene.moment.camera
+    way = 1.3 * scene.size[1]
     shells = []
     for number in range(int((time - SECONDS) // gap), int(time // gap) + 1):
-        age = time - gap * (number + scene.draws("delay", number).rng.random())
+        rng = scene.draws("distant", number).rng
+        age = time - gap * (number + rng.random())
         if 0 <= age < SECONDS:
-            shells.append(_shell(scene, "distant", Moment(strike=number, age=age), DISTANT_SIZE))
+            row = rng.uniform(0.25, 0.7) * open_rows(scene) + down
+            column = ((number * GOLDEN + 0.2 * rng.random()) * way + right) % way - 0.12 * way
+            shells.append(_shell(scene, rng, (row, column), DISTANT_SIZE * min(scene.size), age))
     return shells
 
 
-def _shell(scene: Scene[FireworksSettings], name: str, strike: Moment, size: float) -> Shell:
-    """Choose the colours of a shell, and a place where the view is open. It stays there in the scene."""
-    height, width = scene.size
-    rng = scene.draws(name, strike.strike).rng
-    right, down = scene.moment.camera
-    columns = rng.uniform(0.1, 0.9, PLACES) * width / height + strike.camera_since_onset[0] / height
-    clear = scene.layout.open.at(0.0, columns - right / height)
-    best = np.argmax(clear * rng.uniform(0.3, 1, PLACES))
-    room = min(1.0, 0.3 + clear[best]) if scene.layout.sky >= SMALL_SKY else 0.9
-    row = room * rng.uniform(0.16, 0.36) * height + strike.camera_since_onset[1]
-    radius = RADIUS * size * scene.settings.size * room**0.5 * rng.uniform(0.8, 1.15)
-    palette = [rgb(color) for color in PALETTES[scene.settings.colors]]
-    colors = rng.permutation(palette)[:2]
-    radius *= min(height, 1.3 * width)
-    return Shell(row, float(columns[best]) * height, radius, strike.age, colors, int(rng.integers(2**30)))
+def _bang(scene: Scene[FireworksSettings], strike: Moment) -> Shell:
+    """Return a shell that opened where the view was open, within the region. It stays there in the scene."""
+    rng = scene.draws("bang", strike.strike).rng
+    high, wide = scene.box_size
+    column, clear = open_place(scene, strike, rng)
+    room = min(0.95, 0.3 + clear)
+    row = scene.box[0].start + room * rng.uniform(0.2, 0.38) * high + strike.camera_since_onset[1]
+    size = room**0.5 * min(scene.size[0], 1.3 * high, 1.3 * wide)
+    return _shell(scene, rng, (row, column), size, strike.age)
+
+
+def _shell(
+    scene: Scene[FireworksSettings],
+    rng: np.random.Generator,
+    place: tuple[float, float],
+    size: float,
+    age: float,
+) -> Shell:
+    radius = float(RADIUS * size * scene.settings.size * rng.uniform(0.8, 1.15))
+    colors = rng.permutation([rgb(color) for color in PALETTES[scene.settings.colors]])
+    return Shell(*place, radius, age, colors[:2], int(rng.integers(2**30)))

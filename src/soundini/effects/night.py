@@ -10,10 +10,10 @@ from soundini.kit.lamps import glow, illuminate
 from soundini.kit.particles import scatter
 from soundini.kit.pixels import tint
 
-MOONLIGHT = (0.19, 0.28, 0.45)
-ZENITH = (0.015, 0.035, 0.11)
-HORIZON = (0.11, 0.2, 0.36)
-FAR = (38, 1.2)  # fireflies in a square of the frame's height, and their radius in units
+MOONLIGHT = (0.22, 0.34, 0.52)
+ZENITH = (0.015, 0.045, 0.14)
+HORIZON = (0.16, 0.3, 0.5)
+FAR = (55, 1.2)  # fireflies in a square of the frame's height, and their radius in units
 NEAR = (9, 2.3)
 WANDER = 26.0  # units
 BLINK = 2.2  # seconds from one glow of a firefly to its next
@@ -53,8 +53,8 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> None:
         row, column = (scene.size[0] * np.array(scene.sites) + scene.moment.camera[::-1]).tolist()
         moon(scene, canvas, row, column, settings.moon)
     flies = _fireflies(scene, "far", *FAR) * scene.behind(0) + _fireflies(scene, "near", *NEAR)
-    around = glow(scene, flies, ((22, 34),))
-    illuminate(scene, canvas.picture, tint(around, canvas.amount * rgb(settings.color)))
+    around = glow(scene, flies, ((30, 34),))
+    illuminate(scene, canvas, tint(around, canvas.amount * rgb(settings.color)))
     canvas.light(flies + scene.enlarged(glow(scene, flies, HALOS)), settings.color)
     canvas.light(flies - 0.7)
 

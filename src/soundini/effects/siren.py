@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
+import cv2
 import numpy as np
 from pydantic import Field
 
@@ -14,12 +15,12 @@ from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illumin
 from soundini.kit.pixels import read, tint
 from soundini.parsing.resize import shrink
 
-TWILIGHT = (0.2, 0.21, 0.28)
-ZENITH = (0.04, 0.06, 0.14)
-HORIZON = (0.17, 0.2, 0.32)
+TWILIGHT = (0.18, 0.19, 0.27)
+ZENITH = (0.03, 0.05, 0.14)
+HORIZON = (0.14, 0.18, 0.33)
 MOST_TURNS = 1.4  # per second: two beacons then flash less than three times, which is safe to watch
-POWER = 2.3
-BEAM_WIDTH = 0.3  # frame widths
+POWER = 1.9
+BEAM_WIDTH = 0.24  # frame widths
 SHADOW_SHIFT = 13  # cells of the grid of light
 LAMP_ROW = 0.3  # frame heights
 
@@ -27,9 +28,9 @@ LAMP_ROW = 0.3  # frame heights
 class SirenSettings(Settings):
     """Settings of a siren."""
 
-    color: Color = "#ff1420"
+    color: Color = "#ff0a14"
     """Colour of the left beacon."""
-    second_color: Color = "#1450ff"
+    second_color: Color = "#0a3cff"
     """Colour of the right beacon."""
     speed: Annotated[float, Field(ge=0.2, le=MOST_TURNS)] = 0.9
     """Turns of the beacons in a second."""
@@ -58,7 +59,8 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:
     facing = facing_right(scene)
     ground = shrink(scene.layers.ground, size)
     near = shrink(nearness(scene)[:, None], (1, size[1]))
-    reached = (1 - shrink(canvas.sky, size)) * (1 - 0.5 * ground * (1 - near) ** 2)
+    reached = 1 - 0.6 * ground * (1 - near) ** 2
+    walls = (1 - solid) * cv2.resize(scene.coarse_parts("building", "other"), size)
     # On the ground a beam is a wedge, which is wide where it is near.
     across = (columns / width - 0.5) * (1 + ground * (1 / (0.5 + near) - 1))
     light = np.zeros((*rows.shape, 3), np.float32)
@@ -66,24 +68,28 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:
     start = scene.draws("start").between(-0.1, 0.1)
     for side, color in ((-1, settings.color), (1, settings.second_color)):
         turn = (start + settings.speed * scene.moment.time + side / 4) % 1 - 0.5
-        pulse = float(np.cos(np.pi * turn)) ** 2
-        beam = np.exp(-(((across - 0.22 * side + 1.9 * turn) / BEAM_WIDTH) ** 2))
-        spill = np.exp(1.8 * (side * across - 0.5))
-        lit = pulse * beam + (0.2 + 0.45 * pulse) * spill
-        lit *= 1 - 0.7 * (1 - solid) * (1 - ground) * _shadow(solid, side, turn)
-        lit = lit * (1 + 0.9 * side * facing) + solid * (side * facing).clip(0) * (0.3 + 0.5 * pulse)
+        pulse = float(np.cos(np.pi * turn)) ** 4
+        beam = np.exp(-(((across - 0.2 * side + 1.7 * turn) / BEAM_WIDTH) ** 2))
+        spill = np.exp(3 * (side * across - 0.5))
+        lit = pulse * beam + (0.3 + 0.5 * pulse) * spill
+        lit *= 1 - 0.7 * walls * _shadow(solid, side, turn)
+        lit = lit * (1 + 0.75 * side * facing) + solid * (side * facing).clip(0) * (
+            0.3 + 0.5 * pulse
+        )
         light += tint(lit * reached, POWER * scene.amount * rgb(color))
         aside = (0.52 - side * (columns / width - 0.5)) * width / min(height, width)
         below = rows / height - LAMP_ROW
-        flare = 1.1 * np.exp(-np.hypot(aside, 0.7 * below) / 0.24)
+        flare = 0.9 * np.exp(-np.hypot(aside, 0.7 * below) / 0.2)
         flare += 0.35 * np.exp(-np.abs(below) / 0.012 - aside / 0.4)
-        haze = (0.15 + 0.85 * pulse**2) * flare + 0.1 * pulse * beam * (1 - solid)
+        haze = (0.2 + 0.8 * pulse) * flare + 0.06 * pulse * beam * (1 - solid)
+        core = pulse * np.exp(-np.hypot(aside, below) / 0.07)
+        air += tint(core, np.full(3, settings.haze * scene.amount))
         air += tint(haze, settings.haze * scene.amount * rgb(color))
-    illuminate(scene, canvas.picture, light)
+    illuminate(scene, canvas, light)
     add_glow(scene, canvas.picture, air)
 
 
 def _shadow(solid: np.ndarray, side: int, turn: float) -> np.ndarray:
     """Return the shadow that figures throw on what stands behind them, away from a beacon."""
     rows, columns = np.indices(solid.shape, np.float32)
-    return blur(read(solid, rows + 2, columns + SHADOW_SHIFT * (side + 0.6 * turn)), 2)
+    return blur(read(solid, rows + 2, columns + SHADOW_SHIFT * float(side + 0.6 * turn)), 2)

@@ -6,17 +6,20 @@ import cv2
 import numpy as np
 
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, Wind, blur, effect, rgb, smoothstep
-from soundini.kit.ground import nearness
+from soundini.kit.ground import vanishing_row
 from soundini.kit.pixels import read
 from soundini.kit.volumes import steady
 from soundini.parsing.resize import shrink
 
 SPACING = 3  # units between the points at which smoke is computed
-BANKS = ((0.2, 0.5, 0.95), (0.5, 0.8, 0.8), (1.15, 1.3, 0.6))  # nearness, size, opacity
+BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))  # nearness, size, height, thickness
+VEIL = 0.3  # fraction of a bank that lies in front of nearer people
+STEP_BACK = 0.1  # frame heights by which they must stand before it
 BILLOW = 120.0  # units
-DRIFT = 42.0  # units per second, of a bank of size 1
+DRIFT = 90.0  # units per second, of a bank of size 1 in a wind of 1
 RISE = 105.0  # units per second
-KEPT = 0.992  # fraction of a plume that rises from one row of its grid to the next
+SWIRL = 45.0  # points by which billows push a plume aside
+KEPT = 0.995  # fraction of a plume that rises from one row of its grid to the next
 
 
 class SmokeSettings(Settings):
@@ -43,7 +46,7 @@ class SmokeSettings(Settings):
 def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
     """Roll in fog that thickens with distance, or let smoke rise from the region."""
     canvas.amount = steady(scene.amount)
-    color = rgb(scene.settings.color) * min(1.0, 0.42 + 0.55 * scene.brightness)
+    color = rgb(scene.settings.color) * min(1.0, 0.5 + 0.47 * scene.brightness)
     if scene.has_region:
         _plume(scene, canvas, color)
     else:
@@ -54,44 +57,45 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
     """Draw haze, and banks on the ground from far to near. People stand between them."""
     settings = scene.settings
     height = scene.size[0]
-    canvas.grade(gain=(0.8, 0.83, 0.87), saturation=0.75)
-    canvas.clouds(color, brightness=0.92, shade=0.12)
-    canvas.fog(color, 1.1 * settings.density, brightness=0.88, gusts=0.9)
+    canvas.grade(gain=(0.66, 0.71, 0.77), saturation=0.8)
+    canvas.clouds(color, brightness=0.9, shade=0.12)
+    canvas.fog(color, 0.6 * settings.density, brightness=0.88, gusts=0.9)
     rows, _ = scene.grid(SPACING)
-    horizon = height * (1 - 1 / (height * float(np.diff(nearness(scene))[-1])))
-    for number, (near, size, opacity) in enumerate(BANKS):
+    horizon = height * vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
+    for number, (near, size, depth, opacity) in enumerate(BANKS):
         foot = horizon + near * (height - horizon)
-        motion = (size * DRIFT * settings.wind / 0.4, -6 * size)
-        puffs, light = _billows(scene, f"bank{number}", (0.7 * size, 1.25 * size), motion)
+        motion = (size * DRIFT * settings.wind, -6 * size)
+        puffs, light = _billows(scene, f"bank{number}", (0.8 * size, 1.5 * size), motion)
         above = (foot - rows) / height
-        layer = np.exp(-np.where(above > 0, above / 0.42, above / (0.3 * size)) ** 2)
-        thick = smoothstep(puffs + 0.5 * layer, 0.55, 1.3) * np.minimum(2 * layer, 1)
-        alpha = scene.enlarged(canvas.amount * (1 - np.exp(-2.2 * opacity * settings.density * thick)))
+        layer = np.exp(-((above / np.where(above > 0, depth, 0.6 * depth)) ** 2))
+        thick = 0.1 * layer + smoothstep(puffs + 0.4 * layer, 0.55, 1.3) * layer**0.5
+        alpha = scene.enlarged(canvas.amount * (1 - np.exp(-opacity * settings.density * thick)))
         if near < 1:
-            alpha *= 0.12 + 0.88 * scene.behind(foot)
+            alpha *= VEIL + (1 - VEIL) * scene.behind(foot + STEP_BACK * height)
         canvas.air(color).cover(alpha, scene.enlarged(light))
 
 
 def _plume(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None:
     """Draw smoke that leaves the region, widens, and is torn into wisps as it rises."""
     settings = scene.settings
-    source = shrink(scene.matte, scene.grid_size(SPACING))
+    source = shrink(scene.soft_matte, scene.grid_size(SPACING))
     wind = float(np.clip(settings.wind, -1.5, 1.5))
     columns = np.arange(source.shape[1], dtype=np.float32)
     rising = np.zeros_like(source)
     row = np.zeros_like(columns)
     for number in range(len(source) - 1, -1, -1):
         row = KEPT * np.interp(columns - wind, columns, cv2.blur(row[None], (5, 1))[0])
-        row += 0.07 * source[number] * (1 - row)
+        row += 0.14 * source[number] * (1 - row)
         rising[number] = row
-    motion = (RISE * settings.wind, -RISE)
-    puffs, light = _billows(scene, "plume", (0.75, 0.62), motion)
+    puffs, light = _billows(scene, "plume", (1.1, 0.6), (RISE * wind, -RISE))
     y, x = np.indices(source.shape, np.float32)
-    swirl = 60 * (puffs - 0.5) * (1 - source)
-    thick = read(rising, y, x + swirl)
-    thick = smoothstep(puffs + 0.6 * thick, 0.5, 1.25) * np.minimum(3 * thick, 1)
-    alpha = canvas.amount * (1 - np.exp(-3.2 * settings.density * thick))
-    canvas.air(color).cover(scene.enlarged(alpha), scene.enlarged(light))
+    swirl = SWIRL * (puffs - 0.5)
+    thick = read(0.7 * rising + 0.3 * source, y + 0.5 * swirl, x + swirl)
+    thick = smoothstep(puffs + 0.4 * thick, 0.4, 1.3) * smoothstep(thick, 0, 0.45)
+    thick *= 1.1 + 1.2 * source  # thinner towards the rim, where the region may cut it off
+    alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thick)))
+    alpha *= np.maximum(scene.behind(scene.box[0].stop + STEP_BACK * scene.size[0]), scene.matte)
+    canvas.air(color).cover(alpha, scene.enlarged(light**1.6))
 
 
 def _billows(
@@ -108,9 +112,11 @@ def _billows(
     right, down = (scene.unit * scene.moment.time * speed for speed in motion)
     at = rows - down, columns - right
     curl = scene.noise(f"{name} curl", (high, wide), at, period=3.5, octaves=2) - 0.5
-    y = at[0] + 0.35 * high * cv2.Sobel(curl, cv2.CV_32F, 1, 0) * wide / (8 * SPACING * scene.unit)
-    x = at[1] - 0.35 * wide * cv2.Sobel(curl, cv2.CV_32F, 0, 1) * high / (8 * SPACING * scene.unit)
-    puffs = scene.noise(name, (high, wide), (y, x), period=6)
-    puffs += 0.13 * (scene.noise(f"{name} wisps", (high / 7, wide / 7), (y, x), period=2, octaves=2) - 0.5)
-    slope = cv2.Sobel(blur(puffs, 1.5), cv2.CV_32F, 0, 1) * size[0]
-    return puffs, 0.93 + 0.13 * np.tanh(5 * slope)
+    # Its gradient, turned by a right angle, twists the billows as eddies do.
+    curl /= 8 * SPACING * scene.unit
+    y = at[0] + 0.28 * high * wide * cv2.Sobel(curl, cv2.CV_32F, 1, 0)
+    x = at[1] - 0.2 * high * wide * cv2.Sobel(curl, cv2.CV_32F, 0, 1)
+    wisps = scene.noise(f"{name} wisps", (high / 7, wide / 7), (y, x), period=2, octaves=2)
+    puffs = scene.noise(name, (high, wide), (y, x), period=6) + 0.13 * (wisps - 0.5)
+    slope = cv2.Sobel(blur(puffs, 2.5), cv2.CV_32F, 0, 1) * size[0]
+    return puffs, 0.95 + 0.08 * np.tanh(5 * slope)

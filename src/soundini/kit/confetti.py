@@ -73,7 +73,9 @@ def confetti(
     face = np.cos(flip) * (1 - landed) + landed
     narrow = (0.3 + 0.45 * shape) * face
     corners = CORNERS.real + CORNERS.imag * (1j * narrow + 0.25 * np.sin(flip))[:, None]
-    corners *= (length * np.exp(1j * (9 * phase + 4 * (spin - 0.5) * time + np.cos(swing))))[:, None]
+    corners *= (length * np.exp(1j * (9 * phase + 4 * (spin - 0.5) * time + np.cos(swing))))[
+        :, None
+    ]
     x = column[:, None] + corners.real
     y = row[:, None] + corners.imag * (1 - (1 - FLAT) * landed)[:, None]
     colors = palette[(hue * len(palette)).astype(int)] * (0.62 + 0.38 * np.abs(face))[:, None]

@@ -13,10 +13,11 @@ from soundini.kit.scene import Scene, lattice, read_lattice
 from soundini.kit.settings import RGB, rgb
 from soundini.parsing.resize import shrink
 
-FULL_DARK = 2 / 3  # amount from which it gets no darker
+FULL_DARK = 0.75  # amount from which it gets no darker
 DARK_ALREADY = 0.35  # brightness of a scene that needs no darkening
-LIT_FIGURES = 0.6  # how much brighter people stay than the rest
-VIGNETTE = 0.4
+FIGURE_LIGHT = 0.17  # fraction of the daylight that people keep
+CONTRAST = 0.3  # that sunlight and shadow gain
+VIGNETTE = 0.5
 STARS = ((1500, 0.45, 0.55), (200, 0.65, 1.1), (22, 0.95, 1.5))  # in a square, radius, light
 MOON_RADIUS = 21.0  # units
 MOON_COLOR = (1.0, 0.98, 0.9)
@@ -35,15 +36,17 @@ def darken(scene: Scene, canvas: Canvas, gain: RGB, saturation: float) -> None:
     Args:
         gain: factor on red, green and blue of a usual day.
     """
+    amount = canvas.amount
     day = max(scene.brightness, DARK_ALREADY)
     needed = np.minimum(rgb(gain) / day**0.8, 1)
-    canvas.grade(gain=needed, saturation=lerp(1, saturation, min(1, 0.3 + day)).item())
+    kept = float(lerp(1, saturation, min(1, 0.3 + day)))
+    canvas.grade(gain=needed, saturation=kept, contrast=1 + CONTRAST * min(1, day) ** 2)
     rows, columns = scene.coarse_grid
     height, width = scene.size
-    outside = (2 * rows / height - 1) ** 2 + (2 * columns / width - 1) ** 2
-    figures = blur(scene.coarse_parts("person", "animal"), 1.5 * scene.unit)
-    change = LIT_FIGURES * (1 - needed[1]) * figures - VIGNETTE * outside / 2
-    canvas.picture = scale(canvas.picture, scene.enlarged(1 + np.float32(canvas.amount) * change))
+    outside = (2 * rows / height - 0.9) ** 2 + (2 * columns / width - 1) ** 2
+    pool = 1 + amount * (np.exp(-VIGNETTE * outside) - 1)
+    picture = scale(canvas.picture, scene.enlarged(pool))
+    canvas.picture = blend(picture, scene.picture, amount * FIGURE_LIGHT * scene.layers.front**2)
 
 
 def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:
@@ -54,16 +57,20 @@ def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:
     rows, _ = scene.grid(4)
     small = shrink(sky, scene.grid_size())
     above = scene.layout.horizon + (scene.moment.camera[1] - rows) / scene.size[0]
-    low = np.exp(-np.maximum(above, 0) / 0.24)
+    low = np.exp(-np.maximum(above, 0) / 0.3)
     light = grey(shrink(scene.picture, scene.grid_size()))
     usual = float((light * small).sum() / (small.sum() + 1e-3))
     clouds = 1 + np.clip(1.3 * (light - usual), -0.3, 0.4) * small
     colors = tint((1 - low) * clouds, rgb(zenith)) + tint(low * clouds, rgb(horizon))
     colors = scene.enlarged(colors)
-    # Daylight between twigs and around outlines would be a bright rim, so nothing there is brighter than the sky.
-    near = np.clip(4 * blur(small, 2.5), 0, 1)
+    # Daylight between twigs and along outlines would be a bright rim, so nothing there is brighter than the sky.
+    alike = cv2.dilate(smoothstep(light / max(usual, 0.05), 0.55, 0.9), np.ones((3, 3), np.uint8))
+    nearby = cv2.blur(cv2.blur(small, (25, 25)), (25, 25))
+    glare = scene.enlarged(np.clip(3 * blur(small, 1.2) + 6 * nearby * alike, 0, 1))
+    glare *= canvas.amount * (1 - scene.layers.front**2)
     picture = canvas.picture
-    dimmed = blend(picture, cv2.min(picture, colors), canvas.amount * scene.enlarged(near))
+    too_bright = np.maximum(grey(picture) / (grey(colors) + 1e-3), 1)
+    dimmed = scale(picture, 1 + glare * (1 / too_bright - 1))
     canvas.picture = blend(dimmed, colors, canvas.amount * sky)
 
 
@@ -114,5 +121,5 @@ def moon(scene: Scene, canvas: Canvas, row: float, column: float, size: float) -
     surface = lattice(0, "moon", 0)
     seas = read_lattice(surface, 2.2 * y, 2.2 * x) + 0.4 * read_lattice(surface, 6 * y, 6 * x)
     disc = np.clip((1 - np.hypot(y, x)) * radius + 0.5, 0, 1) * canvas.sky[box]
-    light = canvas.amount * disc * (0.97 - 0.3 * smoothstep(seas, 0.55, 1.05))
+    light = canvas.amount * disc * (0.95 - 0.45 * smoothstep(seas, 0.5, 1.1))
     screen(picture, tint(light, rgb(MOON_COLOR)))

@@ -16,13 +16,13 @@ BODY = np.array(
 )  # fmt: skip
 WING = np.array(
     [
-        (0.2, 0.0), (0.25, 0.22), (0.31, 0.43), (0.24, 0.66), (0.08, 0.88), (-0.16, 1.08),
+        (0.17, 0.0), (0.22, 0.22), (0.28, 0.43), (0.24, 0.66), (0.08, 0.88), (-0.16, 1.08),
         (-0.1, 0.9), (-0.17, 0.86), (-0.11, 0.72), (-0.18, 0.64), (-0.14, 0.48), (-0.21, 0.25),
         (-0.2, 0.0),
     ]
 )  # fmt: skip
 WRIST = 0.43  # how far out a wing bends
-STROKE = 0.85  # radians by which it rises and falls
+STROKE = 0.75  # radians by which it rises and falls
 HAND_LAG = 0.9  # radians of the beat by which its outer part follows
 FAR_WING_LIGHT = 0.72
 
@@ -50,7 +50,7 @@ def draw_birds(
     upwards = forwards * np.where(headings.real < 0, 1j, -1j)[:, None]
     phase = 2 * np.pi * beats[:, None]
     stroke = STROKE * efforts[:, None]
-    arm = 0.3 + stroke * np.sin(phase)
+    arm = 0.2 + stroke * np.sin(phase)
     hand = 0.05 + 1.25 * stroke * np.sin(phase - HAND_LAG)
     inner = np.minimum(WING[:, 1], WRIST)
     outer = WING[:, 1] - inner
@@ -63,6 +63,6 @@ def draw_birds(
         colors = np.broadcast_to(light * color, (len(places), 3))
         sheet.fill(np.stack([points.real, points.imag], -1), colors, opacity)
 
-    fill(WING[:, 0] + 0.32 * spread, 0.9 * raised - 0.42 * spread, FAR_WING_LIGHT)
+    fill(WING[:, 0] + 0.4 * spread, 0.85 * raised - 0.55 * spread, FAR_WING_LIGHT)
     fill(BODY[:, 0], BODY[:, 1], 0.9)
-    fill(WING[:, 0] - 0.32 * spread, 0.9 * raised + 0.42 * spread, 0.93 + 0.07 * np.sin(phase))
+    fill(WING[:, 0] - 0.4 * spread, 0.85 * raised + 0.55 * spread, 0.93 + 0.07 * np.sin(phase))

@@ -7,20 +7,31 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import LUMA, blur, grey, screen
+from soundini.kit.canvas import Canvas
+from soundini.kit.pixels import LUMA, blur, grey, scale, screen
 from soundini.kit.scene import Scene
 from soundini.parsing.resize import shrink
 
 SPACING = 4  # units between the points of the grid on which light is computed
-PALE = 0.45  # fraction of their colour that things lose, since nothing reflects one colour only
-SHEEN = 0.05  # light that even black things reflect
+PALE = 0.35  # fraction of their colour that things lose, since nothing reflects one colour only
+SKY_LIGHT = 0.3  # fraction of the light that the air sends back
+SHEEN = 0.02  # light that even black things reflect
 
 
-def illuminate(scene: Scene, picture: np.ndarray, light: np.ndarray) -> None:
-    """Let light of any size ``[h, w, 3]`` fall on a picture in place. Things reflect it as they do in the scene's own picture."""
+def illuminate(scene: Scene, canvas: Canvas, light: np.ndarray) -> None:
+    """Let light fall on a picture that may have been darkened. Things reflect it as they reflected the daylight.
+
+    The sky takes a little of it, with a wide fade: a sharp one would show every error of the skyline as a rim.
+
+    Args:
+        light: red, green and blue on the grid of light, regardless of the amount.
+    """
+    picture = canvas.picture
+    day, now = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.picture, picture))
     pale = (1 - PALE) * np.eye(3) + PALE * np.ones((3, 1)) * LUMA
-    reflected = cv2.transform(scene.picture, np.column_stack([pale, np.full(3, SHEEN)]))
-    cv2.multiply(reflected, scene.enlarged(-light.astype(np.float32)), reflected)
+    reflected = cv2.transform(picture, np.column_stack([pale * day / now, np.full(3, SHEEN)]))
+    sky = glow(scene, canvas.sky, ((1, 24),)) * (1 - figures(scene))
+    cv2.multiply(reflected, scene.enlarged(scale(light, (1 - SKY_LIGHT) * sky - 1)), reflected)
     # The picture approaches white, so that strong light keeps the structure of what it falls on.
     cv2.exp(reflected, reflected)
     reflected *= 1 - picture
@@ -39,9 +50,9 @@ def facing_right(scene: Scene) -> np.ndarray:
     """
     solid = figures(scene)
     light = grey(shrink(scene.picture, solid.shape[::-1]))
-    round_body = 0.7 * blur(solid, 2) + 2.4 * blur(solid, 9)
-    slope = solid * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
-    slope += (0.4 + 1.6 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)
+    round_body = 0.3 * blur(solid, 2) + 3.2 * blur(solid, 9)
+    slope = solid**2 * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
+    slope += (0.3 + 1.1 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)
     return np.tanh(-slope)
 
 

@@ -1,4 +1,4 @@
-"""Light that comes from somewhere: lightning, shafts, and caustics."""
+"""Light that comes from somewhere: lightning, shafts, caustics, and a low sun."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import numpy as np
 
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.pixels import blur, read, smoothstep
-from soundini.kit.scene import Scene
+from soundini.kit.scene import Moment, Scene
 from soundini.kit.waves import TILE, caustics, project_tile
 
 STRIKE_PLACES = 15  # columns that a bolt can strike
@@ -167,6 +167,26 @@ def caustic_light(scene: Scene) -> np.ndarray:
 def far_backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
     """Return where far things are seen: in the sky, or behind figures if there is too little of it."""
     return sky if scene.layout.sky >= SMALL_SKY else scene.behind(0)
+
+
+def open_rows(scene: Scene) -> float:
+    """Return about how many rows lie above the skyline, or half of all if there is too little sky."""
+    sky = scene.layout.sky
+    horizon = max(scene.layout.horizon, sky)
+    return scene.size[0] * (min(0.6, 1.25 * sky + 0.08, horizon) if sky >= SMALL_SKY else 0.5)
+
+
+def open_place(scene: Scene, strike: Moment, rng: np.random.Generator) -> tuple[float, float]:
+    """Choose a column of the region where the view was open at an onset. It stays there in the scene.
+
+    Returns:
+        The column, and the fraction of the frame's upper half that is open there.
+    """
+    columns = scene.box[1].start + rng.uniform(0.12, 0.88, STRIKE_PLACES) * scene.box_size[1]
+    columns += strike.camera_since_onset[0]
+    clear = scene.layout.open.at(0.0, (columns - scene.moment.camera[0]) / scene.size[0])
+    best = np.argmax(clear**0.5 * rng.uniform(0.1, 1, STRIKE_PLACES))
+    return float(columns[best]), float(clear[best]) if scene.layout.sky >= SMALL_SKY else 1.0
 
 
 def sunrise(scene: Scene) -> np.ndarray:

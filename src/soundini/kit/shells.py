@@ -12,11 +12,12 @@ from soundini.kit.sprites import SUBPIXEL_BITS, subpixels
 
 SECONDS = 2.6  # after which every shell has burnt out
 DRAG = 3.6  # per second
-SINKING = 0.2  # radii per second, once the stars have slowed down
+SINKING = 0.24  # radii per second, once the stars have slowed down
 SEGMENTS = 6  # of a star's trail
 EMBERS = np.array([1.0, 0.55, 0.2])
 GOLDEN_ANGLE = np.pi * (3 - np.sqrt(5))
-BRIGHTNESS_STEPS = 3  # groups of stars that burn out one after the other
+GROUPS = 3  # of stars that burn out one after the other
+NEAR_RADIUS = 160  # units; a smaller shell is far away, and shows fewer and fainter stars
 
 
 @dataclass(frozen=True)
@@ -36,9 +37,9 @@ class Burst:
     life: float
 
 
-PEONY = (Burst(150, 1.0, 0.3, 1.9), Burst(60, 0.5, 0.2, 1.5))
-CHRYSANTHEMUM = (Burst(130, 1.0, 0.7, 2.1), Burst(40, 0.35, 0.3, 1.3))
-WILLOW = (Burst(100, 0.95, 1.3, SECONDS),)
+PEONY = (Burst(210, 1.0, 0.3, 1.9), Burst(60, 0.5, 0.2, 1.5))
+CHRYSANTHEMUM = (Burst(180, 1.0, 0.7, 2.1), Burst(40, 0.35, 0.3, 1.3))
+WILLOW = (Burst(140, 0.95, 1.3, SECONDS),)
 KINDS = (PEONY, CHRYSANTHEMUM, PEONY, CHRYSANTHEMUM, WILLOW)
 
 
@@ -67,30 +68,32 @@ class Shell:
     def draw(self, sheet: np.ndarray, unit: float) -> None:
         """Draw the stars and their trails into ``uint8 [H, W, 3]``."""
         rng = np.random.default_rng(self.seed)
+        near = min(1.0, self.radius / unit / NEAR_RADIUS)
+        white = 0.35 + 0.65 * np.exp(-self.age / 0.2)
         for burst, color in zip(KINDS[self.seed % len(KINDS)], self.colors, strict=False):
-            ways = self._ways(burst, rng)
-            sparkles = np.sin(rng.uniform(20, 45, burst.stars) * self.age + rng.random(burst.stars))
-            for group in range(BRIGHTNESS_STEPS):
+            count = round(burst.stars * (0.2 + 0.8 * near))
+            ways = self._ways(burst, count, rng)
+            sparkles = np.sin(rng.uniform(20, 45, count) * self.age + rng.random(count))
+            for group in range(GROUPS):
                 spent = self.age / (burst.life * (1 - 0.15 * group))
                 if spent >= 1:
                     continue
-                light = 255 * (1 - float(smoothstep(spent, 0.45, 1)))
-                stars = ways[group::BRIGHTNESS_STEPS]
+                light = near**0.4 * (1 - float(smoothstep(spent, 0.45, 1)))
+                stars = ways[group::GROUPS]
                 for segment in range(SEGMENTS):
                     fresh = (segment + 1) / SEGMENTS
                     paint = light * fresh**1.3 * (color + (EMBERS - color) * 0.6 * (1 - fresh))
                     _lines(sheet, stars[:, segment : segment + 2], paint, unit)
-                lit = sparkles[group::BRIGHTNESS_STEPS] > 3 * spent - 2.3
-                white = 0.45 + 0.55 * np.exp(-self.age / 0.25)
-                paint = light**0.5 * 255**0.5 * (color + (1 - color) * white)
-                _lines(sheet, stars[lit][:, [-1, -1]], paint, unit * (1.4 + self.radius / unit / 300))
+                heads = stars[sparkles[group::GROUPS] > 3 * spent - 2.3, -1]
+                paint = light**0.5 * (color + (1 - color) * white)
+                _lines(sheet, np.stack([heads, heads], 1), paint, unit * (0.7 + near))
 
-    def _ways(self, burst: Burst, rng: np.random.Generator) -> np.ndarray:
+    def _ways(self, burst: Burst, count: int, rng: np.random.Generator) -> np.ndarray:
         """Return the trails of stars that are spread evenly over a sphere, from tail to head: ``[N, SEGMENTS + 1, 2]``."""
-        number = np.arange(burst.stars)
-        depth = (number + 0.5) / burst.stars
-        angle = GOLDEN_ANGLE * number + rng.normal(0, 0.07, burst.stars)
-        speed = np.sqrt(1 - depth**2) * rng.uniform(0.88, 1.04, burst.stars)
+        number = np.arange(count)
+        depth = (number + 0.5) / count
+        angle = GOLDEN_ANGLE * number + rng.normal(0, 0.09, count)
+        speed = np.sqrt(1 - depth**2) * rng.uniform(0.82, 1.06, count)
         age = self.age + 0.04  # so that the frame of the bang shows it
         times = np.linspace(max(0.15 * age, age - burst.trail), age, SEGMENTS + 1)
         flown = 1 - np.exp(-DRAG * times)
@@ -102,6 +105,6 @@ class Shell:
 
 def _lines(sheet: np.ndarray, lines: np.ndarray, paint: np.ndarray, width: float) -> None:
     """Draw lines ``[N, 2, 2]``. Those thinner than a pixel are dimmer."""
-    color = (paint * min(1.0, width**0.5)).tolist()
+    color = (255 * paint * min(1.0, width**0.5)).tolist()
     points = list(np.ascontiguousarray(lines))
     cv2.polylines(sheet, points, False, color, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)

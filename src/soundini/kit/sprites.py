@@ -31,7 +31,9 @@ class Sheet:
         height, width = (max(1, side // self._step) for side in scene.size)
         self._pixels = np.zeros((height, width, 4), np.uint8)
 
-    def fill(self, corners: np.ndarray, colors: np.ndarray, opacity: np.ndarray | float = 1) -> None:
+    def fill(
+        self, corners: np.ndarray, colors: np.ndarray, opacity: np.ndarray | float = 1
+    ) -> None:
         """Draw polygons, each over those before it.
 
         Shape:

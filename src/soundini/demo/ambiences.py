@@ -1,0 +1,136 @@
+"""Synthesised sounds of crowds, streets and animals, each named like its effect.
+
+They are mono, have a peak of 0.9, and depend only on the seed.
+"""
+
+import numpy as np
+
+from soundini.demo.sounds import RATE, _add, band_noise, normalised
+from soundini.media.sound import Sound
+
+_CLAPPERS = 22
+_CRICKETS = 5
+_CRACKLES = 60  # after a bang
+_WAIL_HZ = (650.0, 1450.0)
+_WAIL_SECONDS = 3.2
+_HORN = ((1, 1.0), (2, 0.35), (3, 0.4), (4, 0.08), (5, 0.12))  # harmonics and their levels
+
+
+def applause(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise a hall in which each pair of hands has its own pace, pitch and distance."""
+    rng = np.random.default_rng(seed)
+    samples = 0.003 * band_noise(rng, round(seconds * RATE), RATE, 100, 3000)
+    time = _times(0.06)
+    for _ in range(_CLAPPERS):
+        pitch = rng.uniform(700, 2400)
+        gap = rng.uniform(0.2, 0.32)
+        level = rng.uniform(0.35, 1) ** 3
+        for start in np.arange(rng.uniform(0, gap), seconds, gap):
+            hollow = band_noise(rng, len(time), RATE, 0.7 * pitch, 1.3 * pitch)
+            slap = band_noise(rng, len(time), RATE, 400, 10000)
+            clap = hollow * np.exp(-time / 0.007) + 0.8 * slap * np.exp(-time / 0.004)
+            early = rng.uniform(0, min(start, 0.03))
+            _add(samples, level * rng.uniform(0.6, 1) * clap, start - early)
+    return normalised(_echoed(rng, samples, 0.16, 0.6))
+
+
+def night(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise crickets: chirps of a few pure pulses, over the trill of distant ones."""
+    rng = np.random.default_rng(seed)
+    time = _times(seconds)
+    trill = band_noise(rng, len(time), RATE, 3600, 4300) * (1 + 0.6 * np.sin(2 * np.pi * 47 * time))
+    samples = 0.07 * trill + 0.015 * band_noise(rng, len(time), RATE, 40, 900)
+    for number in range(_CRICKETS):
+        gap = rng.uniform(0.3, 0.5)
+        pulses = (time + rng.uniform(0, gap)) % gap * rng.uniform(26, 36)
+        swell = np.sin(np.pi * np.minimum(1.5 * (pulses % 1), 1)) * (pulses < rng.integers(3, 6))
+        pitch = rng.uniform(4200, 5000) * (1 - 0.04 * (pulses % 1))
+        samples += 0.65**number * swell * _tone(pitch, ((1, 1.0), (2, 0.03), (3, 0.02)))
+    return normalised(_echoed(rng, samples, 0.05, 0.3))
+
+
+def fireworks(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise bangs that echo between houses, and stars that crackle after them."""
+    rng = np.random.default_rng(seed)
+    samples = 0.012 * band_noise(rng, round(seconds * RATE), RATE, 40, 1200)
+    time = _times(1.5)
+    start = 0.1
+    while start < seconds:
+        thump = band_noise(rng, len(time), RATE, 35, 220) * np.exp(-time / 0.09)
+        crack = band_noise(rng, len(time), RATE, 150, 2500) * np.exp(-time / 0.02)
+        crack += band_noise(rng, len(time), RATE, 1000, 9000) * np.exp(-time / 0.006)
+        bang = 0.7 * thump + crack
+        _add(bang, 0.2 * bang, rng.uniform(0.12, 0.22))
+        for delay in rng.triangular(0.25, 0.55, 1.2, _CRACKLES):
+            pop = rng.standard_normal(400) * np.exp(-np.arange(400) / 50)
+            _add(bang, 0.35 * rng.random() ** 2 * pop, delay)
+        _add(samples, rng.uniform(0.7, 1) * bang, start)
+        start += rng.uniform(0.7, 1.2)
+    return normalised(_echoed(rng, samples, 0.3, 0.4))
+
+
+def siren(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise a wail in a street: it rises quickly and falls slowly."""
+    rng = np.random.default_rng(seed)
+    time = _times(seconds)
+    cycle = (time / _WAIL_SECONDS + rng.uniform(0, 0.1)) % 1
+    height = np.sin(np.pi * cycle**0.75)
+    wail = (0.6 + 0.4 * height) * _tone(np.interp(height, (0, 1), _WAIL_HZ), _HORN)
+    traffic = band_noise(rng, len(time), RATE, 40, 500)
+    traffic += 0.3 * band_noise(rng, len(time), RATE, 300, 5000)
+    return normalised(_echoed(rng, wail, 0.15, 0.45) + 0.06 * traffic)
+
+
+def smoke(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise steam that hisses out of a valve."""
+    rng = np.random.default_rng(seed)
+    time = _times(seconds)
+    bands = ((200, 2000, 0.15), (1500, 15000, 0.7), (3000, 8000, 0.8), (4800, 5600, 0.35))
+    hiss = sum(level * band_noise(rng, len(time), RATE, low, high) for low, high, level in bands)
+    pressure = (1 - np.exp(-time / 0.08)) * (0.8 + 0.2 * np.cos(2 * np.pi * time / 3.5))
+    return normalised(hiss * pressure * (1 + 0.07 * band_noise(rng, len(time), RATE, 2, 30)))
+
+
+def birds(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise songbirds, a near one and two far ones, that repeat gliding notes in phrases."""
+    rng = np.random.default_rng(seed)
+    samples = 0.006 * band_noise(rng, round(seconds * RATE), RATE, 60, 5000)
+    for level, pause in ((1.0, 0.6), (0.3, 0.3), (0.2, 0.15)):
+        start = rng.uniform(0, 0.15)
+        while start < seconds:
+            note = _note(rng)
+            for _ in range(rng.integers(3, 7)):
+                if start < seconds:
+                    _add(samples, level * rng.uniform(0.6, 1) * note, start)
+                start += len(note) / RATE + rng.uniform(0.03, 0.05)
+            start += pause * rng.uniform(0.5, 1.5)
+    return normalised(_echoed(rng, samples, 0.1, 0.3))
+
+
+def _note(rng: np.random.Generator) -> np.ndarray:
+    """Generate a whistle that glides, bends and warbles."""
+    time = _times(rng.uniform(0.05, 0.15))
+    part = time / time[-1]
+    octaves = rng.uniform(-0.8, 0.5) * (part - 0.5) + rng.uniform(-0.3, 0.4) * np.sin(np.pi * part)
+    octaves += rng.uniform(0, 0.06) * np.sin(2 * np.pi * rng.uniform(40, 110) * time)
+    whistle = _tone(rng.uniform(2600, 4800) * 2**octaves, ((1, 1.0), (2, 0.05)))
+    return whistle * np.sin(np.pi * part**0.7) ** 2
+
+
+def _times(seconds: float) -> np.ndarray:
+    return np.arange(round(seconds * RATE)) / RATE
+
+
+def _tone(pitch: np.ndarray, harmonics: tuple[tuple[int, float], ...]) -> np.ndarray:
+    """Generate a tone that follows a pitch in Hz."""
+    phase = 2 * np.pi * np.cumsum(pitch) / RATE
+    return np.sum([level * np.sin(number * phase) for number, level in harmonics], 0)
+
+
+def _echoed(rng: np.random.Generator, samples: np.ndarray, decay: float, wet: float) -> np.ndarray:
+    """Add reverberation that falls to a third in ``decay`` seconds, at a level relative to the sound's."""
+    time = _times(6 * decay)
+    response = band_noise(rng, len(time), RATE, 30, 7000) * np.exp(-time / decay)
+    size = 2 ** (len(samples) + len(time)).bit_length()
+    echo = np.fft.irfft(np.fft.rfft(samples, size) * np.fft.rfft(response, size))[: len(samples)]
+    return samples + wet * echo * samples.std() / echo.std()

@@ -8,8 +8,15 @@ import numpy as np
 from soundini.demo.sounds import RATE, _add, band_noise, normalised
 from soundini.media.sound import Sound
 
-_CLAPPERS = 22
+_CLAPPERS = 45
 _CRICKETS = 5
+# Bands of a bang: lowest and highest frequency, level, and seconds until a third is left.
+_BANG = (
+    (40, 300, 0.5, 0.03),
+    (200, 1500, 1.0, 0.02),
+    (1000, 4000, 0.7, 0.012),
+    (3000, 12000, 0.4, 0.006),
+)
 _CRACKLES = 60  # after a bang
 _WAIL_HZ = (650.0, 1450.0)
 _WAIL_SECONDS = 3.2
@@ -22,51 +29,56 @@ def applause(seconds: float, seed: int = 0) -> Sound:
     samples = 0.003 * band_noise(rng, round(seconds * RATE), RATE, 100, 3000)
     time = _times(0.06)
     for _ in range(_CLAPPERS):
-        pitch = rng.uniform(700, 2400)
+        pitch = rng.uniform(800, 2200)
         gap = rng.uniform(0.2, 0.32)
-        level = rng.uniform(0.35, 1) ** 3
+        level = rng.uniform(0.3, 1) ** 4
         for start in np.arange(rng.uniform(0, gap), seconds, gap):
             hollow = band_noise(rng, len(time), RATE, 0.7 * pitch, 1.3 * pitch)
             slap = band_noise(rng, len(time), RATE, 400, 10000)
-            clap = hollow * np.exp(-time / 0.007) + 0.8 * slap * np.exp(-time / 0.004)
+            clap = hollow * np.exp(-time / 0.007) + 0.6 * slap * np.exp(-time / 0.004)
             early = rng.uniform(0, min(start, 0.03))
             _add(samples, level * rng.uniform(0.6, 1) * clap, start - early)
-    return normalised(_echoed(rng, samples, 0.16, 0.6))
+    return normalised(_echoed(rng, samples, 0.2, 0.45))
 
 
 def night(seconds: float, seed: int = 0) -> Sound:
     """Synthesise crickets: chirps of a few pure pulses, over the trill of distant ones."""
     rng = np.random.default_rng(seed)
     time = _times(seconds)
-    trill = band_noise(rng, len(time), RATE, 3600, 4300) * (1 + 0.6 * np.sin(2 * np.pi * 47 * time))
-    samples = 0.07 * trill + 0.015 * band_noise(rng, len(time), RATE, 40, 900)
+    chorus = band_noise(rng, len(time), RATE, 3900, 4700) * (1 + np.sin(2 * np.pi * 47 * time))
+    samples = 0.1 * chorus + 0.03 * band_noise(rng, len(time), RATE, 6000, 9000)
+    samples += 0.05 * band_noise(rng, len(time), RATE, 30, 300)
+    samples += 0.015 * band_noise(rng, len(time), RATE, 200, 12000)
     for number in range(_CRICKETS):
         gap = rng.uniform(0.3, 0.5)
-        pulses = (time + rng.uniform(0, gap)) % gap * rng.uniform(26, 36)
-        swell = np.sin(np.pi * np.minimum(1.5 * (pulses % 1), 1)) * (pulses < rng.integers(3, 6))
-        pitch = rng.uniform(4200, 5000) * (1 - 0.04 * (pulses % 1))
-        samples += 0.65**number * swell * _tone(pitch, ((1, 1.0), (2, 0.03), (3, 0.02)))
-    return normalised(_echoed(rng, samples, 0.05, 0.3))
+        wavering = time + 0.004 * band_noise(rng, len(time), RATE, 0.5, 4)
+        pulses = (wavering + rng.uniform(0, gap)) % gap * rng.uniform(24, 32)
+        swell = np.sin(np.pi * np.minimum(1.8 * (pulses % 1), 1)) * (pulses < rng.integers(3, 6))
+        pitch = rng.uniform(4300, 5000) * (1 - 0.08 * (pulses % 1))
+        pitch += 120 * band_noise(rng, len(time), RATE, 50, 900)
+        samples += 0.6**number * swell * _tone(pitch, ((1, 1.0), (2, 0.02)))
+    return normalised(_echoed(rng, samples, 0.03, 0.2))
 
 
 def fireworks(seconds: float, seed: int = 0) -> Sound:
     """Synthesise bangs that echo between houses, and stars that crackle after them."""
     rng = np.random.default_rng(seed)
-    samples = 0.012 * band_noise(rng, round(seconds * RATE), RATE, 40, 1200)
+    samples = 0.012 * band_noise(rng, round(seconds * RATE), RATE, 40, 3000)
     time = _times(1.5)
     start = 0.1
     while start < seconds:
-        thump = band_noise(rng, len(time), RATE, 35, 220) * np.exp(-time / 0.09)
-        crack = band_noise(rng, len(time), RATE, 150, 2500) * np.exp(-time / 0.02)
-        crack += band_noise(rng, len(time), RATE, 1000, 9000) * np.exp(-time / 0.006)
-        bang = 0.7 * thump + crack
-        _add(bang, 0.2 * bang, rng.uniform(0.12, 0.22))
-        for delay in rng.triangular(0.25, 0.55, 1.2, _CRACKLES):
-            pop = rng.standard_normal(400) * np.exp(-np.arange(400) / 50)
-            _add(bang, 0.35 * rng.random() ** 2 * pop, delay)
+        bang = np.zeros_like(time)
+        for low, high, level, decay in _BANG:
+            noise = band_noise(rng, len(time), RATE, low, high)
+            bang += level * noise * (np.exp(-time / decay) + 0.1 * np.exp(-time / (14 * decay)))
+        for delay in rng.uniform(0.04, 0.3, 3):
+            _add(bang, 0.15 * bang, delay)
+        for delay in rng.triangular(0.1, 0.4, 1.2, _CRACKLES):
+            pop = band_noise(rng, 800, RATE, 500, 7000) * np.exp(-np.arange(800) / 80)
+            _add(bang, 0.6 * rng.random() ** 3 * pop, delay)
         _add(samples, rng.uniform(0.7, 1) * bang, start)
-        start += rng.uniform(0.7, 1.2)
-    return normalised(_echoed(rng, samples, 0.3, 0.4))
+        start += rng.uniform(0.6, 1.1)
+    return normalised(np.tanh(0.7 * _echoed(rng, samples, 0.3, 0.25)))
 
 
 def siren(seconds: float, seed: int = 0) -> Sound:

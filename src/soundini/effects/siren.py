@@ -91,5 +91,5 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:
 
 def _shadow(solid: np.ndarray, side: int, turn: float) -> np.ndarray:
     """Return the shadow that figures throw on what stands behind them, away from a beacon."""
-    rows, columns = np.indices(solid.shape, np.float32)
+    rows, columns = np.mgrid[: len(solid), : solid.shape[1]].astype(np.float32)
     return blur(read(solid, rows + 2, columns + SHADOW_SHIFT * float(side + 0.6 * turn)), 2)

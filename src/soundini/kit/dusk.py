@@ -115,7 +115,7 @@ def moon(scene: Scene, canvas: Canvas, row: float, column: float, size: float) -
     picture = canvas.picture[box]
     if not picture.size:
         return
-    y, x = np.indices(picture.shape[:2], np.float32)
+    y, x = np.mgrid[: len(picture), : picture.shape[1]].astype(np.float32)
     y = (y + box[0].start - row) / radius
     x = (x + box[1].start - column) / radius
     surface = lattice(0, "moon", 0)

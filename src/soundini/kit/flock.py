@@ -47,7 +47,7 @@ def draw_birds(
         efforts: 1 for beating wings, 0 for gliding.
     """
     forwards = (sizes * headings / np.abs(headings))[:, None]
-    upwards = forwards * np.where(headings.real < 0, 1j, -1j)[:, None]
+    upwards = forwards * np.where(np.real(headings) < 0, 1j, -1j)[:, None]
     phase = 2 * np.pi * beats[:, None]
     stroke = STROKE * efforts[:, None]
     arm = 0.2 + stroke * np.sin(phase)

@@ -54,7 +54,7 @@ def night(seconds: float, seed: int = 0) -> Sound:
         wavering = time + 0.004 * band_noise(rng, len(time), RATE, 0.5, 4)
         pulses = (wavering + rng.uniform(0, gap)) % gap * rng.uniform(24, 32)
         swell = np.sin(np.pi * np.minimum(1.8 * (pulses % 1), 1)) * (pulses < rng.integers(3, 6))
-        pitch = rng.uniform(4300, 5000) * (1 - 0.08 * (pulses % 1))
+        pitch = rng.uniform(4300, 5000) * (1 - 0.12 * (pulses % 1))
         pitch += 120 * band_noise(rng, len(time), RATE, 50, 900)
         samples += 0.6**number * swell * _tone(pitch, ((1, 1.0), (2, 0.02)))
     return normalised(_echoed(rng, samples, 0.03, 0.2))

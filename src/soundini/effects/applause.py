@@ -40,7 +40,7 @@ class ApplauseSettings(Settings):
 
 @effect(
     "applause",
-    words=("clapping", "claps", "cheering", "cheers", "ovation", "confetti"),
+    words=("clapping", "cheering", "cheers", "ovation", "confetti"),
     labels={"ko": "박수"},
     color="#f472b6",
     needs={"layout"},
@@ -53,7 +53,7 @@ def applause(scene: Scene[ApplauseSettings], canvas: Canvas) -> None:
     flares, flash = _cameras(scene)
     rows, columns = scene.coarse_grid
     outside = (rows / scene.size[0] - 0.5) ** 2 + (columns / scene.size[1] - 0.5) ** 2
-    spotlight = settings.flashes * 0.22 * flash + 0.05 - 0.5 * outside
+    spotlight = settings.flashes * 0.15 * flash + 0.02 - 0.5 * outside
     canvas.picture = scale(canvas.picture, scene.enlarged(1 + scene.amount * spotlight))
     behind = scene.behind(0)
     canvas.light(settings.flashes * flares * behind, FLASH_COLOR)

@@ -67,12 +67,12 @@ def birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
     amount = canvas.amount = steady(held_amount(scene))
     canvas.grade(gain=1 + sunlight * rgb((0.0, -0.1, -0.22)), contrast=1.1)
     color = rgb(scene.sites)
-    canvas.light(sunlight * min(1.0, 0.4 + 0.6 * scene.brightness) * sunrise(scene), SUNLIGHT)
     sheet = Sheet(scene, defocus=0.4)
     _flock(scene, sheet, color, amount)
     for call in recent_strikes(scene, STARTLED_SECONDS):
         _startled(scene, sheet, call, color)
     sheet.lay_over(canvas.picture, min(1.0, 3 * amount) * far_backdrop(scene, canvas.sky))
+    canvas.light(sunlight * min(1.0, 0.4 + 0.6 * scene.brightness) * sunrise(scene), SUNLIGHT)
 
 
 def _flock(scene: Scene[BirdSettings], sheet: Sheet, color: np.ndarray, amount: float) -> None:
@@ -107,8 +107,9 @@ def _startled(scene: Scene[BirdSettings], sheet: Sheet, call: Moment, color: np.
     row = scene.box[0].start + 0.5 * clear * scene.box_size[0] + call.camera_since_onset[1]
     perch = complex(column - 0.1 * height, row)
     count = round(STARTLED * scene.settings.density)
-    aside, turn, depth, phase = rng.random((count, 4)).T
-    heading = np.exp(-1j * (0.45 + 0.6 * turn))
+    offset, depth, phase = rng.random((count, 3)).T
+    aside = (np.arange(count) + 0.6 * offset) / max(count, 1)
+    heading = np.exp(-1j * (1.3 - 0.85 * aside))
     flown = height * (0.42 + 0.25 * depth) * (call.age + 0.08 * phase)
     places = perch + 0.4 * height * (aside - 0.5) + heading * flown
     sizes = np.interp(depth, (0, 1), STARTLED_WINGS) * scene.settings.size * scene.unit

@@ -25,6 +25,7 @@ PALETTES = {
 TWILIGHT = (0.25, 0.27, 0.42)
 ZENITH = (0.02, 0.025, 0.09)
 HORIZON = (0.26, 0.2, 0.38)
+FILL_LIGHT = (0.2, 0.15, 0.12)  # keeps faces from taking all the colour of a shell
 RADIUS = 0.4  # of a shell in an open sky, frame heights
 DISTANT_SIZE = 0.36
 DISTANT_GAP = 0.7  # seconds from one distant shell to the next
@@ -66,10 +67,11 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
         backdrop = _darken_backdrop(scene, canvas, backdrop)
     stars = scale(sheet.astype(np.float32), backdrop * np.float32(amount / 255))
     air = glow(scene, stars, HALOS)
-    light = np.zeros_like(air)
+    solid = figures(scene)
+    light = tint(amount * solid**2, rgb(FILL_LIGHT))
     rows, columns = scene.grid(SPACING)
     far = shrink(backdrop, rows.shape[::-1])
-    turned_away = 1 - 0.4 * figures(scene)
+    turned_away = 1 - 0.55 * solid
     for shell in bangs:
         away = np.hypot(rows - shell.row, columns - shell.column) / shell.radius
         color = 0.08 + 0.92 * shell.colors[0] ** 1.5

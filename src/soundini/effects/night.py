@@ -62,13 +62,13 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> None:
 def _fireflies(scene: Scene[NightSettings], name: str, count: float, radius: float) -> np.ndarray:
     """Draw fireflies that wander and blink. Few fly high."""
     height, width = scene.size
-    number = scene.settings.fireflies * count * width / height
+    number = scene.settings.fireflies * count * max(1.0, width / height)
     points, strengths = scatter(scene, name, number, speed=0, margin=2 * WANDER, sway=0)
     phases = scene.draws(f"{name} phases").rng.random((len(points), 5))
     time = scene.moment.time / BLINK * (0.6 + 0.6 * strengths[:, None])
     waves = np.sin(2 * np.pi * (phases + time * (0.23, 0.31, 0.71, 0.59, 1)))
     points += WANDER * scene.unit * (waves[:, :2] + 0.35 * waves[:, 2:4])
-    lit = (0.08 + smoothstep(waves[:, 4], -0.5, 0.8)) * smoothstep(points[:, 0] / height, 0.15, 0.5)
+    lit = (0.08 + smoothstep(waves[:, 4], -0.7, 0.6)) * smoothstep(points[:, 0] / height, 0.15, 0.5)
     field = np.zeros(scene.size, np.float32)
     dots(field, points, 2.2 * strengths * lit, radius * scene.unit)
     return field

@@ -40,7 +40,7 @@ class SirenSettings(Settings):
 
 @effect(
     "siren",
-    words=("sirens", "alarm", "alarms", "police", "ambulance", "emergency"),
+    words=("sirens", "fire alarm", "car alarm", "police", "ambulance", "emergency"),
     labels={"ko": "사이렌"},
     color="#ef4444",
     needs={"layout"},

@@ -35,7 +35,7 @@ class SmokeSettings(Settings):
 
 @effect(
     "smoke",
-    words=("fog", "mist", "steam", "hiss", "hissing", "foghorn", "kettle"),
+    words=("fog", "mist", "steam", "hiss", "foghorn", "kettle"),
     labels={"ko": "연기"},
     color="#9ca3af",
     spreads=True,

@@ -143,9 +143,9 @@ def test_room_and_number_are_limited_by_visitor(service_in, media):
         add(full, media / "clip.mp4", "video")
 
 
-def test_room_is_made_of_what_nothing_needs_and_nobody_used_for_long(service_in, form_for, media):
+def test_room_is_made_of_what_nothing_needs_and_nobody_used_for_long(service_in, short_form, media):
     service = service_in(files=5, waiting=1)
-    needed = form_for(service)
+    needed = short_form(service)
     job = service.submit(ME, needed)
     old, older, fresh = (add(service, media / "disc.png", "mask") for _ in range(3))
     for file, hours in ((old, 2), (older, 3), (service.uploads.find(ME, needed.sound), 9)):
@@ -192,7 +192,13 @@ def test_ids_that_are_none(service, name):
     ):
         with pytest.raises(MissingError, match="there is no such file"):
             ask(ME, name)
-    for ask in (service.job, service.result, service.cancel, service.resume, service.delete):
+    for ask in (
+        service.queue.job,
+        service.result,
+        service.queue.cancel,
+        service.queue.resume,
+        service.queue.delete,
+    ):
         with pytest.raises(MissingError, match="there is no such job"):
             ask(ME, name)
     with pytest.raises(MissingError):
@@ -206,7 +212,7 @@ def test_somebody_elses_file_is_none(service, media, form_for):
     theirs = form_for(service, YOU)
     with pytest.raises(MissingError, match="there is no such file"):
         service.submit(YOU, theirs.model_copy(update={"video": mine.id}))
-    assert service.jobs(YOU) == []
+    assert service.queue.jobs(YOU) == []
 
 
 def test_frames_are_those_of_the_video(service, media):

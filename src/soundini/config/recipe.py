@@ -10,6 +10,7 @@ from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from soundini.config.section import Section, Share
 from soundini.config.written import (
+    Followed,
     parse_band,
     parse_bytes,
     parse_envelope,
@@ -224,11 +225,11 @@ class SoundConfig(Section):
     """Seconds of sound around a frame from which its class is recognised; 0 for the models' default (10)."""
     typical: Share = 0.8
     """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
-    envelope: Literal["off", "loudness", "onset"] | Annotated[str, Field(max_length=200_000)] = (
-        "loudness"
-    )
-    """Source of the effect's strength: constant, the loudness, onsets, or your curve over the seconds of the sound,
+    envelope: Followed | Annotated[str, Field(max_length=200_000)] = "loudness"
+    """Source of the effect's strength: constant, the loudness, onsets, the beat, or your curve over the seconds of the sound,
     ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""
+    every: int = Field(default=1, ge=1, le=64)
+    """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first beat of each bar."""
     band: str = Field(default="", max_length=100)
     """Frequencies that the strength follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
     attack: float = Field(default=0.05, ge=0, le=10)
@@ -291,6 +292,8 @@ class EffectConfig(Section):
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
+    limit_flashes: bool = True
+    """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
     def __hash__(self) -> int:
         return hash((self.name, self.amount, self.exposures, *sorted(self.settings.items())))

@@ -30,6 +30,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "guidance.augment.noise", 0),
     (3, "effect.name", ""),
     (3, "effect.settings", {}),
+    (3, "effect.limit_flashes", False),
+    (3, "sound.every", 1),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

@@ -22,7 +22,7 @@ from soundini.settings_files import (
     read_text,
 )
 
-Followed = Literal["off", "loudness", "onset"]
+Followed = Literal["off", "loudness", "onset", "beat"]
 """Property of a sound that the strength of the effect follows."""
 _BANDS_HZ = {"bass": "20-250", "mids": "250-4000", "highs": "4000-20000"}
 CURVE_SUFFIXES = (".csv", ".json")
@@ -202,7 +202,9 @@ def parse_envelope(text: str) -> tuple[Followed, tuple[tuple[float, float], ...]
         if followed in get_args(Followed) and points and min(v for _, v in points) >= 0:
             return cast("Followed", followed), points
     raise ValueError(
-        Message("choose off, loudness or onset, or write a curve from 0 to 1 as 0s:0,1.5s:1,3s:0.3")
+        Message(
+            "choose off, loudness, onset or beat, or write a curve from 0 to 1 as 0s:0,1.5s:1,3s:0.3"
+        )
     )
 
 

@@ -1,16 +1,118 @@
 """What the music does at each frame."""
 
 from collections.abc import Sequence
+from dataclasses import fields
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
+from soundini.hearing.piece import Piece, strongest
 from soundini.kit.effect import Effect
-from soundini.soundtrack.align import AlignedSound
+from soundini.kit.music import LONG_AGO, Music
+from soundini.media.loudness import FLASH_GAP, Level, full_level
+from soundini.soundtrack.align import CLEAR_BEAT, AlignedSound
+
+ON_BEAT = 0.07
+"""Seconds within which a kick and a beat are one hit."""
+BEAT_FORCE = 0.45
+"""Force of a beat without a kick. The first of a bar has more."""
+BAR_FORCE = 0.75
+SLOW_BAR = 5.0
+"""Seconds of a bar in music without a beat."""
+BUILD_SECONDS = 4.0
+ENERGY_SECONDS = 1.5
+"""Seconds over which the level is averaged."""
+ENERGY_DB = (-14.0, -2.0)
+"""Levels of no energy and of all."""
+NUMBERS_A_SECOND = 8
+"""Hits and bars are numbered by their time, so that an excerpt of an edit has the same numbers."""
 
 
 def music_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray:
     """Return a row for each frame, which :meth:`soundini.kit.music.Music.of` reads."""
-    return np.zeros((len(times), 0))
+    if not any("music" in effect.needs for effect in effects):
+        return np.zeros((len(times), 0))
+    piece = driver.piece
+    # An event shows first in the frame whose start is nearest to it.
+    middles = driver.times - driver.config.offset
+    starts = times - times[0] - driver.config.offset
+
+    def last_of(events: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return the last event at each frame, counted from 1, and the seconds since the frame that shows it first."""
+        shown = starts[np.searchsorted(middles, events).clip(max=len(starts) - 1)]
+        shown = np.array([starts[0] - LONG_AGO, *np.where(events < starts[0], events, shown)])
+        last = np.searchsorted(events, middles, "right")
+        return last, np.minimum(starts - shown[last], LONG_AGO)
+
+    hits, forces = _hits(piece, driver.config.every, FLASH_GAP * recipe.effect.limit_flashes)
+    hit, age = last_of(hits)
+    bars = _bars(piece, middles[0], middles[-1])
+    bar = np.searchsorted(bars, middles, "right") - 1
+    phase = (middles - bars[bar]) / np.diff(bars)[bar]
+    clarity = np.interp(middles, piece.beats, piece.clarity)
+    drop, since_drop = last_of(piece.drops)
+    loudness = piece.decibels(middles - ENERGY_SECONDS / 2, middles + ENERGY_SECONDS / 2)
+    level = Level(1.0, 1.0) if driver.sound is None else full_level(driver.sound)
+    columns = {
+        "hit": _numbers(np.array([0, *hits]))[hit],
+        "age": age,
+        "force": np.array([0, *forces])[hit],
+        "bar": _numbers(bars)[bar],
+        "bar_before": _numbers(bars)[bar - 1],
+        "phase": phase,
+        "clarity": clarity,
+        "energy": np.interp(loudness, ENERGY_DB, (0, 1)),
+        "build": np.clip(
+            1 - (np.array([*piece.drops, np.inf])[drop] - middles) / BUILD_SECONDS, 0, 1
+        ),
+        "since_drop": since_drop,
+        "harmony": _harmony(piece, bars, bar, phase),
+        "punch": level.punch,
+        "depth": level.depth,
+    }
+    return np.column_stack(np.broadcast_arrays(*(columns[field.name] for field in fields(Music))))
+
+
+def _numbers(seconds: np.ndarray) -> np.ndarray:
+    return np.floor(NUMBERS_A_SECOND * seconds)
+
+
+def _hits(piece: Piece, every: int, gap: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the times and forces of the strongest kicks and beats that are a gap apart. The first beats of bars come first."""
+    first = piece.counts == 0
+    kick = np.zeros(len(piece.beats))
+    nearest = np.rint(np.interp(piece.kicks, piece.beats, np.arange(len(kick)))).astype(int)
+    on_beat = np.abs(piece.beats[nearest] - piece.kicks) < ON_BEAT
+    kick[nearest[on_beat]] = piece.kick_forces[on_beat]
+    drops = np.isin(piece.beats, piece.drops)
+    followed = (piece.every(every) & (piece.clarity >= CLEAR_BEAT)) | drops
+    forces = np.maximum(np.where(first, BAR_FORCE, BEAT_FORCE), np.maximum(kick, drops))
+    # If beats are too fast, every other one remains.
+    ranks = forces + 2 * drops + 2 * first + 0.2 * (piece.counts % 2 == 0) + 0.3 * (kick > 0)
+    between = ~on_beat & (piece.clarity[nearest] >= CLEAR_BEAT) & (every == 1)
+    times = np.concatenate([piece.beats[followed], piece.kicks[between]])
+    forces, ranks = (
+        np.concatenate([x[followed], piece.kick_forces[between]]) for x in (forces, ranks)
+    )
+    order = np.argsort(times)
+    kept = order[strongest(times[order], ranks[order], gap)]
+    return times[kept], forces[kept]
+
+
+def _bars(piece: Piece, first: float, last: float) -> np.ndarray:
+    """Return the starts of bars, from two before a second to beyond another. Where there is no beat, they are slow."""
+    heard = piece.beats[(piece.counts == 0) & (piece.clarity >= CLEAR_BEAT)]
+    slow = SLOW_BAR * np.arange(first // SLOW_BAR - 2, last // SLOW_BAR + 3)
+    around = np.array([-np.inf, *heard, np.inf])
+    after = np.searchsorted(around, slow)
+    room = np.minimum(slow - around[after - 1], around[after] - slow)
+    return np.sort(np.concatenate([heard, slow[room > SLOW_BAR / 2]]))
+
+
+def _harmony(piece: Piece, bars: np.ndarray, bar: np.ndarray, phase: np.ndarray) -> np.ndarray:
+    """Return the harmony of each frame's bar. It changes at once on a beat, and otherwise glides through the bar."""
+    turns = np.unwrap(piece.harmony(bars[:-1], bars[1:]), period=1)
+    left = np.where(np.isin(bars, piece.beats)[bar], 0, 1 - phase)
+    return (turns[bar] + left * (turns[bar - 1] - turns[bar])) % 1

@@ -1,13 +1,21 @@
-"""When effects strike, and how strong they are."""
+"""When effects strike, and how strong they are. Both are limited so that no effect flashes more than three times a second."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
+from soundini.config.written import parse_envelope
+from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
-from soundini.media.loudness import onset_times
+from soundini.media.loudness import FLASH_GAP, onset_times
+from soundini.media.sound import Sound
 from soundini.soundtrack.align import UNSEEN, AlignedSound
+
+RIPPLE = 0.1
+"""Swing of the strength that is too small for a flash, as a fraction of its height."""
+SAME_FLASH = 0.1
+"""Seconds within which a rise of the strength belongs to an onset."""
 
 
 def strikes_along(
@@ -15,15 +23,67 @@ def strikes_along(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the strength of each frame, and the frame that holds the last onset before it, or 0."""
     sound, envelope = driver.strength()
-    strikes = any(effect.strikes for effect in effects)
-    onsets = onset_times(sound) if sound and strikes else []
+    strength = scaled_strength(envelope, recipe)
     times = times - times[0]
+    is_limited = recipe.effect.limit_flashes
+    onsets = np.zeros(0)
+    if any(effect.strikes for effect in effects):
+        onsets = _onsets(driver, sound, times, FLASH_GAP * is_limited)
     holding = np.searchsorted(times, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
-    return scaled_strength(envelope, recipe), last
+    return without_flicker(strength, times, onsets) if is_limited else strength, last
 
 
 def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
     """Apply ``effect.amount``, and cut off the release, which never quite ends."""
     strength = np.clip(np.float32(recipe.effect.amount) * envelope, 0, 1)
     return strength * (strength >= UNSEEN)
+
+
+def without_flicker(strength: np.ndarray, times: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+    """Hold the strength through each dip that comes too soon after another, or too near to an onset that is not its own.
+
+    What remains still rises with the sound, and never later.
+    """
+    held = strength.copy()
+    fell = rose = -np.inf
+    for top, bottom, next_top in _dips(strength):
+        apart = np.abs(onsets - times[bottom]).min(initial=np.inf)
+        is_early = min(times[top] - fell, times[bottom] - rose) < FLASH_GAP
+        if top >= 0 and (is_early or SAME_FLASH < apart < FLASH_GAP):
+            dip = held[top:next_top]
+            np.maximum(dip, min(strength[top], strength[next_top]), out=dip)
+        else:
+            fell = times[top] if top >= 0 else -np.inf
+            rose = times[bottom]
+    return held
+
+
+def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
+    """Yield the last frame of a peak, of the dip after it, and of the next peak. The first dip may follow no peak, but -1."""
+    values = strength.tolist()
+    top, bottom, next_top = -1, 0, None
+    for frame, value in enumerate(values):
+        if next_top is None:
+            if value <= values[bottom]:
+                bottom = frame
+            elif values[bottom] < (1 - RIPPLE) * value:
+                next_top = frame
+        elif value >= values[next_top]:
+            next_top = frame
+        elif value < (1 - RIPPLE) * values[next_top]:
+            yield top, bottom, next_top
+            top, bottom, next_top = next_top, frame, None
+    if next_top is not None:
+        yield top, bottom, next_top
+
+
+def _onsets(driver: AlignedSound, sound: Sound | None, times: np.ndarray, gap: float) -> np.ndarray:
+    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up."""
+    if parse_envelope(driver.config.envelope)[0] != "beat" or not len(beats := driver.beats()):
+        return np.array(onset_times(sound) if sound else [])
+    piece = driver.piece
+    counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
+    beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]
+    frames = np.searchsorted(driver.times, beats[beats >= -driver.times[0]])
+    return times[frames[frames < len(times)]]

@@ -2,14 +2,72 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import math
+from dataclasses import dataclass, replace
 
 import numpy as np
+
+LONG_AGO = 1000.0
+"""Seconds since something that has not happened."""
 
 
 @dataclass(frozen=True)
 class Music:
+    """What the music does at a moment. The default is loud dance music, just after a kick.
+
+    An effect that changes suddenly only at hits is safe to watch: they come at most three times a second, unless the user lifts
+    that limit.
+
+    Args:
+        hit: number of the last hit, for random choices. Hits are the strongest kicks and beats; music without a beat has none.
+        age: seconds since that hit.
+        force: how hard it was, in [0, 1].
+        bar: number of the bar, for random choices. Music without a beat has slow bars too.
+        bar_before: number of the bar before it.
+        phase: how much of the bar has passed, in [0, 1].
+        clarity: 1 if the music has a clear beat, 0 if it has none.
+        energy: 0 in quiet passages and 1 in the loudest.
+        build: rises from 0 to 1 in the seconds before a drop, and is 0 elsewhere.
+        since_drop: seconds since the last drop.
+        harmony: place of the bar's notes in the circle of fifths, in turns from C. Without a beat it glides.
+        punch: how percussive the whole recording is: about 2 for strings, and 5 to 8 for drums.
+        depth: fraction of the whole recording's power that is deep bass: above 0.1 for dance music and hip hop.
+    """
+
+    hit: int = 0
+    age: float = 0.05
+    force: float = 1.0
+    bar: int = 0
+    bar_before: int = 0
+    phase: float = 0.3
+    clarity: float = 1.0
+    energy: float = 1.0
+    build: float = 0.0
+    since_drop: float = LONG_AGO
+    harmony: float = 0.0
+    punch: float = 0.0
+    depth: float = 0.0
+
     @classmethod
     def of(cls, row: np.ndarray, delay: float) -> Music:
-        """Read a row of the cue sheet, some seconds after its frame begins."""
-        return cls()
+        """Read a row of the cue sheet, some seconds after its frame begins. An empty row gives the default."""
+        music = cls(*row.tolist())
+        numbers = {name: int(getattr(music, name)) for name in ("hit", "bar", "bar_before")}
+        return replace(music, age=max(0.0, music.age + delay), **numbers)
+
+    @property
+    def swell(self) -> float:
+        """The energy of music without a beat, or 0."""
+        return (1 - self.clarity) * self.energy
+
+    def pulse(self, seconds: float) -> float:
+        """Return a value that leaps up at each hit, and falls to a third within some seconds.
+
+        It reaches 1 at a hard hit in a loud passage, a third of that in a quiet one, and up to 1.5 after a drop.
+        """
+        height = 0.35 + 0.65 * self.energy + 0.5 * self.rush(1.5)
+        return height * self.force * math.exp(-self.age / seconds)
+
+    def rush(self, seconds: float) -> float:
+        """Return a value that leaps to 1 at a drop, and falls to a third within some seconds."""
+        return math.exp(-self.since_drop / seconds)

@@ -2,18 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any
 
+import cv2
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.kit.effect import Effect
 from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers, unknown
 
 SIZE = (216, 384)
+TINY = (36, 64)
+
+MOST_FLASHES = 3
+FLASH_RATE = 24  # frames a second in which flashes are looked for
+FLASH_CELLS = 6  # large areas along each side of a picture
+LUMINANCE = np.array([0.2126, 0.7152, 0.0722])
+FLASH_STEP = 0.1
+BRIGHTEST_DARK = 0.8  # luminance above which changes are no flashes
+SATURATED = 0.8  # share of red in a saturated red
+RED_STEP = 20 / 320
 
 SCENES = {
     "street": (
@@ -60,7 +72,7 @@ def check_effect(effect: Effect) -> None:
 
     It has a description, and draws frames of any shape and content, with and without a region. A frame depends on its scene
     alone, which it leaves as it was. A larger amount changes more, and a tiny one hardly anything. Each setting has a help
-    text, and changes the picture.
+    text, and changes the picture. It does not flash more than three times a second by itself.
     """
 
     def require(condition: object, wish: str) -> None:
@@ -93,11 +105,68 @@ def check_effect(effect: Effect) -> None:
         require(schema.get("description"), f"the setting {name} needs a docstring")
         values = _other_values(schema)
         require(values, f"the setting {name} must be a number, a switch, a choice or a colour")
+        same_as_default = []
         for value in values:
             settings = effect.settings.model_validate({name: value})
             others = (draw(replace(scene, settings=settings)) for scene in scenes)
             changes = (np.abs(a - b).max() > 0.01 for a, b in zip(others, pictures, strict=True))
-            require(any(changes), f"the setting {name}={value} must change the picture")
+            if not any(changes):
+                same_as_default.append(value)
+        # A choice that is made automatically equals one of the others.
+        for value in same_as_default[schema["default"] == "auto" :]:
+            require(False, f"the setting {name}={value} must change the picture")
+    require(_own_flashes(effect) <= MOST_FLASHES, "must not flash more than three times a second")
+
+
+def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> float:
+    """Return the most flashes that any large area shows within a second, as WCAG 2.3.1 defines them.
+
+    A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of the
+    picture's height and width, which is a quarter of the field of view that counts. Its mean is measured.
+
+    Args:
+        pictures: ``[H, W, 3]`` in [0, 1].
+        rate: pictures a second.
+    """
+    cells = []
+    for picture in pictures:
+        linear = ((np.clip(picture, 0, 1) + 0.055) / 1.055) ** 2.4
+        halves = cv2.resize(
+            linear, (2 * FLASH_CELLS, 2 * FLASH_CELLS), interpolation=cv2.INTER_AREA
+        )
+        cells.append(cv2.blur(halves, (2, 2))[1:, 1:].reshape(-1, 3))
+    colors = np.array(cells)
+    red, green, blue = np.moveaxis(colors, -1, 0)
+    redness = np.where(red >= SATURATED * colors.sum(-1), red - green - blue, 0)
+    luminance = np.minimum(colors @ LUMINANCE, BRIGHTEST_DARK + FLASH_STEP)
+    changes = np.hstack([_reversals(luminance, FLASH_STEP), _reversals(redness, RED_STEP)])
+    seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
+    return float(seconds.sum(-1).max()) / 2
+
+
+def _reversals(values: np.ndarray, step: float) -> np.ndarray:
+    """Return where each column has gone a step against its last direction."""
+    low = high = values[0]
+    way = np.zeros(values.shape[1])
+    turns = []
+    for now in values:
+        up = (way <= 0) & (now - low >= step)
+        down = (way >= 0) & (high - now >= step)
+        turns.append(up | down)
+        way = np.where(up, 1, np.where(down, -1, way))
+        low = np.where(down, now, np.minimum(low, now))
+        high = np.where(up, now, np.maximum(high, now))
+    return np.array(turns)
+
+
+def _own_flashes(effect: Effect) -> float:
+    """Return how often an effect flashes by its own clock, while the sound stays the same. No cue sheet can limit that."""
+    street = sample_scene()
+    picture = cv2.resize(street.picture, TINY[::-1], interpolation=cv2.INTER_AREA)
+    layers = Layers(street.layers.shares, picture)
+    moments = (Moment(time, age=time) for time in (np.arange(FLASH_RATE + 1) / FLASH_RATE).tolist())
+    scenes = (Scene(picture, layers, np.ones(TINY, np.float32), 1.0, 3, each) for each in moments)
+    return flashes_a_second([effect(scene) for scene in scenes], FLASH_RATE)
 
 
 def _odd_scenes() -> Iterator[Scene]:

@@ -36,8 +36,10 @@ _ONSET_DB = 6.0
 """Decibels. A larger rise is an onset."""
 _AUDIBLE_DB = 30.0
 """Decibels below the full level at which nothing is heard."""
-_ONSET_GAP = 0.35
-"""Seconds between two onsets at least, so that lightning flashes at most three times a second (WCAG 2.2, 2.3.1)."""
+FLASH_GAP = 0.35
+"""Seconds between two onsets or other flashes at least, so that there are at most three in a second (WCAG 2.2, 2.3.1)."""
+_PUNCH_SECONDS = 0.035
+"""Seconds within which the level of a drum rises."""
 
 
 @dataclass(frozen=True)
@@ -48,11 +50,15 @@ class Level:
         peak: largest distance of a sample from the zero line.
         reference: the full level, linear: the 95th percentile of the momentary RMS, and at least half of its peak.
         loudest: second at which the loudest moment begins.
+        punch: how percussive it is: the sum of the sudden rises of its level in a second, as a multiple of its mean level.
+        depth: fraction of its power that is deep bass, below about 50 Hz.
     """
 
     peak: float
     reference: float
     loudest: float = 0.0
+    punch: float = 0.0
+    depth: float = 0.0
 
 
 class LevelMeter:
@@ -88,7 +94,8 @@ class LevelMeter:
         middle = int(levels.argmax())
         loudest = max(0.0, middle * HOP / self.sample_rate - MOMENT / 2)
         usual = float(np.percentile(levels, _REFERENCE_PERCENTILE))
-        return Level(hops.peak, max(usual, float(levels.max()) / _LOUDEST_ABOVE), loudest)
+        reference = max(usual, float(levels.max()) / _LOUDEST_ABOVE)
+        return Level(hops.peak, reference, loudest, hops.punch, hops.depth)
 
 
 class HopStatistics:
@@ -120,6 +127,19 @@ class HopStatistics:
         """Return the largest distance of a sample from the zero line."""
         far = np.maximum(self._largest - self.offset, self.offset - self._least)
         return float(far.max(initial=0.0))
+
+    @property
+    def punch(self) -> float:
+        """Return :attr:`Level.punch`."""
+        levels = self.rms(_PUNCH_SECONDS)
+        rises = np.maximum(np.diff(levels), 0).sum()
+        return float(rises / (self._hop_seconds * levels.sum() + 1e-12))
+
+    @property
+    def depth(self) -> float:
+        """Return :attr:`Level.depth`. Only what is that deep remains in the mean of a stretch."""
+        deep = ((self._mean - self.offset) ** 2).mean(1).sum()
+        return float(deep / ((self.rms(0.0) ** 2).sum() + 1e-24))
 
     def rms(self, seconds: float) -> np.ndarray:
         """Return the root mean square of all channels in a sliding window, ``[hops]``. The window is cut at the ends."""
@@ -265,7 +285,7 @@ def onset_times(sound: Sound) -> list[float]:
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)
     found: list[float] = []
     for moment in seconds * (np.flatnonzero(decibels - before > _ONSET_DB) + 0.5):
-        if not found or moment - found[-1] >= _ONSET_GAP:
+        if not found or moment - found[-1] >= FLASH_GAP:
             found.append(float(moment))
     return found
 

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import cached_property
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_moment, parse_points
 from soundini.errors import UnheardError
+from soundini.hearing.piece import SAMPLE_RATE, Piece
 from soundini.media.decoding import AUDIBLE_PEAK
-from soundini.media.loudness import Level, envelope, full_level
+from soundini.media.loudness import envelope, full_level
 from soundini.media.sound import (
     Sound,
     Stretch,
@@ -29,6 +32,10 @@ SHORTEST_PART = 0.1
 """Seconds of sound that a network gets at least."""
 FAINT_BAND = 0.03
 """Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
+MUSIC_AROUND = 20
+"""Seconds before and after the frames in which music is analysed, as far as they are loaded."""
+CLEAR_BEAT = 0.5
+"""Clarity from which a beat counts."""
 
 
 def sound_start(
@@ -108,6 +115,33 @@ class AlignedSound:
         moments = self.times - self.config.offset
         return moments % loop_seconds(self.sound) if self.sound and self.config.loop else moments
 
+    @cached_property
+    def piece(self) -> Piece:
+        """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
+        first = -self.config.offset
+        # Whole seconds, so that every excerpt of an edit is analysed on the same grid.
+        begin = math.floor(first) - MUSIC_AROUND
+        end = math.ceil(first + self.duration) + MUSIC_AROUND
+        if self.sound is None:
+            return Piece.steady(begin, end)
+        require_audible(self.sound)
+        full = _normalised(self.sound)
+        loaded = self._offset(self.sound) - self.config.offset
+        if not self.config.loop:
+            begin = max(begin, math.floor(loaded))
+            end = max(min(end, loaded + full.duration), begin + SHORTEST_PART)
+        gain = 1 / full_level(full).reference
+        around = fit_sound(
+            full.mono(), end - begin, offset_s=loaded - begin, gain=gain, loop=self.config.loop
+        )
+        return Piece.of(resample(around, SAMPLE_RATE).samples[0], begin)
+
+    def beats(self) -> np.ndarray:
+        """Return the beats that are followed, in seconds like ``times``."""
+        piece = self.piece
+        followed = piece.every(self.config.every) & (piece.clarity >= CLEAR_BEAT)
+        return piece.beats[followed] + self.config.offset
+
     def strength(self) -> tuple[Sound | None, np.ndarray]:
         """Return the sound as it is heard along the frames, and its strength at each time, in [0, 1].
 
@@ -121,7 +155,10 @@ class AlignedSound:
         strength = np.ones(len(self.times), np.float32)
         if self.sound is not None:
             heard, strength = self._envelope(self.sound)
-        if curve := parse_envelope(self.config.envelope)[1]:
+        followed, curve = parse_envelope(self.config.envelope)
+        if followed == "beat":
+            strength = self._pulsed(strength)
+        if curve:
             at, value = np.array(curve).T
             strength = strength * np.interp(self.moments, at, value).astype(np.float32)
         if points := parse_points(self.config.envelope_points):
@@ -145,17 +182,29 @@ class AlignedSound:
         if (band := parse_band(config.band)) is not None:
             driving = in_band(heard, *band)
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
+        followed = parse_envelope(config.envelope)[0]
         return heard, envelope(
             driving,
             self.times.tolist(),
-            kind=parse_envelope(config.envelope)[0],
+            kind="loudness" if followed == "beat" else followed,
             reference=reference,
-            attack=config.attack,
+            attack=0.0 if followed == "beat" else config.attack,
             release=config.release,
             range_db=config.envelope_range,
             curve=config.envelope_curve,
             floor=config.envelope_floor,
         )
+
+    def _pulsed(self, loudness: np.ndarray) -> np.ndarray:
+        """Let a strength leap up at each beat, and fall until the next. Where the music has no beat, it stays as it is."""
+        config = self.config
+        piece = self.piece
+        beats = np.array([-np.inf, *self.beats()])
+        ages = self.times - beats[np.searchsorted(beats, self.times, "right") - 1]
+        pulse = np.maximum(np.exp(-ages / max(config.release, 1e-3)), config.envelope_floor)
+        clarity = np.interp(self.times - config.offset, piece.beats, piece.clarity)
+        share = np.minimum(clarity / CLEAR_BEAT, 1)
+        return (loudness * (1 - share * (1 - pulse))).astype(np.float32)
 
     def for_network(
         self, sample_rate: int, window_seconds: float, *, inside: bool = False
@@ -194,7 +243,6 @@ def _normalised(sound: Sound) -> Sound:
     """Normalise a sound to a peak of 1, and remove its DC offset."""
     level = full_level(sound)
     centred = sound.centred()
-    stretch = replace(
-        sound.stretch or Stretch(0.0, level), level=Level(1.0, level.reference / level.peak)
-    )
+    scaled = replace(level, peak=1.0, reference=level.reference / level.peak)
+    stretch = replace(sound.stretch or Stretch(0.0, level), level=scaled)
     return Sound(centred.samples / np.float32(level.peak), sound.sample_rate, stretch)

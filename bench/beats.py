@@ -4,18 +4,18 @@
 
 A loop begins on the first beat of a bar, and its name ends with its number of beats: ``amen-4.flac``. Songs need librosa, which
 is no dependency. A beat is right within one frame at 24 frames a second. Half or twice the tempo counts too, as it does when
-people tap. An excerpt is three seconds of a song with the sound that an edit loads around them.
+people tap. Excerpts are edits of three seconds, which are compared with one of the whole song.
 """
 
 from __future__ import annotations
 
 import argparse
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
-from soundini.editing.sounds import LONGEST_WINDOW
 from soundini.hearing.piece import Piece
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.soundtrack.align import CLEAR_BEAT, PlacedSound
@@ -83,11 +83,10 @@ def measure_songs(folder: Path) -> None:
         whole = piece_of(sound, 0, sound.duration)
         theirs = librosa_beats(sound)
         beats, bars = [], []
-        for begin in np.linspace(0, sound.duration - EXCERPT_SECONDS, 8):
+        for begin in np.linspace(0, sound.duration - EXCERPT_SECONDS, 6):
             end = begin + EXCERPT_SECONDS
-            around = LONGEST_WINDOW / 2
-            loaded = load_sound(path, start=max(0.0, begin - around), end=end + around)
-            part = piece_of(loaded, begin, end)
+            placed = PlacedSound(sound, SoundConfig(), 0.0, partial(load_sound, path))
+            part = placed.along([begin], (begin, end)).piece
             shown = (part.beats >= begin) & (part.beats < end)
             beats += [*near(part.beats[shown], whole.beats)]
             bars += [*near(part.beats[shown & (part.counts == 0)], whole.beats[whole.counts == 0])]

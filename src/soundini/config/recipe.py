@@ -229,7 +229,7 @@ class SoundConfig(Section):
     """Source of the effect's strength: constant, the loudness, onsets, the beat, or your curve over the seconds of the sound,
     ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""
     every: int = Field(default=1, ge=1, le=64)
-    """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first beat of each bar."""
+    """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first of a bar of four."""
     band: str = Field(default="", max_length=100)
     """Frequencies that the strength follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
     attack: float = Field(default=0.05, ge=0, le=10)

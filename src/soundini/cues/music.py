@@ -6,10 +6,11 @@ from dataclasses import fields
 import numpy as np
 
 from soundini.config.recipe import Recipe
+from soundini.cues.strikes import FLASH_GAP
 from soundini.hearing.piece import Piece, strongest
 from soundini.kit.effect import Effect
 from soundini.kit.music import LONG_AGO, Music
-from soundini.media.loudness import FLASH_GAP, Level, full_level
+from soundini.media.loudness import Level, full_level
 from soundini.soundtrack.align import CLEAR_BEAT, AlignedSound
 
 ON_BEAT = 0.07

@@ -8,12 +8,16 @@ from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
 from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
-from soundini.media.loudness import FLASH_GAP, onset_times
+from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import UNSEEN, AlignedSound
 
-RIPPLE = 0.1
+FLASH_GAP = 0.385
+"""Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
+RIPPLE = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
+MUSIC_PAUSE = 0.8
+"""Seconds of a dip through which an effect that pulses to music by itself keeps its strength."""
 SAME_FLASH = 0.1
 """Seconds within which a rise of the strength belongs to an onset."""
 
@@ -31,7 +35,10 @@ def strikes_along(
         onsets = _onsets(driver, sound, times, FLASH_GAP * is_limited)
     holding = np.searchsorted(times, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
-    return without_flicker(strength, times, onsets) if is_limited else strength, last
+    if is_limited:
+        pulses = any("music" in effect.needs for effect in effects)
+        strength = without_flicker(strength, times, onsets, MUSIC_PAUSE * pulses)
+    return strength, last
 
 
 def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
@@ -40,22 +47,31 @@ def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
     return strength * (strength >= UNSEEN)
 
 
-def without_flicker(strength: np.ndarray, times: np.ndarray, onsets: np.ndarray) -> np.ndarray:
-    """Hold the strength through each dip that comes too soon after another, or too near to an onset that is not its own.
+def without_flicker(
+    strength: np.ndarray, times: np.ndarray, onsets: np.ndarray, pause: float = 0.0
+) -> np.ndarray:
+    """Keep the falls of a strength a gap apart, and its rises too, also from onsets that are not their own.
 
-    What remains still rises with the sound, and never later.
+    A short dip that comes too soon is filled, and a long one begins later. So the strength still rises with the sound.
+
+    Args:
+        pause: seconds up to which every dip is filled.
     """
     held = strength.copy()
     fell = rose = -np.inf
     for top, bottom, next_top in _dips(strength):
-        apart = np.abs(onsets - times[bottom]).min(initial=np.inf)
-        is_early = min(times[top] - fell, times[bottom] - rose) < FLASH_GAP
-        if top >= 0 and (is_early or SAME_FLASH < apart < FLASH_GAP):
-            dip = held[top:next_top]
-            np.maximum(dip, min(strength[top], strength[next_top]), out=dip)
-        else:
-            fell = times[top] if top >= 0 else -np.inf
-            rose = times[bottom]
+        rises = times[bottom]
+        if top >= 0:
+            falls = max(times[top], fell + FLASH_GAP)
+            apart = np.abs(onsets - rises).min(initial=np.inf)
+            crowds = SAME_FLASH < apart < FLASH_GAP and rises - falls < FLASH_GAP
+            if rises <= falls + pause or rises - rose < FLASH_GAP or crowds:
+                dip = held[top:next_top]
+                np.maximum(dip, min(strength[top], strength[next_top]), out=dip)
+                continue
+            held[top : np.searchsorted(times, falls, "right")] = strength[top]
+            fell = falls
+        rose = rises
     return held
 
 
@@ -74,14 +90,13 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
         elif value < (1 - RIPPLE) * values[next_top]:
             yield top, bottom, next_top
             top, bottom, next_top = next_top, frame, None
-    if next_top is not None:
-        yield top, bottom, next_top
+    yield top, bottom, bottom if next_top is None else next_top
 
 
 def _onsets(driver: AlignedSound, sound: Sound | None, times: np.ndarray, gap: float) -> np.ndarray:
     """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up."""
     if parse_envelope(driver.config.envelope)[0] != "beat" or not len(beats := driver.beats()):
-        return np.array(onset_times(sound) if sound else [])
+        return np.array(onset_times(sound, gap) if sound else [])
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
     beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]

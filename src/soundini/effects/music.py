@@ -13,7 +13,6 @@ from soundini.kit.music import Music
 from soundini.kit.neon import in_neon
 from soundini.kit.pixels import LUMA, scale, screen, tint
 from soundini.kit.stage import on_stage
-from soundini.kit.volumes import steady
 
 PALETTES = {
     "club": ("#ff1fb4", "#14c8ff"),
@@ -29,6 +28,7 @@ DRUMS = 4.5  # punch from which a recording is driven by drums
 HARD_DRUMS = 6.5
 DEEP = 0.125  # depth from which it is driven by its bass
 
+PUNCH = 0.15  # seconds in which zoom and exposure fall back; if they differed, one hit would flash twice
 MOVES = {"lights": (0.022, 0), "neon": (0.022, 0), "pulse": (0.1, 11), "glitch": (0.035, 4)}
 """Fraction by which a hit zooms in, and units by which it shakes, in each style."""
 
@@ -56,7 +56,7 @@ def music(scene: Scene[MusicSettings], canvas: Canvas) -> None:
     """Light the scene like a stage, outline it in neon, or let it pulse or glitch, on the beat."""
     chosen = scene.settings.style
     style = style_of(scene.moment.music) if chosen == "auto" else chosen
-    amount = steady(scene.amount)
+    amount = 1 - (1 - scene.amount) ** 2  # the house lights stay down through a softer bar
     colors = _colors(scene)
     if style == "glitch":
         picture = _glitched(scene, colors, amount)
@@ -91,7 +91,7 @@ def _punched(picture: np.ndarray, scene: Scene, force: float, style: str) -> np.
     """Zoom in at each hit, through a build-up and with a swell, and shake."""
     music = scene.moment.music
     zoom, shake = MOVES[style]
-    kick = force * music.pulse(0.16)
+    kick = force * music.pulse(PUNCH)
     smear = 0.06 * force * (music.pulse(0.09) + 0.5 * music.build**3)
     if style == "pulse" and smear > 0.004:
         picture = distortion.rushing(picture, smear)
@@ -116,10 +116,10 @@ def _pulsed(scene: Scene, colors: np.ndarray) -> np.ndarray:
         picture + slope * picture * (1 - picture) * 3, 1.1 * np.eye(3) - 0.1 * LUMA
     )
     lit = scale(graded, scene.enlarged(0.9 - (0.6 + 0.25 * music.build) * corners))
-    flash = 0.85 * music.pulse(0.13) + 0.5 * music.swell
+    flash = 0.85 * music.pulse(PUNCH) + 0.5 * music.swell
     screen(lit, np.float32(flash) * lit)
     side = smoothstep(across * scene.draws("leak", music.bar).rng.choice([-1, 1]), -0.6, 0.6)
-    leak = corners * (0.08 + 0.6 * music.pulse(0.22) + 0.3 * music.swell) + 0.4 * music.rush(0.25)
+    leak = corners * (0.08 + 0.6 * music.pulse(PUNCH) + 0.3 * music.swell) + 0.4 * music.rush(0.25)
     screen(lit, scene.enlarged(tint(leak * side, colors[0]) + tint(leak * (1 - side), colors[1])))
     return lit
 

@@ -1,4 +1,4 @@
-"""Find the beats of music: its tempo from the autocorrelation of its onsets, then the beats by dynamic programming (Ellis 2007)."""
+"""Find the beats of music: the tempo by autocorrelation of its onsets, then the beats by dynamic programming (Ellis 2007)."""
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view

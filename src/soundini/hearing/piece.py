@@ -128,9 +128,9 @@ class Piece:
     def every(self, step: int) -> np.ndarray:
         """Return which beats are every ``step``-th one.
 
-        A step that fits into a bar begins anew in each. Longer steps count from the first bar that was heard.
+        A step that divides a bar begins anew in each. Other steps count from the first bar that was heard.
         """
-        if step <= max(4, self.counts.max() + 1):
+        if (self.counts.max() + 1) % step == 0:
             return self.counts % step == 0
         return (np.arange(len(self.beats)) - self.counts.argmin()) % step == 0
 

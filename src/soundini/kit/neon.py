@@ -13,8 +13,9 @@ from soundini.kit.stage import burnt, darkened, draw_line
 from soundini.parsing.resize import shrink
 
 SPACING = 2  # units between the points at which outlines are found
+OUTLINE_SHARE = 0.35  # of a figure at its outline
 FIGURE_SIZES = (0.003, 0.01)  # fractions of the picture between which an outline fades in
-CERTAINTY = (0.6, 0.8)  # mean share of a figure within it, likewise
+CERTAINTY = (0.55, 0.75)  # mean share of a figure within it, likewise
 LESSER = (0.06, 0.2)  # its size as a fraction of the largest, likewise
 MARGIN = 16  # points by which an outline runs outside the picture where its figure leaves it
 ROUNDING = 11  # points of an outline that are averaged
@@ -49,7 +50,7 @@ def in_neon(scene: Scene, colors: np.ndarray) -> np.ndarray:
         scene, light
     )
     halo = scale(halo, 1 - 0.75 * shrink(shown, halo.shape[1::-1]))
-    lit = darkened(scene, 1.1 * front)
+    lit = darkened(scene, np.maximum(shown, smoothstep(figures, 0.15, 0.85)))
     screen(lit, scene.enlarged(burnt(halo)) * (0.5 * scene.picture + np.float32(0.75)))
     screen(lit, light)
     return lit
@@ -60,14 +61,17 @@ def _outlines(scene: Scene, figures: np.ndarray) -> list[tuple[np.ndarray, float
 
     Small and doubtful figures fade out, because they come and go from frame to frame.
     """
-    solid = np.pad((figures > 0.5).astype(np.uint8), MARGIN, "edge")
+    grown = cv2.dilate(
+        figures, np.ones((3, 3), np.uint8)
+    )  # the tube lies next to a face, not on it
+    solid = np.pad((grown > OUTLINE_SHARE).astype(np.uint8), MARGIN, "edge")
     contours, _ = cv2.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
     inner = np.s_[MARGIN:-MARGIN, MARGIN:-MARGIN]
     found = []
     for contour in contours:
         if cv2.contourArea(contour) > FIGURE_SIZES[0] * figures.size:
             inside = cv2.fillPoly(np.zeros_like(solid), [contour], 1)[inner]
-            found.append((contour, float(inside.mean()), cv2.mean(figures, inside)[0]))
+            found.append((contour, float(inside.mean()), cv2.mean(grown, inside)[0]))
     largest = max((size for _, size, _ in found), default=0) + 1e-6
     outlines = []
     for contour, size, certainty in found:

@@ -12,7 +12,8 @@ from soundini.kit.scene import Scene
 from soundini.parsing.resize import shrink
 
 NIGHT = (0.85, 0.8, 1.35)  # colour of what no lamp lights
-FIGURE_LIGHT = 0.8  # fraction of their own light that figures keep
+FIGURE_LIGHT = 0.42  # fraction of their own light that figures keep
+SPOT_LIGHT = 0.4  # and that they get back from a soft light around them
 SPACING = 3  # units between the points at which light is computed
 LAMPS_A_HEIGHT = 3.4  # along the picture's width
 LENS = 0.007  # radius of a lamp, picture heights
@@ -54,7 +55,7 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
     falling = scale(0.25 * air + 0.4 * wash + 2.2 * pools, 1 - 0.6 * figures)
     falling += scale(wash + 0.4 * air, 0.5 * figures + 6 * rim)
     falling /= 0.45 + 0.55 * scene.brightness
-    lit = darkened(scene, scene.enlarged(blur(figures, 1.5)))
+    lit = darkened(scene, blur(figures, 1))
     screen(lit, scene.enlarged(burnt(falling)) * (0.9 * scene.picture + np.float32(0.1)))
     scattered = scene.enlarged(burnt(air + 0.12 * pools))
     _add_lasers(scattered, scene, colors)
@@ -63,12 +64,17 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
 
 
 def darkened(scene: Scene, figures: np.ndarray) -> np.ndarray:
-    """Return the picture with the house lights down: dark and bluish, except for a field of figures."""
-    gain = np.float32(NIGHT) * 0.11 / (0.1 + 0.42 * scene.brightness)
+    """Return the picture with the house lights down: dark and bluish, except for a field of figures of any size.
+
+    Half of their light is soft, so that a wrong outline looks like the edge of a spotlight.
+    """
+    spot = smoothstep(blur(scene.coarse(figures), 2.5 * scene.unit), 0, 0.8)
+    kept = FIGURE_LIGHT * figures + SPOT_LIGHT * cv2.resize(spot, figures.shape[::-1])
+    gain = np.float32(NIGHT) * 0.125 / (0.1 + 0.42 * scene.brightness)
     matrix = gain[:, None] * (0.65 * np.eye(3) + 0.35 * LUMA)
     dark = cv2.transform(scene.picture, np.column_stack([matrix, -0.06 * gain]))
     sky = scene.enlarged(1 - 0.4 * blur(scene.coarse_parts("sky"), 2))
-    return blend(scale(cv2.max(dark, 0), sky), scene.picture, FIGURE_LIGHT * figures)
+    return blend(scale(cv2.max(dark, 0), sky), scene.picture, scene.enlarged(kept))
 
 
 def burnt(light: np.ndarray) -> np.ndarray:
@@ -187,6 +193,8 @@ def _add_lasers(light: np.ndarray, scene: Scene, colors: np.ndarray) -> None:
     for side, color in zip((-1, 1), colors, strict=True):
         source = complex(width * (0.5 + 0.36 * side), row)
         middle = -np.pi / 2 - side * (0.5 + 0.3 * np.sin(angle))
+        centre = round(source.real), round(source.imag)
+        cv2.circle(lines, centre, round(4 * scene.unit), (255, 255, 255), -1, cv2.LINE_AA)
         for way in middle + (0.6 + 0.2 * np.cos(angle)) * np.linspace(-1, 1, LASERS):
             points = np.array([source, source + (width + height) * np.exp(1j * way)])
             draw_line(lines, points, 0.25 + 0.75 * color, 1.3 * scene.unit, closed=False)

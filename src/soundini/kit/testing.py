@@ -121,8 +121,8 @@ def check_effect(effect: Effect) -> None:
 def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> float:
     """Return the most flashes that any large area shows within a second, as WCAG 2.3.1 defines them.
 
-    A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of the
-    picture's height and width, which is a quarter of the field of view that counts. Its mean is measured.
+    A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of
+    the picture's height and width, which is a quarter of the field of view that counts. Its mean is measured.
 
     Args:
         pictures: ``[H, W, 3]`` in [0, 1].

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cached_property
+from typing import Protocol
 
 import numpy as np
 
@@ -32,10 +33,18 @@ SHORTEST_PART = 0.1
 """Seconds of sound that a network gets at least."""
 FAINT_BAND = 0.03
 """Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
-MUSIC_AROUND = 20
-"""Seconds before and after the frames in which music is analysed, as far as they are loaded."""
+MUSIC_AROUND = 10
+"""Seconds before and after the frames in which music is analysed at least."""
+MUSIC_BLOCK = 60
+"""Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
 CLEAR_BEAT = 0.5
 """Clarity from which a beat counts."""
+
+
+class Loader(Protocol):
+    """Loads a recording between two of its seconds."""
+
+    def __call__(self, *, start: float, end: float) -> Sound: ...
 
 
 def sound_start(
@@ -68,11 +77,13 @@ class PlacedSound:
     Args:
         sound: None for an effect without a sound, which is as strong as its curve says.
         start: second of the video at which the recording begins, see :func:`sound_start`.
+        load: loads more of the recording, if ``sound`` is only a part of it.
     """
 
     sound: Sound | None
     config: SoundConfig
     start: float
+    load: Loader | None = None
 
     @classmethod
     def alone(cls, sound: Sound, config: SoundConfig) -> PlacedSound:
@@ -92,7 +103,8 @@ class PlacedSound:
         if self.sound is not None and offset <= 0 and offset + self.sound.duration >= end - begin:
             loops = False  # its end would be heard before its start
         config = self.config.model_copy(update={"offset": offset, "loop": loops})
-        return AlignedSound(self.sound, config, np.asarray(times, float) - begin, end - begin)
+        times = np.asarray(times, float) - begin
+        return AlignedSound(self.sound, config, times, end - begin, self.load)
 
 
 @dataclass(frozen=True, eq=False)
@@ -108,6 +120,7 @@ class AlignedSound:
     config: SoundConfig
     times: np.ndarray
     duration: float
+    load: Loader | None = None
 
     @property
     def moments(self) -> np.ndarray:
@@ -119,16 +132,17 @@ class AlignedSound:
     def piece(self) -> Piece:
         """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
         first = -self.config.offset
-        # Whole seconds, so that every excerpt of an edit is analysed on the same grid.
-        begin = math.floor(first) - MUSIC_AROUND
-        end = math.ceil(first + self.duration) + MUSIC_AROUND
-        if self.sound is None:
+        begin = MUSIC_BLOCK * math.floor((first - MUSIC_AROUND) / MUSIC_BLOCK)
+        end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_AROUND) / MUSIC_BLOCK)
+        if (sound := self.sound) is None:
             return Piece.steady(begin, end)
-        require_audible(self.sound)
-        full = _normalised(self.sound)
-        loaded = self._offset(self.sound) - self.config.offset
+        require_audible(sound)
+        if self.load is not None and self.duration <= MUSIC_BLOCK and end > 0:
+            sound = self.load(start=max(0, begin), end=end)
+        full = _normalised(sound)
+        loaded = 0.0 if sound.stretch is None else sound.stretch.begin
         if not self.config.loop:
-            begin = max(begin, math.floor(loaded))
+            begin = max(begin, math.floor(loaded))  # whole seconds keep the grid of the analysis
             end = max(min(end, loaded + full.duration), begin + SHORTEST_PART)
         gain = 1 / full_level(full).reference
         around = fit_sound(

@@ -1,0 +1,119 @@
+"""No effect flashes more than three times a second (WCAG 2.3.1), unless the user lifts the limit."""
+
+from functools import cache
+
+import cv2
+import numpy as np
+import pytest
+
+from cue_factory import RATE, footage
+from soundini.config.recipe import Recipe
+from soundini.config.stored import completed
+from soundini.cues.sheet import write_cues
+from soundini.cues.strikes import without_flicker
+from soundini.drawing.draw import Drawing
+from soundini.drawing.settings import effect_settings
+from soundini.drawing.stream import Frame
+from soundini.effects import registry
+from soundini.kit import effect
+from soundini.kit.testing import TINY, check_effect, flashes_a_second, sample_scene
+from soundini.media.sound import Sound
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import Classes
+
+FRAMES = 32
+STREET = sample_scene()
+PICTURE = np.uint8(255 * cv2.resize(STREET.picture, TINY[::-1], interpolation=cv2.INTER_AREA))
+PARTS = STREET.layers.shares[:, ::3, ::3]
+
+
+@cache
+def drums(a_second=5.5, rate=8000):
+    since = np.arange(4 * rate) / rate % (1 / a_second)
+    hit = np.sin(2 * np.pi * 60 * since) + 0.4 * np.random.default_rng(0).normal(size=len(since))
+    return Sound(np.float32(hit * np.exp(-since / 0.02))[None], rate)
+
+
+@cache
+def street():
+    return footage(FRAMES, pictures=[PICTURE] * FRAMES)
+
+
+def flashes(name, sound, **settings):
+    recipe = Recipe().replace(sound__attack=0, sound__release=0.05, **settings)
+    times = (np.arange(FRAMES) + 0.5) / RATE
+    driver = PlacedSound(sound, recipe.sound, -1.0).along(times, (0, FRAMES / RATE))
+    cues = write_cues(street(), Classes((name,), np.ones((FRAMES, 1))), driver, recipe)
+    own = effect_settings(cues.effects.values(), recipe.effect.settings)
+    drawing = Drawing(recipe, own, TINY, TINY)
+    frame = Frame(PICTURE, np.ones(TINY, np.float32), PICTURE)
+    drawn = (drawing._draw_frame(frame, PICTURE, PARTS, cues[[i]], None) for i in range(FRAMES))
+    return flashes_a_second([each.edited / 255 for each in drawn], RATE)
+
+
+@pytest.mark.parametrize("name", registry.all_effects())
+def test_fast_drums_make_no_effect_flash_too_often(name):
+    assert flashes(name, drums(), sound__envelope="onset") <= 3
+
+
+@pytest.mark.parametrize("style", ["lights", "neon", "pulse", "glitch"])
+def test_music_is_safe_in_every_style(style):
+    assert flashes("music", drums(), effect__settings={"style": style}) <= 3
+
+
+def test_lightning_on_a_fast_beat_is_safe():
+    assert flashes("thunderstorm", drums(3.2), sound__envelope="beat") <= 3
+
+
+@effect("whiteout")
+def whiteout(scene, canvas):
+    """Paint everything white."""
+    canvas.paint(1.0, "white")
+
+
+def test_a_plug_in_is_limited_until_the_limit_is_lifted(monkeypatch):
+    monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"whiteout": whiteout})
+    assert 2 <= flashes("whiteout", drums(), sound__envelope="onset") <= 3
+    assert flashes("whiteout", drums(), sound__envelope="onset", effect__limit_flashes=False) >= 5
+
+
+def test_the_contract_refuses_a_strobe():
+    @effect("strobe")
+    def strobe(scene, canvas):
+        """Flash four times a second."""
+        canvas.paint(float(4 * scene.moment.time % 1 < 0.5), "white")
+
+    with pytest.raises(AssertionError, match="three times a second"):
+        check_effect(strobe)
+
+
+@pytest.mark.parametrize(
+    ("dark", "bright", "count"),
+    [(0.2, 0.6, 6), (0.2, 0.3, 0), (0.93, 1.0, 0), ((0, 0, 0), (0.5, 0, 0), 6)],
+)
+def test_flashes_are_large_changes_of_luminance_or_of_red(dark, bright, count):
+    pictures = [np.full((*TINY, 3), bright if i // 2 % 2 else dark, float) for i in range(48)]
+    assert flashes_a_second(pictures, 24) == count
+
+
+def test_any_strength_is_made_safe_and_never_weaker():
+    times = np.arange(240) / RATE
+    for seed in range(20):
+        rng = np.random.default_rng(seed)
+        strength = np.repeat(rng.random(240) < 0.5, rng.integers(1, 6, 240))[:240].astype(float)
+        held = without_flicker(strength, times, np.zeros(0))
+        assert (held >= strength).all()
+        assert np.convolve(np.diff(held) != 0, np.ones(24)).max() <= 6
+
+
+def test_slow_swings_stay_and_a_pause_after_fast_ones_is_silent():
+    times = np.arange(96) / RATE
+    slow = 0.5 + 0.5 * np.sin(2 * np.pi * 2 * times)
+    np.testing.assert_array_equal(without_flicker(slow, times, np.zeros(0)), slow)
+    pause = np.array([1, 0, 1, 1, *[0] * 88, 1, 1, 1, 1], float)
+    assert not without_flicker(pause, times, np.array([times[-8]]))[12:92].any()
+
+
+def test_recipes_of_older_releases_keep_their_flashes():
+    recipe = completed({"format": 3, "request": {"recipe": {}}})["request"]["recipe"]
+    assert recipe["effect"]["limit_flashes"] is False

@@ -28,7 +28,7 @@ PARTS = STREET.layers.shares[:, ::3, ::3]
 
 
 @cache
-def drums(a_second=5.5, rate=8000):
+def drums(a_second=5.1, rate=8000):
     since = np.arange(4 * rate) / rate % (1 / a_second)
     hit = np.sin(2 * np.pi * 60 * since) + 0.4 * np.random.default_rng(0).normal(size=len(since))
     return Sound(np.float32(hit * np.exp(-since / 0.02))[None], rate)
@@ -101,7 +101,7 @@ def test_any_strength_is_made_safe_and_never_weaker():
     for seed in range(20):
         rng = np.random.default_rng(seed)
         strength = np.repeat(rng.random(240) < 0.5, rng.integers(1, 6, 240))[:240].astype(float)
-        held = without_flicker(strength, times, np.zeros(0))
+        held = without_flicker(strength, times)
         assert (held >= strength).all()
         assert np.convolve(np.diff(held) != 0, np.ones(24)).max() <= 6
 
@@ -109,9 +109,9 @@ def test_any_strength_is_made_safe_and_never_weaker():
 def test_slow_swings_stay_and_a_pause_after_fast_ones_is_silent():
     times = np.arange(96) / RATE
     slow = 0.5 + 0.5 * np.sin(2 * np.pi * 2 * times)
-    np.testing.assert_array_equal(without_flicker(slow, times, np.zeros(0)), slow)
+    np.testing.assert_array_equal(without_flicker(slow, times), slow)
     pause = np.array([1, 0, 1, 1, *[0] * 88, 1, 1, 1, 1], float)
-    assert not without_flicker(pause, times, np.array([times[-8]]))[12:92].any()
+    assert not without_flicker(pause, times)[12:92].any()
 
 
 def test_recipes_of_older_releases_keep_their_flashes():

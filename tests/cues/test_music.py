@@ -104,11 +104,14 @@ def test_other_effects_get_no_music_and_older_sheets_give_the_default():
 
 @pytest.mark.parametrize("every", [1, 2, 4, 3])
 def test_the_strength_and_the_strikes_follow_every_nth_beat(every):
-    cues = cues_along(song(), 90, "explosion", sound__envelope="beat", sound__every=every)
+    cues, storm = (
+        cues_along(song(), 90, name, sound__envelope="beat", sound__every=every)
+        for name in ("rain", "thunderstorm")
+    )
     beats = BEAT * np.arange(every, 8, every)
     leaps = cues.times[1:][np.diff(cues.strength) > 0.25]
     assert leaps == pytest.approx(beats, abs=1 / RATE)
-    np.testing.assert_array_equal(cues.times[cues.ages == 0][1:], leaps)
+    np.testing.assert_array_equal(storm.times[storm.ages == 0][1:], leaps)
 
 
 def test_the_beat_of_a_band_pauses_with_that_band():

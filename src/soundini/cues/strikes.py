@@ -16,10 +16,10 @@ FLASH_GAP = 0.385
 """Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
 RIPPLE = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
-MUSIC_PAUSE = 0.8
-"""Seconds of a dip through which an effect that pulses to music by itself keeps its strength."""
-SAME_FLASH = 0.1
-"""Seconds within which a rise of the strength belongs to an onset."""
+PAUSE = 2 * FLASH_GAP
+"""Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
+FLASHES_A_STRIKE = {"explosion": 2}
+"""Effects that flash more than once when they strike. An explosion's fireball follows its flash."""
 
 
 def strikes_along(
@@ -31,13 +31,14 @@ def strikes_along(
     times = times - times[0]
     is_limited = recipe.effect.limit_flashes
     onsets = np.zeros(0)
-    if any(effect.strikes for effect in effects):
-        onsets = _onsets(driver, sound, times, FLASH_GAP * is_limited)
+    flashes = [FLASHES_A_STRIKE.get(effect.name, 1) for effect in effects if effect.strikes]
+    if flashes:
+        onsets = _onsets(driver, sound, times, FLASH_GAP * max(flashes) * is_limited)
     holding = np.searchsorted(times, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
     if is_limited:
-        pulses = any("music" in effect.needs for effect in effects)
-        strength = without_flicker(strength, times, onsets, MUSIC_PAUSE * pulses)
+        pulses = any(effect.strikes or "music" in effect.needs for effect in effects)
+        strength = without_flicker(strength, times, PAUSE * pulses)
     return strength, last
 
 
@@ -47,10 +48,8 @@ def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:
     return strength * (strength >= UNSEEN)
 
 
-def without_flicker(
-    strength: np.ndarray, times: np.ndarray, onsets: np.ndarray, pause: float = 0.0
-) -> np.ndarray:
-    """Keep the falls of a strength a gap apart, and its rises too, also from onsets that are not their own.
+def without_flicker(strength: np.ndarray, times: np.ndarray, pause: float = 0.0) -> np.ndarray:
+    """Keep the falls of a strength a gap apart, and its rises too.
 
     A short dip that comes too soon is filled, and a long one begins later. So the strength still rises with the sound.
 
@@ -63,9 +62,7 @@ def without_flicker(
         rises = times[bottom]
         if top >= 0:
             falls = max(times[top], fell + FLASH_GAP)
-            apart = np.abs(onsets - rises).min(initial=np.inf)
-            crowds = SAME_FLASH < apart < FLASH_GAP and rises - falls < FLASH_GAP
-            if rises <= falls + pause or rises - rose < FLASH_GAP or crowds:
+            if rises <= falls + pause or rises - rose < FLASH_GAP:
                 dip = held[top:next_top]
                 np.maximum(dip, min(strength[top], strength[next_top]), out=dip)
                 continue

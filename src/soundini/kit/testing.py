@@ -118,7 +118,7 @@ def check_effect(effect: Effect) -> None:
     require(_own_flashes(effect) <= MOST_FLASHES, "must not flash more than three times a second")
 
 
-def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> float:
+def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> int:
     """Return the most flashes that any large area shows within a second, as WCAG 2.3.1 defines them.
 
     A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of
@@ -137,11 +137,11 @@ def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> float:
         cells.append(cv2.blur(halves, (2, 2))[1:, 1:].reshape(-1, 3))
     colors = np.array(cells)
     red, green, blue = np.moveaxis(colors, -1, 0)
-    redness = np.where(red >= SATURATED * colors.sum(-1), red - green - blue, 0)
+    redness = np.maximum(red - green - blue, 0) * (red >= SATURATED * colors.sum(-1)).any(0)
     luminance = np.minimum(colors @ LUMINANCE, BRIGHTEST_DARK + FLASH_STEP)
     changes = np.hstack([_reversals(luminance, FLASH_STEP), _reversals(redness, RED_STEP)])
     seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
-    return float(seconds.sum(-1).max()) / 2
+    return int(seconds.sum(-1).max()) // 2
 
 
 def _reversals(values: np.ndarray, step: float) -> np.ndarray:
@@ -159,7 +159,7 @@ def _reversals(values: np.ndarray, step: float) -> np.ndarray:
     return np.array(turns)
 
 
-def _own_flashes(effect: Effect) -> float:
+def _own_flashes(effect: Effect) -> int:
     """Return how often an effect flashes by its own clock, while the sound stays the same. No cue sheet can limit that."""
     street = sample_scene()
     picture = cv2.resize(street.picture, TINY[::-1], interpolation=cv2.INTER_AREA)

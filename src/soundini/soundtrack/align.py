@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import cached_property
+from typing import Protocol
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_moment, parse_points
 from soundini.errors import UnheardError
+from soundini.hearing.piece import SAMPLE_RATE, Piece
 from soundini.media.decoding import AUDIBLE_PEAK
-from soundini.media.loudness import Level, envelope, full_level
+from soundini.media.loudness import envelope, full_level
 from soundini.media.sound import (
     Sound,
     Stretch,
@@ -29,6 +33,18 @@ SHORTEST_PART = 0.1
 """Seconds of sound that a network gets at least."""
 FAINT_BAND = 0.03
 """Level of a band, as a fraction of the whole sound's, below which it counts as quiet."""
+MUSIC_AROUND = 10
+"""Seconds before and after the frames in which music is analysed at least."""
+MUSIC_BLOCK = 60
+"""Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
+CLEAR_BEAT = 0.5
+"""Clarity from which a beat counts."""
+
+
+class Loader(Protocol):
+    """Loads a recording between two of its seconds."""
+
+    def __call__(self, *, start: float, end: float) -> Sound: ...
 
 
 def sound_start(
@@ -61,11 +77,13 @@ class PlacedSound:
     Args:
         sound: None for an effect without a sound, which is as strong as its curve says.
         start: second of the video at which the recording begins, see :func:`sound_start`.
+        load: loads more of the recording, if ``sound`` is only a part of it.
     """
 
     sound: Sound | None
     config: SoundConfig
     start: float
+    load: Loader | None = None
 
     @classmethod
     def alone(cls, sound: Sound, config: SoundConfig) -> PlacedSound:
@@ -85,7 +103,8 @@ class PlacedSound:
         if self.sound is not None and offset <= 0 and offset + self.sound.duration >= end - begin:
             loops = False  # its end would be heard before its start
         config = self.config.model_copy(update={"offset": offset, "loop": loops})
-        return AlignedSound(self.sound, config, np.asarray(times, float) - begin, end - begin)
+        times = np.asarray(times, float) - begin
+        return AlignedSound(self.sound, config, times, end - begin, self.load)
 
 
 @dataclass(frozen=True, eq=False)
@@ -101,12 +120,41 @@ class AlignedSound:
     config: SoundConfig
     times: np.ndarray
     duration: float
+    load: Loader | None = None
 
     @property
     def moments(self) -> np.ndarray:
         """Seconds into the sound at each of the times."""
         moments = self.times - self.config.offset
         return moments % loop_seconds(self.sound) if self.sound and self.config.loop else moments
+
+    @cached_property
+    def piece(self) -> Piece:
+        """The music around the frames, or a steady beat without a sound. Its seconds go on when the sound repeats."""
+        first = -self.config.offset
+        begin = MUSIC_BLOCK * math.floor((first - MUSIC_AROUND) / MUSIC_BLOCK)
+        end = MUSIC_BLOCK * math.ceil((first + self.duration + MUSIC_AROUND) / MUSIC_BLOCK)
+        if (sound := self.sound) is None:
+            return Piece.steady(begin, end)
+        require_audible(sound)
+        if self.load is not None and self.duration <= MUSIC_BLOCK and end > 0:
+            sound = self.load(start=max(0, begin), end=end)
+        full = _normalised(sound)
+        loaded = 0.0 if sound.stretch is None else sound.stretch.begin
+        if not self.config.loop:
+            begin = max(begin, math.floor(loaded))  # whole seconds keep the grid of the analysis
+            end = max(min(end, loaded + full.duration), begin + SHORTEST_PART)
+        gain = 1 / full_level(full).reference
+        around = fit_sound(
+            full.mono(), end - begin, offset_s=loaded - begin, gain=gain, loop=self.config.loop
+        )
+        return Piece.of(resample(around, SAMPLE_RATE).samples[0], begin)
+
+    def beats(self) -> np.ndarray:
+        """Return the beats that are followed, in seconds like ``times``."""
+        piece = self.piece
+        followed = piece.every(self.config.every) & (piece.clarity >= CLEAR_BEAT)
+        return piece.beats[followed] + self.config.offset
 
     def strength(self) -> tuple[Sound | None, np.ndarray]:
         """Return the sound as it is heard along the frames, and its strength at each time, in [0, 1].
@@ -121,7 +169,10 @@ class AlignedSound:
         strength = np.ones(len(self.times), np.float32)
         if self.sound is not None:
             heard, strength = self._envelope(self.sound)
-        if curve := parse_envelope(self.config.envelope)[1]:
+        followed, curve = parse_envelope(self.config.envelope)
+        if followed == "beat":
+            strength = self._pulsed(strength)
+        if curve:
             at, value = np.array(curve).T
             strength = strength * np.interp(self.moments, at, value).astype(np.float32)
         if points := parse_points(self.config.envelope_points):
@@ -145,17 +196,29 @@ class AlignedSound:
         if (band := parse_band(config.band)) is not None:
             driving = in_band(heard, *band)
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
+        followed = parse_envelope(config.envelope)[0]
         return heard, envelope(
             driving,
             self.times.tolist(),
-            kind=parse_envelope(config.envelope)[0],
+            kind="loudness" if followed == "beat" else followed,
             reference=reference,
-            attack=config.attack,
+            attack=0.0 if followed == "beat" else config.attack,
             release=config.release,
             range_db=config.envelope_range,
             curve=config.envelope_curve,
             floor=config.envelope_floor,
         )
+
+    def _pulsed(self, loudness: np.ndarray) -> np.ndarray:
+        """Let a strength leap up at each beat, and fall until the next. Where the music has no beat, it stays as it is."""
+        config = self.config
+        piece = self.piece
+        beats = np.array([-np.inf, *self.beats()])
+        ages = self.times - beats[np.searchsorted(beats, self.times, "right") - 1]
+        pulse = np.maximum(np.exp(-ages / max(config.release, 1e-3)), config.envelope_floor)
+        clarity = np.interp(self.times - config.offset, piece.beats, piece.clarity)
+        share = np.minimum(clarity / CLEAR_BEAT, 1)
+        return (loudness * (1 - share * (1 - pulse))).astype(np.float32)
 
     def for_network(
         self, sample_rate: int, window_seconds: float, *, inside: bool = False
@@ -194,7 +257,6 @@ def _normalised(sound: Sound) -> Sound:
     """Normalise a sound to a peak of 1, and remove its DC offset."""
     level = full_level(sound)
     centred = sound.centred()
-    stretch = replace(
-        sound.stretch or Stretch(0.0, level), level=Level(1.0, level.reference / level.peak)
-    )
+    scaled = replace(level, peak=1.0, reference=level.reference / level.peak)
+    stretch = replace(sound.stretch or Stretch(0.0, level), level=scaled)
     return Sound(centred.samples / np.float32(level.peak), sound.sample_rate, stretch)

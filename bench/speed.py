@@ -23,21 +23,11 @@ from measuring import machine, run_measured, write_section
 
 from soundini.config.recipe import Recipe
 from soundini.demo import demo_clip
-from soundini.demo.sounds import bubbles, crackle, shower, surf, thunder, wind, write_wav
-from soundini.effects.registry import all_effects
+from soundini.demo.sounds import write_wav
+from soundini.demo.synthetic import SYNTHETIC
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
 
-SOUNDS = {
-    "fire": crackle,
-    "explosion": thunder,
-    "thunderstorm": thunder,
-    "rain": shower,
-    "snow_wind": wind,
-    "sea": surf,
-    "river": surf,
-    "underwater": bubbles,
-}
 SIZE = (960, 540)
 FRAME_RATE = 24
 PREVIEWED_SECONDS = 16
@@ -98,7 +88,7 @@ def time_preview(clip: Path, folder: Path) -> float:
     longer, sound = folder / "longer.mp4", folder / "longer.wav"
     write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
     seconds = []
-    for name, make in SOUNDS.items():
+    for name, make in SYNTHETIC.items():
         write_wav(sound, make(PREVIEWED_SECONDS))
         command = [*SOUNDINI, "preview", str(longer), "--sound", str(sound), "--heard-as", name]
         seconds.append(run_measured([*command, "-o", str(folder / f"{name}.png")]).cpu_seconds)
@@ -124,9 +114,9 @@ def main() -> None:
         write_resized(arguments.clip or demo_clip(), clip, count)
         sizes = tuple(map(str, SIZE))
         x264 = [sys.executable, "-c", X264, str(clip), str(folder / "x.mp4"), *sizes]
-        for kind in all_effects():
+        for kind, make in SYNTHETIC.items():
             sound = folder / f"{kind}.wav"
-            write_wav(sound, SOUNDS.get(kind, thunder)(count / FRAME_RATE))
+            write_wav(sound, make(count / FRAME_RATE))
             command = [*SOUNDINI, "edit", str(clip), "--sound", str(sound)]
             command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
             # The speed of a shared machine varies, so each edit has its own reference.

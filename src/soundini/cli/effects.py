@@ -5,10 +5,15 @@ from __future__ import annotations
 import json
 import sys
 from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
 
 from tyro.conf import FlagCreatePairsOff
 
-from soundini.cli.options import shown
+from soundini.cli.options import option, shown
+from soundini.errors import MediaError
+
+SOUND_SECONDS = 8.0
 
 
 @dataclass(frozen=True)
@@ -17,8 +22,12 @@ class Effects:
 
     json: FlagCreatePairsOff[bool] = False
     """Print one JSON object an effect and line."""
+    sounds: Annotated[Path | None, option("FOLDER")] = None
+    """Write a synthetic sound for each effect into a folder, instead of the list. Files that are there stay."""
 
     def run(self) -> int:
+        if self.sounds is not None:
+            return _write_sounds(self.sounds)
         from soundini.drawing.catalog import catalog
         from soundini.effects.registry import broken_effects
 
@@ -41,3 +50,23 @@ class Effects:
         for why in broken_effects().values():
             print(f"warning: {shown(why)}", file=sys.stderr)
         return 0
+
+
+def _write_sounds(folder: Path) -> int:
+    from soundini.demo.sounds import write_wav
+    from soundini.demo.synthetic import SYNTHETIC, file_name
+
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise MediaError(
+            "{folder}: cannot be made ({why}); choose another folder",
+            folder=folder,
+            why=error.strerror,
+        ) from None
+    for name, make in SYNTHETIC.items():
+        path = folder / file_name(name)
+        if not path.exists():
+            write_wav(path, make(SOUND_SECONDS))
+        print(path)
+    return 0

@@ -9,7 +9,7 @@ from soundini.cues.camera import CameraPath
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink
-from soundini.soundtrack.hearing import SNOW, WIND, Classes, SoundTrack, is_drawn
+from soundini.soundtrack.hearing import SNOW, WIND, Classes, SoundTrack
 
 SNOW_LIGHT = 175
 SNOW_TINT = 45
@@ -29,9 +29,7 @@ def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTra
         return track
     choice = recipe.effect.wind
     if choice == "auto" and not track.is_said:
-        is_snowy = (
-            SNOW in track.named or not is_drawn(WIND) or _is_snowy(camera.shots[0].picture(0))
-        )
+        is_snowy = SNOW in track.named or _is_snowy(camera.shots[0].picture(0))
         choice = SNOW if is_snowy else WIND
     if choice != SNOW:
         return track

@@ -5,7 +5,7 @@ They are mono, have a peak of 0.9, and depend only on the seed.
 
 import numpy as np
 
-from soundini.demo.sounds import RATE, _add, band_noise, normalised
+from soundini.demo.sounds import RATE, add_event, band_noise, normalised, sample_times
 from soundini.media.sound import Sound
 
 _CLAPPERS = 45
@@ -27,7 +27,7 @@ def applause(seconds: float, seed: int = 0) -> Sound:
     """Synthesise a hall in which each pair of hands has its own pace, pitch and distance."""
     rng = np.random.default_rng(seed)
     samples = 0.003 * band_noise(rng, round(seconds * RATE), RATE, 100, 3000)
-    time = _times(0.06)
+    time = sample_times(0.06)
     for _ in range(_CLAPPERS):
         pitch = rng.uniform(800, 2200)
         gap = rng.uniform(0.2, 0.32)
@@ -37,14 +37,14 @@ def applause(seconds: float, seed: int = 0) -> Sound:
             slap = band_noise(rng, len(time), RATE, 400, 10000)
             clap = hollow * np.exp(-time / 0.007) + 0.6 * slap * np.exp(-time / 0.004)
             early = rng.uniform(0, min(start, 0.03))
-            _add(samples, level * rng.uniform(0.6, 1) * clap, start - early)
+            add_event(samples, level * rng.uniform(0.6, 1) * clap, start - early)
     return normalised(_echoed(rng, samples, 0.2, 0.45))
 
 
 def night(seconds: float, seed: int = 0) -> Sound:
     """Synthesise crickets: chirps of a few pure pulses, over the trill of distant ones."""
     rng = np.random.default_rng(seed)
-    time = _times(seconds)
+    time = sample_times(seconds)
     chorus = band_noise(rng, len(time), RATE, 3900, 4700) * (1 + np.sin(2 * np.pi * 47 * time))
     samples = 0.1 * chorus + 0.03 * band_noise(rng, len(time), RATE, 6000, 9000)
     samples += 0.05 * band_noise(rng, len(time), RATE, 30, 300)
@@ -64,7 +64,7 @@ def fireworks(seconds: float, seed: int = 0) -> Sound:
     """Synthesise bangs that echo between houses, and stars that crackle after them."""
     rng = np.random.default_rng(seed)
     samples = 0.012 * band_noise(rng, round(seconds * RATE), RATE, 40, 3000)
-    time = _times(1.5)
+    time = sample_times(1.5)
     start = 0.1
     while start < seconds:
         bang = np.zeros_like(time)
@@ -72,11 +72,11 @@ def fireworks(seconds: float, seed: int = 0) -> Sound:
             noise = band_noise(rng, len(time), RATE, low, high)
             bang += level * noise * (np.exp(-time / decay) + 0.1 * np.exp(-time / (14 * decay)))
         for delay in rng.uniform(0.04, 0.3, 3):
-            _add(bang, 0.15 * bang, delay)
+            add_event(bang, 0.15 * bang, delay)
         for delay in rng.triangular(0.1, 0.4, 1.2, _CRACKLES):
             pop = band_noise(rng, 800, RATE, 500, 7000) * np.exp(-np.arange(800) / 80)
-            _add(bang, 0.6 * rng.random() ** 3 * pop, delay)
-        _add(samples, rng.uniform(0.7, 1) * bang, start)
+            add_event(bang, 0.6 * rng.random() ** 3 * pop, delay)
+        add_event(samples, rng.uniform(0.7, 1) * bang, start)
         start += rng.uniform(0.6, 1.1)
     return normalised(np.tanh(0.7 * _echoed(rng, samples, 0.3, 0.25)))
 
@@ -84,7 +84,7 @@ def fireworks(seconds: float, seed: int = 0) -> Sound:
 def siren(seconds: float, seed: int = 0) -> Sound:
     """Synthesise a wail in a street: it rises quickly and falls slowly."""
     rng = np.random.default_rng(seed)
-    time = _times(seconds)
+    time = sample_times(seconds)
     cycle = (time / _WAIL_SECONDS + rng.uniform(0, 0.1)) % 1
     height = np.sin(np.pi * cycle**0.75)
     wail = (0.6 + 0.4 * height) * _tone(np.interp(height, (0, 1), _WAIL_HZ), _HORN)
@@ -93,10 +93,22 @@ def siren(seconds: float, seed: int = 0) -> Sound:
     return normalised(_echoed(rng, wail, 0.15, 0.45) + 0.06 * traffic)
 
 
+def river(seconds: float, seed: int = 0) -> Sound:
+    """Synthesise a brook: a steady rush, and many small bubbles."""
+    rng = np.random.default_rng(seed)
+    samples = 0.05 * band_noise(rng, round(seconds * RATE), RATE, 300, 6000)
+    time = sample_times(0.04)
+    for start in rng.uniform(0, seconds, round(400 * seconds)):
+        pitch = np.exp(rng.uniform(np.log(500), np.log(4000)))
+        bubble = np.sin(2 * np.pi * pitch * time * (1 + 4 * time)) * np.exp(-time * pitch / 12)
+        add_event(samples, 0.4 * rng.random() ** 3 * bubble, start)
+    return normalised(samples)
+
+
 def smoke(seconds: float, seed: int = 0) -> Sound:
     """Synthesise steam that hisses out of a valve."""
     rng = np.random.default_rng(seed)
-    time = _times(seconds)
+    time = sample_times(seconds)
     bands = ((200, 2000, 0.15), (1500, 15000, 0.7), (3000, 8000, 0.8), (4800, 5600, 0.35))
     hiss = sum(level * band_noise(rng, len(time), RATE, low, high) for low, high, level in bands)
     pressure = (1 - np.exp(-time / 0.08)) * (0.8 + 0.2 * np.cos(2 * np.pi * time / 3.5))
@@ -113,7 +125,7 @@ def birds(seconds: float, seed: int = 0) -> Sound:
             note = _note(rng)
             for _ in range(rng.integers(3, 7)):
                 if start < seconds:
-                    _add(samples, level * rng.uniform(0.6, 1) * note, start)
+                    add_event(samples, level * rng.uniform(0.6, 1) * note, start)
                 start += len(note) / RATE + rng.uniform(0.03, 0.05)
             start += pause * rng.uniform(0.5, 1.5)
     return normalised(_echoed(rng, samples, 0.1, 0.3))
@@ -121,16 +133,12 @@ def birds(seconds: float, seed: int = 0) -> Sound:
 
 def _note(rng: np.random.Generator) -> np.ndarray:
     """Generate a whistle that glides, bends and warbles."""
-    time = _times(rng.uniform(0.05, 0.15))
+    time = sample_times(rng.uniform(0.05, 0.15))
     part = time / time[-1]
     octaves = rng.uniform(-0.8, 0.5) * (part - 0.5) + rng.uniform(-0.3, 0.4) * np.sin(np.pi * part)
     octaves += rng.uniform(0, 0.06) * np.sin(2 * np.pi * rng.uniform(40, 110) * time)
     whistle = _tone(rng.uniform(2600, 4800) * 2**octaves, ((1, 1.0), (2, 0.05)))
     return whistle * np.sin(np.pi * part**0.7) ** 2
-
-
-def _times(seconds: float) -> np.ndarray:
-    return np.arange(round(seconds * RATE)) / RATE
 
 
 def _tone(pitch: np.ndarray, harmonics: tuple[tuple[int, float], ...]) -> np.ndarray:
@@ -141,7 +149,7 @@ def _tone(pitch: np.ndarray, harmonics: tuple[tuple[int, float], ...]) -> np.nda
 
 def _echoed(rng: np.random.Generator, samples: np.ndarray, decay: float, wet: float) -> np.ndarray:
     """Add reverberation that falls to a third in ``decay`` seconds, at a level relative to the sound's."""
-    time = _times(6 * decay)
+    time = sample_times(6 * decay)
     response = band_noise(rng, len(time), RATE, 30, 7000) * np.exp(-time / decay)
     size = 2 ** (len(samples) + len(time)).bit_length()
     echo = np.fft.irfft(np.fft.rfft(samples, size) * np.fft.rfft(response, size))[: len(samples)]

@@ -31,6 +31,10 @@ def band_noise(
     return noise / max(float(noise.std()), 1e-12)
 
 
+def sample_times(seconds: float) -> np.ndarray:
+    return np.arange(round(seconds * RATE)) / RATE
+
+
 def normalised(samples: np.ndarray) -> Sound:
     """Scale samples ``[N]``, not all 0, to a sound with a peak of 0.9."""
     return Sound((0.9 * samples / np.abs(samples).max()).astype(np.float32)[None], RATE)
@@ -75,7 +79,7 @@ def shower(seconds: float, seed: int = 0) -> Sound:
         pitch = rng.uniform(1500, 9000)
         decay = rng.uniform(0.0005, 0.002)
         drop = 0.05 * rng.pareto(3) * np.sin(2 * np.pi * pitch * time) * np.exp(-time / decay)
-        _add(samples, drop, start)
+        add_event(samples, drop, start)
     return normalised(samples)
 
 
@@ -89,11 +93,11 @@ def bubbles(seconds: float, seed: int = 0) -> Sound:
         pitch = np.exp(rng.uniform(np.log(_MIN_BUBBLE_HZ), np.log(_MAX_BUBBLE_HZ)))
         phase = 2 * np.pi * pitch * (time + rng.uniform(1, 5) * time**2 / 2)
         swell = (1 - np.exp(-time / 0.002)) * np.exp(-time * pitch / 9)
-        _add(samples, rng.uniform(0.1, 0.5) * np.sin(phase) * swell, start)
+        add_event(samples, rng.uniform(0.1, 0.5) * np.sin(phase) * swell, start)
     return normalised(samples)
 
 
-def _add(samples: np.ndarray, event: np.ndarray, start: float) -> None:
+def add_event(samples: np.ndarray, event: np.ndarray, start: float) -> None:
     first = int(start * RATE)
     part = event[: len(samples) - first]
     samples[first : first + len(part)] += part

@@ -42,7 +42,7 @@ class GustSettings(Settings):
 
 @effect(
     "gust",
-    words=("gusts", "windy", "squall", "whoosh", "leaves"),
+    words=("wind", "breeze", "gale", "gusts", "windy", "squall"),
     labels={"ko": "돌풍"},
     color="#bef264",
     velocity=(SPEED, 0.0),

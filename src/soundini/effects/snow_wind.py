@@ -32,7 +32,7 @@ class SnowSettings(Settings):
 
 @effect(
     "snow_wind",
-    words=("wind", "snow", "breeze", "gale", "blizzard", "snowstorm", "wind and snow"),
+    words=("snow", "blizzard", "snowstorm", "wind and snow"),
     labels={"en": "snow and wind", "ko": "눈과 바람"},
     color="#a5b4fc",
     velocity=DriftConfig().snow_wind,

@@ -11,9 +11,10 @@ from pathlib import Path, PurePosixPath
 import numpy as np
 
 from soundini.errors import MediaError
+from soundini.hearing.table import read_table
 from soundini.lab.data import SOUND_CLASS, SOUND_SHARES, read_manifest, sides
 from soundini.lab.recordings import sound_classes
-from soundini.lab.tagger_sources import OWN, PATCH_COLUMNS, Source, cache_file
+from soundini.lab.tagger_sources import OWN, PATCH_COLUMNS, SYNTHETIC_ORIGIN, Source, cache_file
 from soundini.settings_files import read_yaml
 
 NAMES = Path(__file__).with_name("recipes") / "tagger-names.yaml"
@@ -187,7 +188,10 @@ def load_clips(
             is_reserved = is_for_measuring(path) and source.split != "test"
             if not is_reserved and PurePosixPath(path).parts[-3:] not in held_out:
                 clips.append(replace(clip, labels=names(path, clip.seconds)))
-    return without_copies(clips)
+    synthetic = _cached(cache_file(cache, SYNTHETIC_ORIGIN), SYNTHETIC_ORIGIN, "train", classes)
+    first_class = {row.effect: name for name, row in reversed([*read_table().items()])} | KIND_CLASS
+    labelled = (replace(c, labels=(first_class[c.name.partition("/")[0]],)) for c in synthetic)
+    return [*without_copies(clips), *labelled]
 
 
 def are_copies(one: Clip, two: Clip) -> bool:

@@ -6,14 +6,18 @@ import csv
 import io
 import re
 import subprocess
+import tempfile
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path, PurePosixPath
 
 import av
 import numpy as np
 
+from soundini.demo.sounds import write_wav
+from soundini.demo.synthetic import SYNTHETIC
 from soundini.errors import MediaError
 from soundini.files import PartialFile
 from soundini.hearing.mel import MelConfig, mel_spectrogram
@@ -27,6 +31,9 @@ MEL = MelConfig()
 RATE = MEL.sample_rate
 OWN = "own"
 """Name in the cache of the labelled data folder, from which the joint space is trained too."""
+SYNTHETIC_ORIGIN = "synthetic"
+"""Name in the cache of the sounds of :mod:`soundini.demo.synthetic`, which users try first."""
+SYNTHETIC_SEEDS = range(100, 106)
 PATCH_COLUMNS = 42
 """Columns of the spectrogram in a patch of the teacher."""
 MAX_PATCHES = 20
@@ -95,6 +102,15 @@ def own_files(folder: Path) -> Iterator[tuple[str, bytes]]:
     """Yield the path and the content of the sounds of a labelled data folder."""
     for row in read_manifest(folder / "sounds.csv"):
         yield row["path"], (folder / row["path"]).read_bytes()
+
+
+def synthetic_files() -> Iterator[tuple[str, bytes]]:
+    """Yield synthetic sounds, each in a folder that is named after its effect."""
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder) / "sound.wav"
+        for (effect, make), seed in product(SYNTHETIC.items(), SYNTHETIC_SEEDS):
+            write_wav(path, make(6.0, seed=seed))
+            yield f"{effect}/{seed}.wav", path.read_bytes()
 
 
 def decode(content: bytes) -> tuple[np.ndarray, np.ndarray] | None:
@@ -170,7 +186,7 @@ def prepare(
         clones: folder with a clone of each source in ``owner/name``.
         own: labelled data folder, with ``sounds.csv``.
     """
-    origins = {OWN: own_files(own)}
+    origins = {OWN: own_files(own), SYNTHETIC_ORIGIN: synthetic_files()}
     origins |= {s.repository: files_of(s, clones / s.repository) for s in sources}
     for origin, files in origins.items():
         if not cache_file(cache, origin).exists():

@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from soundini.cues.strikes import lingering
 from soundini.effects.registry import builtin_effects
 from soundini.effects.siren import MOST_TURNS
 from soundini.kit.scene import Moment
@@ -71,11 +72,19 @@ def test_a_bang_lights_the_ground_once():
     assert light[0] > 1.3 * light[-1]
 
 
-def test_dusk_stays_while_a_bang_dies_away():
-    fireworks = builtin_effects()["fireworks"]
-    loud = replace(sample_scene(), moment=Moment(age=1.0))
-    faded = replace(loud, amount=0.25, moment=Moment(age=1.0, decay=0.25))
-    np.testing.assert_array_equal(fireworks(loud), fireworks(faded))
+def test_a_shell_outlives_the_next_bang():
+    bang = Moment(2.0, strike=20, age=0.1)
+    both = replace(bang, earlier=(replace(bang, strike=5, age=0.7),))
+    assert (draw("fireworks", both) - draw("fireworks", bang))[:90].max() > 0.5
+
+
+def test_an_effect_lingers_and_then_fades():
+    strength = np.array([0, 0.8, 0.1, 0, 0, 0, 0])
+    times = np.arange(7) / 2
+    np.testing.assert_allclose(
+        lingering(strength, times, np.ones(7)), [0, 0.8, 0.8, 0.8, 0.4, 0.05, 0]
+    )
+    np.testing.assert_array_equal(lingering(strength, times, np.zeros(7)), strength)
 
 
 def test_the_fastest_siren_takes_turns_and_flashes_less_than_three_times_a_second():

@@ -165,13 +165,13 @@ def test_a_failing_plugin_is_one_line(site, place, body, why):
 
 def test_a_script_registers_its_effect(site):
     @register
-    @effect("geyser", words=["steam", "flames"], place=lambda shot: shot.track(0, 0.8, 0.9))
+    @effect("geyser", words=["spout", "flames"], place=lambda shot: shot.track(0, 0.8, 0.9))
     def geyser(scene, canvas):
         assert scene.sites == [0.8, 0.9, 1.0]
         canvas.paint(1, "white")
 
     assert geyser.needs == {"layout"}
-    assert np.allclose(find_effect("steam")(sample_scene()), 1)
+    assert np.allclose(find_effect("spout")(sample_scene()), 1)
     assert find_effect("flames").name == "fire"
     with pytest.raises(ConfigError, match="taken"):
         register(replace(geyser, name="rain"))

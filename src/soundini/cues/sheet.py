@@ -16,7 +16,7 @@ from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import shot_layouts
 from soundini.cues.music import music_along
-from soundini.cues.strikes import strikes_along
+from soundini.cues.strikes import earlier_strikes, lingering, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
@@ -76,6 +76,7 @@ class Cues:
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
         camera: shift of the scene since the first frame of its shot (right, down), in frame heights, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
+        earlier: see :func:`soundini.cues.strikes.earlier_strikes`.
         layouts: where things are in each frame; empty if no effect needs that.
     """
 
@@ -94,6 +95,7 @@ class Cues:
     music: np.ndarray
     camera: np.ndarray
     camera_since_onset: np.ndarray
+    earlier: np.ndarray
     layouts: Indexed[ShotLayout] = ()
 
     def __len__(self) -> int:
@@ -160,6 +162,8 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     edges = np.array(footage.times, float)
     times = edges[:-1]
     strength, onsets = strikes_along(driver, times, effects, recipe)
+    lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
+    strength = lingering(strength, times, shares @ np.array(lingers))
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
     highest = np.maximum(
         np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets]
@@ -183,6 +187,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         music=music_along(driver, times, effects, recipe),
         camera=np.array(camera.moved),
         camera_since_onset=camera.moved_since(onsets.tolist()),
+        earlier=earlier_strikes(onsets, frames, times, camera),
         layouts=footage.layouts(effects),
     )
 

@@ -6,6 +6,7 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
+from soundini.cues.camera import CameraPath
 from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
@@ -20,6 +21,10 @@ PAUSE = 2 * FLASH_GAP
 """Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
 FLASHES_A_STRIKE = {"explosion": 2}
 """Effects that flash more than once when they strike. An explosion's fireball follows its flash."""
+EARLIER_STRIKES = 7
+"""Number of onsets before the last one that an effect can still show."""
+LINGERING_FADE = 1.0
+"""Seconds in which an effect fades once it has lingered."""
 
 
 def strikes_along(
@@ -40,6 +45,35 @@ def strikes_along(
         pulses = any(effect.strikes or "music" in effect.needs for effect in effects)
         strength = without_flicker(strength, times, PAUSE * pulses)
     return strength, last
+
+
+def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:
+    """Hold the strength of each frame for its number of seconds, and then let it fade."""
+    held = strength.copy()
+    for frame in np.flatnonzero(strength * seconds):
+        end = times[frame] + seconds[frame] + LINGERING_FADE
+        after = slice(frame, np.searchsorted(times, end))
+        fade = np.minimum((end - times[after]) / LINGERING_FADE, 1)
+        held[after] = np.maximum(held[after], strength[frame] * fade)
+    return held
+
+
+def earlier_strikes(
+    onsets: np.ndarray, frames: np.ndarray, times: np.ndarray, camera: CameraPath
+) -> np.ndarray:
+    """Return the frame, the age and the camera's shift of the onsets before the last: ``[T, EARLIER_STRIKES, 4]``.
+
+    The frame is -1 where there is none.
+    """
+    starts, latest = np.unique(onsets, return_inverse=True)
+    strikes = []
+    for back in range(EARLIER_STRIKES, 0, -1):
+        rows = starts[np.maximum(latest - back, 0)]
+        number = np.where(latest >= back, frames[rows], -1)
+        strikes.append(
+            np.column_stack([number, times - times[rows], camera.moved_since(rows.tolist())])
+        )
+    return np.stack(strikes, 1)
 
 
 def scaled_strength(envelope: np.ndarray, recipe: Recipe) -> np.ndarray:

@@ -183,7 +183,7 @@ class Drawing:
         delays = SHUTTER * float(cue.durations[0]) * (np.arange(count) - (count - 1) / 2) / count
         region_height = round(self.scale * self.region_size[0])
         velocity = cue.velocities[column]
-        return [
+        moments = [
             Moment(
                 time=float(cue.times[0]) + delay,
                 moved=_pair(region_height * (cue.positions[0, column] + delay * velocity)),
@@ -197,6 +197,21 @@ class Drawing:
             )
             for delay in delays.tolist()
         ]
+        return [self._with_earlier(moment, cue) for moment in moments] if strikes else moments
+
+    def _with_earlier(self, moment: Moment, cue: Cues) -> Moment:
+        delay = moment.age - float(cue.ages[0])
+        earlier = (
+            replace(
+                moment,
+                strike=int(strike[0]),
+                age=float(strike[1]) + delay,
+                camera_since_onset=_pair(self.size[0] * strike[2:]),
+            )
+            for strike in cue.earlier[0]
+            if strike[0] >= 0
+        )
+        return replace(moment, earlier=tuple(earlier))
 
     def _resized(self, picture: np.ndarray) -> np.ndarray:
         height, width = self.size

@@ -44,6 +44,7 @@ class ApplauseSettings(Settings):
     labels={"ko": "박수"},
     color="#f472b6",
     needs={"layout"},
+    lingers=1.0,
     settings=ApplauseSettings,
 )
 def applause(scene: Scene[ApplauseSettings], canvas: Canvas) -> None:

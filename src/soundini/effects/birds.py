@@ -19,7 +19,7 @@ from soundini.kit import (
 from soundini.kit.flock import draw_birds
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows, sunrise
 from soundini.kit.sprites import Sheet
-from soundini.kit.strikes import held_amount, recent_strikes
+from soundini.kit.strikes import recent_strikes
 from soundini.kit.volumes import steady
 
 SUNLIGHT = (1.0, 0.76, 0.42)
@@ -58,13 +58,14 @@ def _plumage(shot: Shot) -> list[tuple[float, float, float]]:
     labels={"ko": "새"},
     color="#facc15",
     strikes=True,
+    lingers=3.0,
     settings=BirdSettings,
     place=_plumage,
 )
 def birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
     """Send a flock through the morning light, and startle birds at every loud call."""
     sunlight = scene.settings.sunlight
-    amount = canvas.amount = steady(held_amount(scene))
+    amount = canvas.amount = steady(scene.amount)
     canvas.grade(gain=1 + sunlight * rgb((0.0, -0.1, -0.22)), contrast=1.1)
     color = rgb(scene.sites)
     sheet = Sheet(scene, defocus=0.4)

@@ -13,7 +13,7 @@ from soundini.kit.lamps import SPACING, add_glow, figures, glow, illuminate
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows
 from soundini.kit.pixels import LUMA, scale, tint
 from soundini.kit.shells import SECONDS, Shell
-from soundini.kit.strikes import held_amount, recent_strikes
+from soundini.kit.strikes import recent_strikes
 from soundini.parsing.resize import shrink
 
 PALETTES = {
@@ -51,11 +51,12 @@ class FireworksSettings(Settings):
     color="#e879f9",
     strikes=True,
     needs={"layout"},
+    lingers=3.0,
     settings=FireworksSettings,
 )
 def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
     """Let dusk fall, and open a shell behind the skyline at every bang."""
-    amount = canvas.amount = darkness(held_amount(scene))
+    amount = canvas.amount = darkness(scene.amount)
     darken(scene, canvas, TWILIGHT, saturation=0.7)
     dark_sky(scene, canvas, ZENITH, HORIZON)
     bangs = [_bang(scene, each) for each in recent_strikes(scene, SECONDS)]

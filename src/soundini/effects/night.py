@@ -38,6 +38,7 @@ class NightSettings(Settings):
     words=("cricket", "crickets", "owl", "owls", "fireflies", "moonlight"),
     labels={"ko": "밤"},
     color="#6366f1",
+    lingers=4.0,
     settings=NightSettings,
     place=place_moon,
 )

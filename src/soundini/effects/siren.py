@@ -44,6 +44,7 @@ class SirenSettings(Settings):
     labels={"ko": "사이렌"},
     color="#ef4444",
     needs={"layout"},
+    lingers=0.5,
     settings=SirenSettings,
 )
 def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:

@@ -41,6 +41,7 @@ class SmokeSettings(Settings):
     spreads=True,
     edge="none",
     needs={"layout"},
+    lingers=0.5,
     settings=SmokeSettings,
 )
 def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:

@@ -50,6 +50,7 @@ class Effect:
     moves_picture: bool = False
     edge: Edge
     needs: frozenset[str]
+    lingers: float = 0.0
     settings: type[Section]
     place: Place | None
     package: str
@@ -108,6 +109,7 @@ def effect(
     moves_picture: bool = False,
     edge: Edge = "parts",
     needs: Iterable[str] = (),
+    lingers: float = 0.0,
     settings: type[Section] = NoSettings,
     place: Place | None = None,
 ) -> Callable[[Draw], Effect]:
@@ -129,6 +131,7 @@ def effect(
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
             Parts of the scene, such as ``sky``, make the page advise users whose region shows none of them.
+        lingers: seconds for which it keeps its strength after the sound, so that a night outlasts the pauses of an owl.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.
@@ -160,6 +163,7 @@ def effect(
             moves_picture=moves_picture,
             edge=edge,
             needs=frozenset(needs) | ({"layout"} if place else set()),
+            lingers=lingers,
             settings=settings,
             place=place,
             package="" if module.startswith("soundini.effects.") else module.partition(".")[0],

@@ -82,6 +82,8 @@ class Moment:
         camera_since_onset: how far it has moved since the strike.
         decay: how loud the sound is, as a fraction of its loudest since the strike.
         music: its beat and mood, for effects that need ``music``.
+        earlier: this moment as seen from up to seven strikes before the current one, the oldest first. Each has its own
+            ``strike``, ``age`` and ``camera_since_onset``.
     """
 
     time: float = 0.0
@@ -93,6 +95,7 @@ class Moment:
     camera_since_onset: tuple[float, float] = (0.0, 0.0)
     decay: float = 1.0
     music: Music = field(default_factory=Music)
+    earlier: tuple[Moment, ...] = ()
 
 
 @dataclass(frozen=True)

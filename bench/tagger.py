@@ -2,7 +2,7 @@
 
     python bench/tagger.py CACHE --own DATA WEIGHTS... [--split dev|test] [--errors]
 
-CACHE and DATA are those of `python -m soundini.lab.tagger`. Choose between weights by the development split only.
+CACHE and DATA are those of `bench/train_tagger.py`. Choose between weights by the development split only.
 Each recording is judged whole, by the effect with the largest mean share. Labels are those of ESC-50, or come from file names.
 """
 

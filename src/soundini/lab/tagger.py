@@ -1,15 +1,7 @@
-"""Train the sound tagger, with YAMNet and with labels from names as teachers.
-
-    python -m soundini.lab.tagger prepare CACHE --own DATA --clones FOLDER --teacher yamnet.tflite
-    python -m soundini.lab.tagger train CACHE --own DATA --run FOLDER
-
-DATA is the labelled data folder of ``soundini train joint``. The clones are those of ``recipes/tagger-sources.csv``, each in
-FOLDER/owner/name. A run resumes from its folder, and writes ``tagger.safetensors`` there with every checkpoint.
-"""
+"""Train the sound tagger, with YAMNet and with labels from names as teachers. ``bench/train_tagger.py`` runs it."""
 
 from __future__ import annotations
 
-import argparse
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -24,22 +16,19 @@ from torch import Tensor, nn
 from torch.nn.utils.fusion import fuse_linear_bn_eval
 
 from soundini.config.section import Share
-from soundini.errors import SoundiniError
-from soundini.hearing.table import NONE_LOGIT, SoundClass, read_table
+from soundini.hearing.table import NONE_LOGIT, SoundClass
 from soundini.joint.embedded import ResidualSoundNetwork, log_power
 from soundini.lab.loop import (
     CheckpointSaved,
     Trainer,
     TrainEvent,
-    TrainStep,
     adamw,
     lr_factor,
     write_tensors,
 )
-from soundini.lab.recipes import TrainRecipe, load_train_recipe
-from soundini.lab.tagger_data import Clip, load_clips
-from soundini.lab.tagger_sources import SOURCES, prepare, read_sources
-from soundini.lab.tagger_teacher import FEATURES, Teacher
+from soundini.lab.recipes import TrainRecipe
+from soundini.lab.tagger_data import Clip
+from soundini.lab.tagger_teacher import FEATURES
 from soundini.lab.tagger_windows import PATCHES, Targets, Window, Windows
 from soundini.packs.pack import embedded_folder
 
@@ -204,39 +193,3 @@ def train_tagger(
             if isinstance(event, CheckpointSaved):
                 trainer.average.write(list(table), folder / WEIGHTS_FILE)
             yield event
-
-
-def main() -> None:
-    """Run the command line."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
-    )
-    commands = parser.add_subparsers(dest="command", required=True)
-    preparing, training = commands.add_parser("prepare"), commands.add_parser("train")
-    for command in (preparing, training):
-        command.add_argument("cache", type=Path)
-        command.add_argument("--own", type=Path, required=True)
-        command.add_argument("--sources", type=Path, default=SOURCES)
-    preparing.add_argument("--clones", type=Path, required=True)
-    preparing.add_argument("--teacher", type=Path, required=True)
-    training.add_argument("--run", type=Path, required=True)
-    training.add_argument("--recipe", type=Path)
-    args = parser.parse_args()
-    try:
-        sources = read_sources(args.sources)
-        if args.command == "prepare":
-            teacher = Teacher(args.teacher)
-            for origin, count in prepare(sources, args.clones, args.own, teacher, args.cache):
-                print(f"{origin}: {count} recordings", flush=True)
-            return
-        table, recipe = read_table(), load_train_recipe(TaggerRecipe, args.recipe)
-        clips = load_clips(args.cache, sources, args.own, list(table))
-        for event in train_tagger(clips, table, recipe, args.run):
-            if not isinstance(event, TrainStep):
-                print(event, flush=True)
-    except SoundiniError as error:
-        parser.exit(1, f"{error}\n")
-
-
-if __name__ == "__main__":
-    main()

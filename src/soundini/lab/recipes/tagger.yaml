@@ -1,9 +1,9 @@
-steps: 2600
+steps: 1900
 frozen: 200
 fixed_layers: 5
 batch: 32
 lr: 2e-3
 trunk_lr: 0.015
-decay: 0.6
-ema: 0.995
+decay: 0.35
+ema: 0.99
 save_every: 100

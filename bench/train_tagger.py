@@ -1,0 +1,58 @@
+"""Train the sound tagger, with YAMNet and with labels from names as teachers.
+
+    python bench/train_tagger.py prepare CACHE --own DATA --clones FOLDER --teacher yamnet.tflite
+    python bench/train_tagger.py train CACHE --own DATA --run FOLDER
+
+DATA is the labelled data folder of `soundini train joint`. The clones are those of `lab/recipes/tagger-sources.csv`, each in
+FOLDER/owner/name. A run resumes from its folder, and writes `tagger.safetensors` there with every checkpoint.
+"""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+
+from soundini.errors import SoundiniError
+from soundini.hearing.table import read_table
+from soundini.lab.loop import TrainStep
+from soundini.lab.recipes import load_train_recipe
+from soundini.lab.tagger import TaggerRecipe, train_tagger
+from soundini.lab.tagger_data import load_clips
+from soundini.lab.tagger_sources import SOURCES, prepare, read_sources
+from soundini.lab.tagger_teacher import Teacher
+
+
+def main() -> None:
+    """Run the command line."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
+    )
+    commands = parser.add_subparsers(dest="command", required=True)
+    preparing, training = commands.add_parser("prepare"), commands.add_parser("train")
+    for command in (preparing, training):
+        command.add_argument("cache", type=Path)
+        command.add_argument("--own", type=Path, required=True)
+        command.add_argument("--sources", type=Path, default=SOURCES)
+    preparing.add_argument("--clones", type=Path, required=True)
+    preparing.add_argument("--teacher", type=Path, required=True)
+    training.add_argument("--run", type=Path, required=True)
+    training.add_argument("--recipe", type=Path)
+    args = parser.parse_args()
+    try:
+        sources = read_sources(args.sources)
+        if args.command == "prepare":
+            teacher = Teacher(args.teacher)
+            for origin, count in prepare(sources, args.clones, args.own, teacher, args.cache):
+                print(f"{origin}: {count} recordings", flush=True)
+            return
+        table, recipe = read_table(), load_train_recipe(TaggerRecipe, args.recipe)
+        clips = load_clips(args.cache, sources, args.own, list(table))
+        for event in train_tagger(clips, table, recipe, args.run):
+            if not isinstance(event, TrainStep):
+                print(event, flush=True)
+    except SoundiniError as error:
+        parser.exit(1, f"{error}\n")
+
+
+if __name__ == "__main__":
+    main()

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from soundini.errors import SoundiniError
 from soundini.hearing.table import read_table
+from soundini.hearing.tagger import TAGGER_FILE
 from soundini.lab.loop import TrainStep
 from soundini.lab.recipes import load_train_recipe
 from soundini.lab.tagger import TaggerRecipe, train_tagger
@@ -37,6 +38,7 @@ def main() -> None:
     preparing.add_argument("--teacher", type=Path, required=True)
     training.add_argument("--run", type=Path, required=True)
     training.add_argument("--recipe", type=Path)
+    training.add_argument("--start", type=Path, default=TAGGER_FILE)
     args = parser.parse_args()
     try:
         sources = read_sources(args.sources)
@@ -47,7 +49,7 @@ def main() -> None:
             return
         table, recipe = read_table(), load_train_recipe(TaggerRecipe, args.recipe)
         clips = load_clips(args.cache, sources, args.own, list(table))
-        for event in train_tagger(clips, table, recipe, args.run):
+        for event in train_tagger(clips, table, recipe, args.run, args.start):
             if not isinstance(event, TrainStep):
                 print(event, flush=True)
     except SoundiniError as error:

@@ -258,9 +258,7 @@ class EmbeddedJointSpace(nn.Module):
             names = ("image_tower", "sound_network", "sound_head")
             states = [_floats(folder / f"{name}.safetensors") for name in names]
             prototypes = _floats(folder / PROTOTYPES_FILE)
-            states[1] = {
-                k: v for k, v in states[1].items() if k.partition(".")[0] not in TAG_LAYERS
-            }
+            states[1] = without_tags(states[1])
             is_early = _KEY_OF_0_1 in states[1]
             if is_early:
                 cls = EarlyJointSpace
@@ -373,6 +371,11 @@ class EarlyJointSpace(EmbeddedJointSpace):
         parts = windows.split(self._BATCH_SIZE)
         features = [self.sound_network(part)[:, :last].amax(2) for part in parts]
         return F.normalize(self.sound_head(torch.cat(features)), dim=-1).to(waveform.device)
+
+
+def without_tags(state: Mapping[str, Tensor]) -> dict[str, Tensor]:
+    """Leave the tagger's own layers out of the weights of a sound network."""
+    return {name: value for name, value in state.items() if not name.startswith(TAG_LAYERS)}
 
 
 def _floats(path: Path) -> dict[str, Tensor]:

@@ -17,7 +17,8 @@ from torch.nn.utils.fusion import fuse_linear_bn_eval
 
 from soundini.config.section import Share
 from soundini.hearing.table import NONE_LOGIT, SoundClass
-from soundini.joint.embedded import ResidualSoundNetwork, log_power
+from soundini.hearing.tagger import TAGGER_FILE
+from soundini.joint.embedded import ResidualSoundNetwork, log_power, without_tags
 from soundini.lab.loop import (
     CheckpointSaved,
     Trainer,
@@ -30,7 +31,6 @@ from soundini.lab.recipes import TrainRecipe
 from soundini.lab.tagger_data import Clip
 from soundini.lab.tagger_teacher import FEATURES
 from soundini.lab.tagger_windows import PATCHES, Targets, Window, Windows
-from soundini.packs.pack import embedded_folder
 
 WEIGHTS_FILE = "tagger.safetensors"
 
@@ -63,10 +63,10 @@ class TaggerRecipe(TrainRecipe):
     )
     """Weight of each loss."""
     shares: dict[str, float] = Field(
-        default={"drawn": 0.58, "sampled": 0.15, "speech": 0.03, "unlabelled": 0.24}
+        default={"drawn": 0.62, "sampled": 0.14, "speech": 0.06, "unlabelled": 0.18}
     )
     """Share of each pool of recordings, see :class:`soundini.lab.tagger_windows.Windows`."""
-    mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.1})
+    mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.15})
     """Share of the windows to which each kind of sound is added."""
 
 
@@ -153,9 +153,13 @@ class Losses:
 
 
 def train_tagger(
-    clips: Sequence[Clip], table: Mapping[str, SoundClass], recipe: TaggerRecipe, folder: Path
+    clips: Sequence[Clip],
+    table: Mapping[str, SoundClass],
+    recipe: TaggerRecipe,
+    folder: Path,
+    start: Path = TAGGER_FILE,
 ) -> Iterator[TrainEvent]:
-    """Train on the recordings of the training split, starting from the embedded sound network."""
+    """Train on the recordings of the training split, starting from the convolutions of a sound network."""
     clips = [clip for clip in clips if clip.split == "train"]
     yield f"{len(clips)} recordings, {sum(clip.seconds for clip in clips) / 3600:.1f} hours"
     targets = Targets(table)
@@ -166,7 +170,7 @@ def train_tagger(
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(recipe.seed)
         network = TaggerNetwork(len(table), recipe.dropout)
-    network.trunk.load_state_dict(load_file(embedded_folder() / "joint/sound_network.safetensors"))
+    network.trunk.load_state_dict(without_tags(load_file(start)))
     network.trunk.requires_grad_(False)
     # folded batch norms have left the convolutions with very different scales
     rates: list[tuple[nn.Module, float]] = [

@@ -16,7 +16,7 @@ paths:
     words: music|musics|bgm|songs?|soundtracks?|ost|f music|mustango|lobby|jukebox
   Speech:
     seconds: 2
-    words: commentary|hifi gan demo|vits demo|blizzard (unconditional|biased|primed|tts)\w*|voxceleb|ted speakers|ted real|females|males|speech emotion|class speech|barney|calm sounds voices|voxserv|librispeech
+    words: commentary|hifi gan demo|vits demo|blizzard (unconditional|biased|primed|tts)\w*|voxceleb|ted speakers|ted real|females|males|speech emotion|class speech|barney|calm sounds voices|voxserv|librispeech|mp senet|speaker identification python
   Fireworks:
     seconds: 0.5
     words: firework simulator|fireworks js|kaaro fireworks

@@ -1,20 +1,14 @@
-"""The camera's path and cuts."""
+"""The camera's path, and cuts."""
 
 import cv2
 import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.cues.camera import CameraPath
+from cue_factory import cues_of, path_of, turned
 
 HEIGHT, WIDTH = SIZE = 108, 192
-
-
-def path_of(frames):
-    path = CameraPath()
-    for frame in frames:
-        path.add(frame)
-    return path
+SCENE = make.texture(*SIZE, 1)
 
 
 def pan(seed, count=5):
@@ -24,15 +18,82 @@ def pan(seed, count=5):
 
 
 def test_the_path_begins_anew_at_a_cut():
-    path = path_of([*pan(1), *pan(2)])
-    assert path.moved[4] == pytest.approx((16 / HEIGHT, -8 / HEIGHT), rel=0.1)
-    assert path.moved[5] == (0, 0)
-    assert path.moved[9] == pytest.approx(path.moved[4], rel=0.1)
-    assert path.moved_since([2] * 10)[4] == pytest.approx((8 / HEIGHT, -4 / HEIGHT), rel=0.1)
-    assert path.moved_since([2] * 10)[9].tolist() == list(path.moved[9])
+    cues = cues_of(["rain"], [[1.0]] * 10, pictures=[*pan(1), *pan(2)])
+    assert cues.shots.tolist() == [0] * 5 + [1] * 5
+    assert HEIGHT * cues.camera[[4, 5, 9]] == pytest.approx(
+        np.array([(16, -8), (0, 0), (16, -8)]), abs=0.5
+    )
+    assert np.array_equal(cues.camera_since_onset, cues.camera)
 
 
-def test_a_flash_is_no_cut():
-    frames = pan(1)
-    frames[2] = cv2.convertScaleAbs(frames[2], alpha=1.3, beta=40)
-    assert path_of(frames).moved[4] == pytest.approx((16 / HEIGHT, -8 / HEIGHT), rel=0.1)
+def test_what_passes_is_not_the_camera_even_if_it_fills_most_of_the_picture():
+    lorry = make.texture(*SIZE, 2)
+    frames = [SCENE.copy() for _ in range(20)]
+    for number, frame in enumerate(frames[1:], 1):
+        frame[10:, : 7 * number] = lorry[10:, -7 * number :]
+    (shot,) = path_of(frames).shots
+    assert HEIGHT * np.abs(shot.moved).max() < 0.5
+
+
+def test_roll_and_zoom_are_measured():
+    (shot,) = path_of(turned(SCENE, 1.5 * i, 1.2 * 1.02**i) for i in range(-4, 5)).shots
+    assert np.degrees([shot.level.stage(i).roll for i in (0, 8)]) == pytest.approx((-6, 6), abs=0.3)
+    assert shot.zoom[-1] == pytest.approx(1.02**8, rel=0.01)
+    assert shot.stage(0).roll == 0
+
+
+def test_ground_that_passes_faster_than_the_sky_is_no_roll():
+    ways = (np.array([[1, 0.02 * i, 0], [0, 1, 0]]) for i in range(12))
+    frames = [cv2.warpAffine(SCENE, way, SIZE[::-1], borderMode=cv2.BORDER_WRAP) for way in ways]
+    assert path_of(frames).shots[0].level.stage(0).room == 1
+
+
+def lit_below(frame):
+    return np.concatenate([frame[:40], np.full_like(frame[40:], 255)])
+
+
+@pytest.mark.parametrize("count", [1, 4])
+@pytest.mark.parametrize(
+    "spoil",
+    [
+        lambda frame: cv2.convertScaleAbs(frame, alpha=1.3, beta=40),
+        lambda frame: np.full_like(frame, 255),
+        np.zeros_like,
+        lit_below,
+        lambda frame: make.texture(*SIZE, 9),
+    ],
+)
+def test_the_shot_goes_on_after_a_disturbance(spoil, count):
+    frames = pan(1, 10)
+    frames[3 : 3 + count] = map(spoil, frames[3 : 3 + count])
+    (shot,) = path_of(frames).shots
+    assert HEIGHT * shot.moved[-1] == pytest.approx((36, -18), abs=1)
+    assert (shot.fades[:, 0] == 1).all()
+
+
+def test_a_fast_movement_is_no_cut():
+    wide = make.texture(HEIGHT, 3 * WIDTH, 1)
+    path = path_of(wide[:, left : left + WIDTH] for left in (0, 1, 2, 40, 90, 140, 150, 151, 152))
+    assert path.cuts == ()
+    assert HEIGHT * path.shots[0].moved[-1, 0] == pytest.approx(-152, abs=2)
+
+
+def upright(frame):
+    return np.pad(frame[:, 66:126], ((0, 0), (66, 66), (0, 0)), constant_values=4)
+
+
+def beside_a_speaker(frame):
+    return np.concatenate([SCENE[:, :80], frame[:, 80:]], 1)
+
+
+def bright_above(frame):
+    return frame // 3 + np.linspace(160, 0, HEIGHT).astype(np.uint8)[:, None, None]
+
+
+@pytest.mark.parametrize("alike", [upright, beside_a_speaker, bright_above])
+def test_a_cut_is_seen_although_much_stays_alike(alike):
+    assert path_of(map(alike, [*pan(2), *pan(3)])).cuts == (5,)
+
+
+def test_a_longer_shot_between_two_of_one_scene_is_one():
+    assert path_of([*pan(1), *pan(2, 8), *pan(1)]).cuts == (5, 13)

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from cue_factory import path_of
 from soundini.cues import layouts
-from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
 from soundini.effects.fire import FireSite, fire
 from soundini.effects.river import river
@@ -16,13 +16,6 @@ from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers
 
 HEIGHT, WIDTH = SIZE = 108, 192
-
-
-def path_of(frames):
-    path = CameraPath()
-    for frame in frames:
-        path.add(frame)
-    return path
 
 
 def pan(seed, count=5):
@@ -59,6 +52,16 @@ def test_a_fire_stays_on_the_ground_that_passes_faster_than_the_background(groun
     assert after.row == pytest.approx(before.row, abs=0.01)
 
 
+def test_a_fire_stays_when_something_runs_over_its_ground(ground_below):
+    ground, dog = make.texture(*SIZE, 1) // 4 + 100, make.texture(50, 90, 2)
+    frames = [np.pad(ground, ((0, 0), (90, 200), (0, 0))) for _ in range(48)]
+    for number, frame in enumerate(frames[8:40]):
+        frame[-50:, 9 * number : 9 * number + 90] = dog
+    found = shot_layouts(path_of(frame[:, 90 : 90 + WIDTH] for frame in frames), [fire])
+    assert HEIGHT * np.ptp([each.sites["fire"]["ground"][0]["left"] for each in found]) < 1
+    assert HEIGHT * np.abs([each.drift for each in found]).max() < 2
+
+
 def test_a_fire_grows_as_the_camera_comes_nearer(ground_below):
     picture = make.texture(*SIZE, 3)
     frames = [
@@ -79,7 +82,7 @@ def test_a_fire_grows_as_the_camera_comes_nearer(ground_below):
 def river_at(path, number, shares):
     """Return the change that a river without a current makes in a frame."""
     grey = np.full((*SIZE, 3), 0.5, np.float32)
-    moment = Moment(camera=tuple(HEIGHT * np.array(path.moved[number])))
+    moment = Moment(camera=tuple(HEIGHT * path.shots[0].moved[number]))
     matte = np.ones(SIZE, np.float32)
     scene = Scene(
         grey,

@@ -1,5 +1,6 @@
 """Cue sheets and sound tracks, without a video."""
 
+import cv2
 import numpy as np
 
 from soundini.config.recipe import Recipe, SoundConfig
@@ -12,10 +13,15 @@ RATE = 24.0
 GREY = np.full((18, 32, 3), 128, np.uint8)
 
 
+def path_of(frames):
+    path = CameraPath()
+    for frame in frames:
+        path.add(frame)
+    return path
+
+
 def footage(count, first=0, pictures=None):
-    camera = CameraPath()
-    for picture in [GREY] * count if pictures is None else pictures:
-        camera.add(picture)
+    camera = path_of([GREY] * count if pictures is None else pictures)
     return Footage(range(first, first + count), (first + np.arange(count + 1)) / RATE, camera)
 
 
@@ -45,3 +51,10 @@ def aligned(sound, times, seconds, config=None):
 def track_of(sound, times, seconds, config=None, listener=None):
     config = config or SoundConfig()
     return listen(aligned(sound, times, seconds, config), listener, config.heard_as)
+
+
+def turned(picture, degrees, zoom=1.0):
+    """Turn a picture clockwise around its middle, and enlarge it."""
+    height, width = picture.shape[:2]
+    way = cv2.getRotationMatrix2D(((width - 1) / 2, (height - 1) / 2), -degrees, zoom)
+    return cv2.warpAffine(picture, way, (width, height), borderMode=cv2.BORDER_REFLECT)

@@ -1,126 +1,202 @@
-"""The shots of a video and the camera's movement in each, so that effects stay where they are in the scene."""
+"""Divide a video into shots while it is read. Cuts are told from flashes, fades and fast movements."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from copy import copy
+from dataclasses import dataclass
+from itertools import pairwise
 
 import cv2
 import numpy as np
 
+from soundini.cues.matching import Background, Glimpse, Match, Motion
+from soundini.cues.picture import runs
+from soundini.cues.shot import ShotFootage, shots_of
 from soundini.parsing.resize import shrink
 from soundini.threads import one_thread
 
-COMPARED_SIZE = (192, 108)
-"""Width and height at which frames are compared."""
-GRID = (16, 18)
-"""Columns and rows of the movements that are kept of each frame."""
-MIDDLE = slice(GRID[0] * GRID[1] // 2 - 1, GRID[0] * GRID[1] // 2 + 1)
-CONTRAST = 45.0
-"""Deviation of the light in compared frames. It is made equal, so that a flash is no cut."""
-MAX_DIFFERENCE = 26
-"""Difference in light, grey levels, up to which a place is the same as in the frame before, after moving."""
-LEAST_LIKENESS = 0.5
-"""Share of a frame that is the same as in the frame before. Below it, a new shot begins."""
+LOST = 0.12
+"""Likeness of two frames below which nothing of the first was found."""
+DIP = 0.7
+"""Fraction of the usual likeness below which a frame may begin another shot."""
+USUAL_FRAMES = 6
+"""Frames that show what is usual."""
+LEAST_CHANGE = 0.15
+"""Change of colours at a cut, relative to the contrast."""
+SUDDEN = 1.5
+"""How much more a cut changes the colours than the frames around it, for each unit of the usual likeness that is left."""
+LONGEST_HIDDEN = 12
+"""Frames after which a scene that comes back is another shot. Blank ones do not count."""
+SHORTEST_SHOT = 6
+"""Frames that follow from each other and so are a shot, even if the scene before them comes back."""
 VIEW_STEP = 8
 """Every so many frames of a shot, a small copy is kept."""
 VIEW_SIDE = 480
 """Longer side in pixels of the copies that are kept."""
 JPEG_QUALITY = 95
 
-_PLACES = np.stack(np.meshgrid(*map(np.arange, COMPARED_SIZE)), -1).astype(np.float32)
+
+@dataclass
+class _Step:
+    """A frame, compared with the one before.
+
+    Args:
+        change: of the colours, relative to the contrast.
+        is_break: whether it does not follow from that frame.
+        is_hidden: whether the scene is spoilt in it, and goes on later.
+    """
+
+    match: Match
+    is_blank: bool
+    change: float = 0.0
+    is_break: bool = False
+    is_hidden: bool = False
 
 
 @dataclass
-class Footage:
-    """What is kept of a shot.
+class _Interrupted:
+    """The last frame before a break, which is looked for in the next ones.
 
     Args:
-        first: number of its first frame.
-        aspect: width of a frame divided by its height.
-        copies: small copies of every :data:`VIEW_STEP`-th frame, as JPEG.
-        flows: movement from each frame to the next (right, down) in frame heights, ``float16 [rows, columns, 2]``.
+        needed: likeness from which it is back.
+        waited: frames since then that show something.
+        steady: those of them that are no break.
     """
 
-    first: int
-    aspect: float
-    copies: list[np.ndarray] = field(default_factory=list)
-    flows: list[np.ndarray] = field(default_factory=list)
-
-    def picture(self, number: int) -> np.ndarray:
-        """Decode one of the copies."""
-        picture = cv2.imdecode(self.copies[number], cv2.IMREAD_COLOR)
-        assert picture is not None
-        return cv2.cvtColor(picture, cv2.COLOR_BGR2RGB)
+    number: int
+    glimpse: Glimpse
+    background: Background
+    needed: float
+    waited: int = 0
+    steady: int = 0
 
 
 class CameraPath:
-    """Measures how the scene moves in the picture, frame by frame, and finds the cuts.
+    """Measures how the background moves from frame to frame, and finds the shots.
 
-    Attributes:
-        moved: shift of the scene at each frame since the first one of its shot (right, down), in frame heights.
-        shots: what is kept of each shot.
+    Args:
+        pixel_aspect: width of a pixel divided by its height.
     """
 
-    def __init__(self) -> None:
-        self.moved: list[tuple[float, float]] = []
-        self.shots: list[Footage] = []
-        self._before: np.ndarray | None = None
-        self._flow: np.ndarray | None = None
+    def __init__(self, pixel_aspect: float = 1.0) -> None:
+        self.pixel_aspect = pixel_aspect
+        self._steps: list[_Step] = []
+        self._light: list[np.ndarray] = []
+        self._copies: dict[int, np.ndarray] = {}
+        self._before: Glimpse | None = None
+        self._background = Background()
+        self._interrupted: _Interrupted | None = None
+        self._shots: list[ShotFootage] = []
+
+    def __len__(self) -> int:
+        return len(self._steps)
 
     def add(self, frame: np.ndarray) -> None:
         """Add the next frame, ``uint8 [H, W, 3]``."""
-        light = _even_light(frame)
-        self._flow = None if self._before is None else _flow(self._before, light, self._flow)
-        self._before = light
-        if self._flow is None:
-            height, width = frame.shape[:2]
-            self.shots.append(Footage(len(self.moved), width / height))
-            self.moved.append((0.0, 0.0))
-        else:
-            shot = self.shots[-1]
-            moves = shrink(self._flow, GRID) / COMPARED_SIZE * (shot.aspect, 1)
-            middle = np.sort(moves.reshape(-1, 2), 0)[MIDDLE]  # much faster than np.median
-            right, down = middle.mean(0).tolist()
-            shot.flows.append(moves.astype(np.float16))
-            self.moved.append((self.moved[-1][0] + right, self.moved[-1][1] + down))
-        if len(self.shots[-1].flows) % VIEW_STEP == 0:
-            self.shots[-1].copies.append(_small_copy(frame))
+        number = len(self)
+        with one_thread():
+            glimpse = Glimpse(frame, self.pixel_aspect * frame.shape[1] / frame.shape[0])
+            self._steps.append(self._step_to(glimpse))
+            self._look_back(glimpse)
+        self._before = glimpse
+        self._light.append(cv2.cvtColor(glimpse.thumbnail, cv2.COLOR_RGB2GRAY))
+        self._shots = []
+        may_begin = self._steps[-1].is_break and not glimpse.is_blank
+        if not number or may_begin or number - next(reversed(self._copies)) >= VIEW_STEP:
+            self._copies[number] = _small_copy(frame)
+
+    @property
+    def shots(self) -> list[ShotFootage]:
+        """The shots of the frames so far."""
+        if not self._shots and self._before is not None:
+            steps = self._steps
+            self._shots = shots_of(
+                list(pairwise([0, *_cuts(steps), len(steps)])),
+                self._before.aspect,
+                [step.match for step in steps],
+                np.array(self._light),
+                np.array([step.is_hidden for step in steps]),
+                self._copies,
+            )
+        return self._shots
 
     @property
     def cuts(self) -> tuple[int, ...]:
         """The frames at which another shot begins."""
         return tuple(shot.first for shot in self.shots[1:])
 
-    def moved_since(self, frames: Sequence[int]) -> np.ndarray:
-        """Return the shift at each frame since an earlier one, or since its shot began if that was later: ``[T, 2]``."""
-        begins = [shot.first for shot in self.shots for _ in range(len(shot.flows) + 1)]
-        path = np.array(self.moved)
-        return path - path[np.maximum(begins, frames)]
+    def _step_to(self, glimpse: Glimpse) -> _Step:
+        before = self._before
+        if before is None or before.is_blank or glimpse.is_blank:
+            match = Match.assumed(Motion(), 0.0)
+            background = self._background
+        else:
+            background = copy(self._background)
+            match = self._background.match(before, glimpse)
+        if before is None:
+            return _Step(match, glimpse.is_blank)
+        usual = _usual(self._steps[-USUAL_FRAMES:])
+        is_break = match.likeness < max(LOST, DIP * usual)
+        was_clear = not (self._steps[-1].is_break or before.is_blank)
+        if is_break and was_clear and self._interrupted is None:
+            needed = max(2.5 * LOST, 0.4 * (match.likeness + usual))
+            self._interrupted = _Interrupted(len(self) - 1, before, background, needed)
+        if match.likeness < LOST:
+            self._background = Background()
+            match = Match.assumed(Motion(), match.likeness)
+        return _Step(match, glimpse.is_blank, glimpse.change_from(before), is_break)
+
+    def _look_back(self, glimpse: Glimpse) -> None:
+        """Let the scene from before a break go on if it is back. The camera moved evenly meanwhile."""
+        last = self._interrupted
+        if last is None or glimpse.is_blank or (apart := len(self) - 1 - last.number) < 2:
+            return
+        background = copy(last.background)
+        match = background.match(last.glimpse, glimpse, min(apart, LONGEST_HIDDEN))
+        last.waited += 1
+        last.steady += not self._steps[-1].is_break
+        if match.likeness >= last.needed:
+            even = Motion(match.motion.shift / apart, match.motion.twist / apart)
+            for step in self._steps[-apart:]:
+                step.match = Match.assumed(even, match.likeness)
+                step.is_break = False
+                step.is_hidden = step is not self._steps[-1]
+            self._background = background
+        elif last.waited < LONGEST_HIDDEN and last.steady < SHORTEST_SHOT - 1:
+            return
+        self._interrupted = None
 
 
-def _even_light(frame: np.ndarray) -> np.ndarray:
-    """Return the light of a small copy, with the same mean and contrast in every frame."""
-    small = shrink(frame, COMPARED_SIZE)
-    light = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY).astype(np.float32)
-    contrast = CONTRAST / max(float(light.std()), 8)
-    return np.clip((light - light.mean()) * contrast + 128, 0, 255).astype(np.uint8)
+def _usual(steps: Sequence[_Step]) -> float:
+    """Return the likeness of some frames that are no break. Repeated frames must not count, so it is on the low side."""
+    likeness = sorted(s.match.likeness for s in steps if s.match.likeness and not s.is_break)
+    return likeness[len(likeness) // 4] if likeness else 0.5
 
 
-def _flow(before: np.ndarray, after: np.ndarray, last: np.ndarray | None) -> np.ndarray | None:
-    """Return the movement between two frames in pixels, or None if there is a cut between them.
-
-    Args:
-        last: the movement before, from which the search begins. A fast camera goes on.
-    """
-    with one_thread():
-        engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-        flow = engine.calc(before, after, None if last is None else last.copy())  # pyright: ignore[reportCallIssue, reportArgumentType]
-        # What has left the picture is black there, and so differs.
-        moved = cv2.remap(after, _PLACES + flow, None, cv2.INTER_LINEAR)  # pyright: ignore[reportCallIssue, reportArgumentType]
-        difference = cv2.blur(cv2.absdiff(moved, before), (5, 5))
-    alike = np.count_nonzero(difference < MAX_DIFFERENCE) / difference.size
-    return flow if alike > LEAST_LIKENESS else None
+def _cuts(steps: Sequence[_Step]) -> list[int]:
+    """Choose the cuts among the breaks. Blank frames between two shots belong to the first."""
+    is_break = np.array([step.is_break for step in steps])
+    changes = np.array([*(step.change for step in steps), 0])
+    cuts = []
+    for start, stop in runs(is_break):
+        if blank := [number for number in range(start - 1, stop) if steps[number].is_blank]:
+            if blank[0] > 0 and blank[-1] + 1 < len(steps):
+                cuts.append(blank[-1] + 1)
+        elif stop - start > 2:  # a fast movement, which can hold a cut
+            sudden = (1 + SUDDEN) * np.maximum(
+                changes[start - 1 : stop - 1], changes[start + 1 : stop + 1]
+            )
+            is_cut = changes[start:stop] > np.maximum(sudden, LEAST_CHANGE)
+            cuts += (start + np.flatnonzero(is_cut)).tolist()
+        else:  # with two breaks, the frame between them is spoilt
+            number = start + int(changes[start:stop].argmax())
+            left = steps[number].match.likeness / _usual(steps[stop : stop + USUAL_FRAMES])
+            around = max([*changes[max(0, start - 2) : start], *changes[stop : stop + 2]])
+            is_sudden = left < DIP and changes[number] > (1 + SUDDEN * left) * around
+            if changes[number] > LEAST_CHANGE and (is_sudden or left < LOST):
+                cuts.append(number)
+    return cuts
 
 
 def _small_copy(frame: np.ndarray) -> np.ndarray:

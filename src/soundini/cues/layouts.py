@@ -5,14 +5,16 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, cached_property
 from threading import Lock
 from typing import Any
 
 import cv2
 import numpy as np
 
-from soundini.cues.camera import GRID, VIEW_STEP, CameraPath, Footage
+from soundini.cues.camera import CameraPath
+from soundini.cues.matching import agreement
+from soundini.cues.shot import ShotFootage
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.kit.layout import SceneMap, Shot, ShotLayout, View
@@ -29,12 +31,22 @@ FOLLOWED_ROW = 0.85
 """Row at which water stays exactly with the ground, frame heights."""
 LONG_WAY = 1.0
 """Camera travel after which a river leaves the frame, frame heights."""
-OUTLIER = 0.003
+OUTLIER = 0.004
 """Difference in movement, frame heights, from which a place hardly counts."""
 STEADY = 0.002
 """Variance of columns that is added, so that fires do not grow by chance where little ground is seen."""
-ROUNDS = 5
+ROUNDS = 3
 """Rounds in which the movement of the ground is improved."""
+GRID = (32, 18)
+"""Columns and rows of the map of what stands still by itself."""
+PARSED_STEP = 16
+"""Frames from one such map to the next, at least."""
+PASSING = 24
+"""Frames before and after one in which the ground must mostly move against the background. What is shorter passes over it."""
+NEARER = 4.0
+"""Factor by which a place may move more against the background than the ground as a whole."""
+MOST_RISE = 0.15
+"""How far a zoom moves the horizon at most, frame heights."""
 
 
 def shot_layouts(camera: CameraPath, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
@@ -84,6 +96,7 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
             **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
             open=scene_map(frame["open"]),
             low=scene_map(frame["low"]),
+            rise=float(frame.get("rise", 0.0)),
             drift=pair(frame["drift"]),
             travel=pair(frame["travel"]),
             sites={**frame["sites"]} if "sites" in frame else {"fire": _old_fire_sites(frame)},
@@ -106,7 +119,7 @@ class _Layouts(Sequence[ShotLayout]):
         self._lock = Lock()
 
     def __len__(self) -> int:
-        return len(self._camera.moved)
+        return len(self._camera)
 
     def __getitem__(self, index: Any) -> Any:
         if isinstance(index, slice):
@@ -117,85 +130,130 @@ class _Layouts(Sequence[ShotLayout]):
         first = footage.first
         with self._lock:
             if first not in self._chosen:
-                moved = self._camera.moved[first : first + len(footage.flows) + 1]
-                self._chosen[first] = _layouts_of(footage, moved, self._effects)
+                self._chosen[first] = _layouts_of(footage.level, self._effects)
         return self._chosen[first][frame - first]
 
 
-def _layouts_of(
-    footage: Footage, moved: Sequence[tuple[float, float]], effects: Sequence[Effect]
-) -> list[ShotLayout]:
+def _layouts_of(footage: ShotFootage, effects: Sequence[Effect]) -> list[ShotLayout]:
     """Return the layout in each frame of one shot."""
-    shot = _parsed(footage, moved)
+    ground = _Ground(footage)
+    shot = Shot([*ground.views.values()], len(footage), ground.motion)
     layout = shot.layout
+    moved = footage.moved
+    above = 0.5 - layout.horizon - moved[:, 1]
+    zoom = footage.zoom / np.median(footage.zoom[[*ground.views]])
+    rises = (above * (zoom - 1)).clip(-MOST_RISE, MOST_RISE)
     drifts = np.zeros((len(shot), 2))
     if layout.ground > HAS_GROUND and layout.water <= HAS_WATER:
-        drifts, travel = _straightened(_drifts(shot, footage.aspect, moved), moved)
+        drifts, travel = _straightened(_drifts(shot, footage, layout.horizon - rises), moved)
         layout = replace(layout, travel=travel)
     sites = {each.name: each.sites_in(shot) for each in effects}
     return [
-        replace(layout, drift=tuple(drift), sites={name: sites[name][frame] for name in sites})
-        for frame, drift in enumerate(drifts.tolist())
+        replace(
+            layout,
+            horizon=layout.horizon - rise,
+            rise=rise,
+            drift=tuple(drift),
+            sites={name: sites[name][frame] for name in sites},
+        )
+        for frame, (drift, rise) in enumerate(zip(drifts.tolist(), rises.tolist(), strict=True))
     ]
 
 
-def _parsed(footage: Footage, moved: Sequence[tuple[float, float]]) -> Shot:
-    """Parse the views of a shot. Further copies are parsed only if something is tracked on the ground."""
-    count = len(footage.copies)
-    step = -(-count // MAX_VIEWS)
-    views = {}
-    for number in range(0, count, step):
-        picture = footage.picture(number)
-        frame = number * VIEW_STEP
-        views[number] = View(picture, embedded_parser()(picture), moved[frame], frame)
-    # In a long shot, people move too far from one view to the next.
-    apart = min(step, 2)
+class _Ground:
+    """The movement of the ground in a shot: that of the background, and more where it is nearer to a camera that travels.
 
-    @cache
-    def free(number: int) -> np.ndarray:
-        if number in views:
-            return _free(views[number].shares)
-        return _free(embedded_parser()(footage.picture(number)))
+    Attributes:
+        views: by their frames. Further copies are parsed only if something is tracked.
+    """
 
-    def ground_motion(frame: int, row: float, column: float) -> tuple[float, float, float]:
-        before = frame // (VIEW_STEP * apart) * apart
-        after = before + apart if before + apart < count else before
-        ground = np.minimum(free(before), free(after))
-        return _movement(footage.flows[frame], ground, (row, column), footage.aspect)
+    def __init__(self, footage: ShotFootage) -> None:
+        self._footage = footage
+        frames = list(footage.copies)
+        self.views: dict[int, View] = {}
+        for frame in frames[:: -(-len(frames) // MAX_VIEWS)]:
+            picture = footage.picture(frame)
+            right, down = footage.moved[frame].tolist()
+            self.views[frame] = View(picture, embedded_parser()(picture), (right, down), frame)
 
-    return Shot([*views.values()], len(moved), ground_motion)
+    def motion(self, frame: int, row: float, column: float) -> tuple[float, float, float]:
+        """Return how the ground at a place moves to the next frame: right, down, and by which share it grows."""
+        footage = self._footage
+        half = footage.aspect / 2
+        # What is far out of sight moves like what has just left.
+        place = complex(min(max(column - half, -2 * half), 2 * half), min(max(row - 0.5, -1), 1))
+        background = footage.matches[frame].motion
+        before = footage.to_frame(frame, np.array(place))
+        move = complex(footage.to_stage(frame + 1, before + background.at(before))) - place
+        seen = complex(min(max(place.real, -half), half), min(max(place.imag, -0.5), 0.5))
+        more, growth = _movement(*self._points[frame], seen)
+        kept = min(1.0, NEARER * self._parallax[frame] / max(abs(more), abs(growth) / 2, 1e-9))
+        move += kept * more
+        return move.real, move.imag, background.twist.real + kept * growth
+
+    @cached_property
+    def _points(self) -> list[tuple[np.ndarray, np.ndarray, np.ndarray]]:
+        """Points on the stage in each frame, their moves against the background, and how surely they are on the ground."""
+        footage = self._footage
+        maps = {frame: _fixed(view.shares) for frame, view in self.views.items()}
+        for frame in footage.copies:
+            if min(abs(frame - other) for other in maps) >= PARSED_STEP:
+                maps[frame] = _fixed(embedded_parser()(footage.picture(frame)))
+        parsed = sorted(maps)
+        found = []
+        for frame, match in enumerate(footage.matches):
+            tracks = match.tracks.astype(float)
+            points, moves = np.ascontiguousarray(tracks[:, :4]).view(complex).T
+            staged = footage.to_stage(frame, points)
+            more = footage.to_stage(frame, points + moves - match.motion.at(points)) - staged
+            after = bisect_right(parsed, frame)
+            fixed = np.min([maps[each] for each in parsed[max(0, after - 1) : after + 1]], 0)
+            rows = ((staged.imag + 0.5) * GRID[1]).astype(int).clip(0, GRID[1] - 1)
+            columns = ((staged.real / footage.aspect + 0.5) * GRID[0]).astype(int)
+            found.append((staged, more, tracks[:, 4] * fixed[rows, columns.clip(0, GRID[0] - 1)]))
+        return found
+
+    @cached_property
+    def _parallax(self) -> list[float]:
+        """How fast the near ground usually moves against the background around each frame."""
+        speeds = []
+        for points, more, weights in self._points:
+            near = weights * np.maximum(points.imag, 0)
+            speeds.append(abs(_median(more, near)) if near.sum() > STEADY else 0.0)
+        return [
+            float(np.median(speeds[max(0, frame - PASSING) : frame + PASSING + 1]))
+            for frame in range(len(speeds))
+        ]
 
 
-def _free(shares: np.ndarray) -> np.ndarray:
-    """Return where no people, animals or vehicles are near, ``[rows, columns]``: they move by themselves."""
-    front = np.asarray(sum(shares[PARTS.index(name)] for name in FOREGROUND), np.float32)
-    near = cv2.dilate(shrink(front, GRID), np.ones((3, 3)))
-    return np.clip(1 - 2 * near, 1e-3, 1)
+def _fixed(shares: np.ndarray) -> np.ndarray:
+    """Return where no people, animals, vehicles or water are near, on :data:`GRID`: they move by themselves."""
+    moving = sum(shares[PARTS.index(name)] for name in (*FOREGROUND, "water"))
+    near = cv2.dilate(shrink(np.asarray(moving, np.float32), GRID), np.ones((3, 3)))
+    return np.clip(1 - 2 * near, 0, 1)
 
 
-def _drifts(shot: Shot, aspect: float, moved: Sequence[tuple[float, float]]) -> np.ndarray:
+def _drifts(shot: Shot, footage: ShotFootage, horizons: np.ndarray) -> np.ndarray:
     """Return the :attr:`ShotLayout.drift` of each frame, with which a plane stays on the ground."""
 
     def on_plane(number: int, row: float, aside: float) -> np.ndarray:
-        right, down = moved[number]
-        top = vanishing_row(shot.layout.horizon + down)
+        right, down = footage.moved[number]
+        top = vanishing_row(horizons[number] + down)
         near = max((row - top) / (1 - top), 0.1)
-        turned = vanishing_shift(right, aspect)
+        turned = vanishing_shift(right, footage.aspect)
         return np.array([(aside - turned) / near - right + turned, FOCAL_LENGTH / near])
 
     steps = [np.zeros(2)]
     for number in range(len(shot) - 1):
-        right, down, _ = shot.ground_motion(number, FOLLOWED_ROW, aspect / 2)
+        right, down, _ = shot.ground_motion(number, FOLLOWED_ROW, footage.aspect / 2)
         after = on_plane(number + 1, FOLLOWED_ROW + down, right)
         steps.append(on_plane(number, FOLLOWED_ROW, 0) - after)
     return np.cumsum(steps, 0)
 
 
-def _straightened(
-    drifts: np.ndarray, moved: Sequence[tuple[float, float]]
-) -> tuple[np.ndarray, tuple[float, float]]:
+def _straightened(drifts: np.ndarray, moved: np.ndarray) -> tuple[np.ndarray, tuple[float, float]]:
     """Limit how far drifts leave a straight way, and return that way too. Water should slide rather than get out of sight."""
-    places = drifts - np.array(moved) * (1, 0)
+    places = drifts - moved * (1, 0)
     length = float(np.linalg.norm(places[-1]))
     direction = places[-1] / length if length > LONG_WAY else np.zeros(2)
     off = places - np.outer(places @ direction, direction)
@@ -205,40 +263,29 @@ def _straightened(
 
 
 def _movement(
-    flow: np.ndarray, ground: np.ndarray, place: tuple[float, float], aspect: float
-) -> tuple[float, float, float]:
-    """Return how the ground around a place moves: right, down, and by which share it grows.
-
-    These are robust means, so that what else moves there hardly counts.
-
-    Args:
-        flow: movement to the next frame, see :class:`Footage`.
-        ground: where the ground is seen, ``[rows, columns]``.
-        place: row and column, frame heights.
-        aspect: width of the frame divided by its height.
-    """
-    columns, rows = GRID
-    above = (np.arange(rows) + 0.5)[:, None] / rows - np.clip(place[0], 0, 1)
-    aside = (np.arange(columns) + 0.5) * aspect / columns - np.clip(place[1], 0, aspect)
-    near = ground * np.exp(-((above / STRIP[0]) ** 2) - (aside / STRIP[1]) ** 2)
-    near += 1e-30  # in a very wide picture, all places of the grid are far away
-    rights, downs = np.moveaxis(flow.astype(np.float32), -1, 0)
-    right = _weighted_median(rights, near)
-    down = _weighted_median(downs, near)
+    points: np.ndarray, moves: np.ndarray, weights: np.ndarray, place: complex
+) -> tuple[complex, float]:
+    """Return the move at a place and the share by which things grow there. What else moves there hardly counts."""
+    aside = points.real - place.real
+    above = points.imag - place.imag
+    near = weights / (1 + (above / STRIP[0]) ** 2 + (aside / STRIP[1]) ** 2) ** 3
+    if near.sum() < 1e-3:
+        return 0j, 0.0
+    move = _median(moves, near)
     growth = 0.0
     for _ in range(ROUNDS):
-        off = np.hypot(rights - right - growth * aside, downs - down)
-        weights = near / (1 + (off / OUTLIER) ** 2)
-        weights /= weights.sum()
-        centred = aside - (weights * aside).sum()
-        spread = float((weights * centred**2).sum())
-        growth = float((weights * centred * rights).sum()) / (spread + STEADY)
-        right = float((weights * (rights - growth * aside)).sum())
-        down = float((weights * downs).sum())
-    return right, down, growth
+        counted = near * agreement(moves - move - growth * aside, OUTLIER)
+        counted /= counted.sum()
+        centred = aside - counted @ aside
+        growth = float((counted * centred) @ moves.real / (counted @ centred**2 + STEADY))
+        move = complex(counted @ (moves - growth * aside))
+    return move, growth
 
 
-def _weighted_median(values: np.ndarray, weights: np.ndarray) -> float:
-    order = values.argsort(axis=None)
-    total = weights.ravel()[order].cumsum()
-    return float(values.ravel()[order][total.searchsorted(total[-1] / 2)])
+def _median(moves: np.ndarray, weights: np.ndarray) -> complex:
+    def of(values: np.ndarray) -> float:
+        order = values.argsort()
+        total = weights[order].cumsum()
+        return float(values[order[total.searchsorted(total[-1] / 2)]])
+
+    return complex(of(moves.real), of(moves.imag))

@@ -5,7 +5,7 @@ Nothing in it is accumulated while frames are edited, so a frame is the same in 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, fields, replace
 from fractions import Fraction
 from typing import Generic, Protocol, TypeVar
@@ -16,8 +16,11 @@ from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import shot_layouts
 from soundini.cues.music import music_along
+from soundini.cues.picture import TONES
+from soundini.cues.stage import Stage
 from soundini.cues.strikes import strikes_along
 from soundini.effects.registry import all_effects
+from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
 from soundini.soundtrack.align import AlignedSound
@@ -29,6 +32,8 @@ SHARPNESS = 10.0
 """Log odds by which ``sound.typical=1`` favours a class that is certain."""
 TALL = 1.2
 """Ratio of a region's height to its width above which its longer side is upright."""
+LONG_FRAME = 0.24
+"""Seconds from which an effect is seen to stand still in a frame."""
 
 Item_co = TypeVar("Item_co", covariant=True)
 
@@ -74,8 +79,11 @@ class Cues:
         ages: seconds since that frame.
         decay: strength as a fraction of the highest since that frame.
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
-        camera: shift of the scene since the first frame of its shot (right, down), in frame heights, ``[T, 2]``.
+        camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.
         camera_since_onset: the same since the last onset.
+        stages: see :meth:`stage`.
+        tones: colours of a monochrome film from black to white, ``[T, TONES, 3]``; 0 for a film in colour.
+        hidden: whether a flash or something else spoils the frame.
         layouts: where things are in each frame; empty if no effect needs that.
     """
 
@@ -94,6 +102,9 @@ class Cues:
     music: np.ndarray
     camera: np.ndarray
     camera_since_onset: np.ndarray
+    stages: np.ndarray
+    tones: np.ndarray
+    hidden: np.ndarray
     layouts: Indexed[ShotLayout] = ()
 
     def __len__(self) -> int:
@@ -109,6 +120,22 @@ class Cues:
         """The effects that can be drawn, by their column."""
         known = all_effects()
         return {column: known[name] for column, name in enumerate(self.names) if name in known}
+
+    def stage(self, row: int) -> Stage:
+        return Stage.of(self.stages[row])
+
+    def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
+        """Say when effects stand still, because the frames that they are seen in last so long."""
+        # A short sound can be over by the middle of a long frame, where its strength is taken.
+        is_heard = self.strength > 0 if self.strength.any() else True
+        is_long = (self.durations > LONG_FRAME) & is_heard & np.array(is_masked)
+        if is_long.any():
+            row = int(is_long.argmax())
+            yield Message(
+                "the effect stands still for {seconds:.1f} s from {time:.1f} s on, because the video holds one frame "
+                "that long; give it an even frame rate first, with: ffmpeg -i in.mp4 -vf fps=30 even.mp4",
+                {"seconds": float(self.durations[row]), "time": float(self.times[row])},
+            )
 
     def turned(self, size: tuple[int, int]) -> Cues:
         """Turn the effects that flow along the longer side of their region, for a region of some height and width."""
@@ -167,13 +194,21 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)
     camera = footage.camera
+    # Only what lies in the scene turns with the camera.
+    is_level = any("layout" in effect.needs for effect in effects)
+    shots = [shot.level if is_level else shot for shot in camera.shots]
+    lengths = [len(shot) for shot in shots]
+    moved = np.concatenate([shot.moved for shot in shots])
+    begins = np.repeat([shot.first for shot in shots], lengths)
+    stages = [shot.stage(n, camera.pixel_aspect) for shot in shots for n in range(len(shot))]
+    tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
     return Cues(
         names=names,
         velocities=velocities,
         frames=frames,
         times=times,
         durations=np.diff(edges),
-        shots=np.searchsorted(camera.cuts, np.arange(len(frames)), "right"),
+        shots=np.repeat(np.arange(len(shots)), lengths),
         strength=strength,
         shares=shares,
         positions=positions,
@@ -181,8 +216,11 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         ages=times - times[onsets],
         decay=strength / np.maximum(highest, 1e-3),
         music=music_along(driver, times, effects, recipe),
-        camera=np.array(camera.moved),
-        camera_since_onset=camera.moved_since(onsets.tolist()),
+        camera=moved,
+        camera_since_onset=moved - moved[np.maximum(begins, onsets)],
+        stages=np.array([stage.row for stage in stages]),
+        tones=np.repeat(np.array(tones, np.float32), lengths, 0),
+        hidden=np.concatenate([shot.is_hidden for shot in shots]),
         layouts=footage.layouts(effects),
     )
 

@@ -15,13 +15,14 @@ from soundini.boxes import Box, roi_box
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
+from soundini.cues.stage import FAINTEST, Stage
+from soundini.drawing.film import in_tones, keeps_tones
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.kit.compose import Take, draw_effects
 from soundini.kit.layout import ShotLayout
 from soundini.kit.music import Music
 from soundini.kit.scene import Moment
 from soundini.parsing.parser import KEYFRAME_STEP, parse_along
-from soundini.parsing.resize import shrink
 from soundini.threads import one_thread, thread_count
 
 SMALLEST_AMOUNT = 0.02
@@ -38,6 +39,8 @@ PIXELS_AT_ONCE = 8_000_000
 """Largest number of pixels in all frames that are drawn at the same time."""
 PIXEL_BYTES = 150
 """Bytes that a pixel takes while it is drawn."""
+SMALL_HOLE = 0.2
+"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,24 +54,28 @@ class Drawing:
         settings: of each effect, by its name.
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
+        is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
     """
 
     recipe: Recipe
     settings: Mapping[str, Section]
     frame_size: tuple[int, int]
     region_size: tuple[int, int]
-
-    @property
-    def scale(self) -> float:
-        detail = self.recipe.region.detail / max(self.region_size)
-        return min(1.0, detail, LONGEST_SIDE / max(self.frame_size))
+    is_cut_out: bool = False
 
     @property
     def size(self) -> tuple[int, int]:
-        """Height and width of the picture that effects are drawn into."""
-        height, width = (round(self.scale * side) for side in self.frame_size)
-        shortest = max(SHORTEST_SIDE, round(self.scale * max(self.frame_size) / LARGEST_ASPECT))
-        return max(shortest, height), max(shortest, width)
+        """Height and width of the picture that effects are drawn into, if it has square pixels and no bars."""
+        return self._sizes(Stage())[0]
+
+    def _sizes(self, stage: Stage) -> tuple[tuple[int, int], int]:
+        """Return the height and width of the picture that effects are drawn into, and the height of the region there."""
+        picture = stage.size_of(self.frame_size)
+        region = [*map(min, stage.squared(self.region_size), picture)]
+        scale = min(1.0, self.recipe.region.detail / max(region), LONGEST_SIDE / max(picture))
+        shortest = max(SHORTEST_SIDE, round(scale * max(picture) / LARGEST_ASPECT))
+        height, width = (max(shortest, round(scale * side)) for side in picture)
+        return (height, width), round(scale * region[0])
 
     @property
     def threads(self) -> int:
@@ -97,10 +104,10 @@ class Drawing:
             frames = yield from take(stream, stop - start)
             began = time.perf_counter()
             follows = start > 0 and cues.frames[start] == cues.frames[start - 1] + 1
-            drawn = self._draw(frames, cues[start:stop], before if follows else None, start)
+            lead = before if follows and cues.shots[start] == cues.shots[start - 1] else None
+            drawn, before = self._draw(frames, cues[start:stop], lead, start)
             if spent is not None:
                 spent(time.perf_counter() - began)
-            before = frames[-1].source
             del frames  # so that each is freed when the next stage is done with it
             while drawn:
                 yield drawn.pop(0)
@@ -109,35 +116,48 @@ class Drawing:
 
     def _draw(
         self, frames: Sequence[Frame], cues: Cues, before: np.ndarray | None, first: int
-    ) -> list[Frame]:
-        """Draw into neighbouring frames.
+    ) -> tuple[list[Frame], np.ndarray | None]:
+        """Draw into neighbouring frames of one shot, and return the last one as it was parsed too.
 
         Args:
-            before: the frame before the first. The parts of the scene continue from it without a jump.
+            before: that of the frames before. The parts of the scene continue from it without a jump.
             first: number of the first frame in the stream.
         """
-        visible = [i for i, frame in enumerate(frames) if cues.strength[i] and frame.mask.any()]
+        stages = [cues.stage(i) for i in range(len(frames))]
+        visible = [
+            i
+            for i, frame in enumerate(frames)
+            if cues.strength[i] and stages[i].shown >= FAINTEST and frame.mask.any()
+        ]
         if not visible:
-            return list(frames)
+            return list(frames), None
         numbers = range(visible[0], visible[-1] + 1)
-        pictures = [self._resized(frames[i].source) for i in numbers]
-        lead = [] if before is None or numbers.start else [self._resized(before)]
-        parsed = parse_along([*lead, *pictures], first + numbers.start - len(lead))
+        size, _ = self._sizes(stages[0])
+        fitted = {i: stages[i].fitted(frames[i].source, size) for i in numbers}
+        staged = {i: stages[i].unfaded(stages[i].levelled(fitted[i])) for i in numbers}
+        seen = [] if before is None or numbers.start else [before]
+        lead = len(seen)
+        for i in numbers:  # behind a flash, things are where they were
+            seen.append(seen[-1] if seen and cues.hidden[i] else staged[i])
+        parsed = islice(parse_along(seen, first + numbers.start - lead), lead, None)
         cues = cues.turned(self.region_size)
-        layouts = [cues.layouts[i] if cues.layouts else None for i in range(len(frames))]
+        layouts = {i: cues.layouts[i] if cues.layouts else None for i in visible}
         with one_thread(), ThreadPoolExecutor(self.threads) as pool:
-            scenes = zip(numbers, pictures, islice(parsed, len(lead), None), strict=True)
             drawings = {
-                i: pool.submit(self._draw_frame, frames[i], picture, parts, cues[[i]], layouts[i])
-                for i, picture, parts in scenes
+                i: pool.submit(
+                    self._draw_frame, frames[i], fitted[i], staged[i], parts, cues[[i]], layouts[i]
+                )
+                for i, parts in zip(numbers, parsed, strict=True)
                 if i in visible
             }
-        return [drawings[i].result() if i in drawings else frame for i, frame in enumerate(frames)]
+        drawn = [drawings[i].result() if i in drawings else frame for i, frame in enumerate(frames)]
+        return drawn, seen[-1] if numbers.stop == len(frames) else None
 
     def _draw_frame(
         self,
         frame: Frame,
-        picture: np.ndarray,
+        fitted: np.ndarray,
+        staged: np.ndarray,
         parts: np.ndarray,
         cue: Cues,
         layout: ShotLayout | None,
@@ -156,27 +176,32 @@ class Drawing:
         ]
         if not takes:
             return frame
-        mask = self._resized(frame.mask)
+        stage = cue.stage(0)
+        mask = stage.fitted(frame.mask, (staged.shape[0], staged.shape[1]))
         drawn = draw_effects(
-            picture,
+            staged,
             parts,
-            mask,
+            mask if mask.min() >= 1 else stage.levelled(mask),
             takes,
             seed=recipe.seed,
             spread=recipe.region.spread,
             layout=layout,
+            is_cut_out=self.is_cut_out,
         )
-        if drawn.shape != frame.source.shape:
-            drawn = _add_enlarged_change(frame.source, picture, drawn)
-        return replace(
-            frame, edited=blend(frame.source, drawn, opacity(strength, frame.mask, recipe))
-        )
+        drawn = stage.put_back(drawn, staged, fitted)
+        if keeps_tones(cue, recipe):
+            drawn = in_tones(fitted, drawn, cue.tones[0])
+        source = stage.inside(frame.source)
+        if drawn.shape != source.shape:
+            drawn = _add_enlarged_change(source, fitted, drawn)
+        drawn = blend(source, drawn, opacity(strength, stage.inside(frame.mask), recipe))
+        return replace(frame, edited=stage.framed(drawn, frame.source))
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
         count = self.recipe.effect.exposures
         delays = SHUTTER * float(cue.durations[0]) * (np.arange(count) - (count - 1) / 2) / count
-        region_height = round(self.scale * self.region_size[0])
+        (height, _), region_height = self._sizes(cue.stage(0))
         velocity = cue.velocities[column]
         return [
             Moment(
@@ -185,17 +210,18 @@ class Drawing:
                 heading=_pair(velocity),
                 strike=int(cue.onsets[0]) if strikes else 0,
                 age=float(cue.ages[0]) + delay,
-                camera=_pair(self.size[0] * cue.camera[0]),
-                camera_since_onset=_pair(self.size[0] * cue.camera_since_onset[0]),
+                camera=_pair(height * cue.camera[0]),
+                camera_since_onset=_pair(height * cue.camera_since_onset[0]),
                 decay=float(cue.decay[0]),
                 music=Music.of(cue.music[0], delay),
             )
             for delay in delays.tolist()
         ]
 
-    def _resized(self, picture: np.ndarray) -> np.ndarray:
-        height, width = self.size
-        return shrink(picture, (width, height))
+
+def only_leaves_out(mask: np.ndarray, config: RegionConfig) -> bool:
+    """Return whether a mask spares something small, such as a logo or a subtitle."""
+    return not config.spread and float(mask.mean()) > 1 - SMALL_HOLE
 
 
 def region_size(
@@ -233,9 +259,11 @@ def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndar
 
 
 def _end_of_group(cues: Cues, start: int) -> int:
-    """Return one past the next frame that the parser looks at, or that the following one is no neighbour of."""
+    """Return one past the next frame that the parser looks at, or that the following one does not continue."""
     stop = min(len(cues), start + KEYFRAME_STEP - start % KEYFRAME_STEP)
-    gaps = np.flatnonzero(np.diff(cues.frames[start:stop]) != 1)
+    gaps = np.flatnonzero(
+        (np.diff(cues.frames[start:stop]) != 1) | (np.diff(cues.shots[start:stop]) != 0)
+    )
     return start + 1 + int(gaps[0]) if len(gaps) else stop
 
 

@@ -12,6 +12,7 @@ import numpy as np
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
+from soundini.editing.output_sound import written_sound
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.files import PartialFile, check_output, check_target, file_hash
@@ -19,9 +20,9 @@ from soundini.generators import finish
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
-from soundini.media.writer import VideoWriter, mixed
+from soundini.media.writer import VideoWriter
 from soundini.packs.files import Pack
-from soundini.request.edit import SELF, EditRequest
+from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs, versions
 from soundini.sampling.store import WindowStore
@@ -146,10 +147,7 @@ def run_edit(
 def _writer(edit: FileEdit, pixel_format: str | None, token: str) -> VideoWriter:
     request = edit.request
     recipe = request.recipe
-    sounds = [one.track.sound for one in edit.passes if one.track.sound is not None]
-    audio = recipe.output.audio
-    if not sounds and audio in ("guide", "mix"):
-        audio = "source" if edit.info.has_audio else "none"
+    audio, sound, track = written_sound(edit)
     return VideoWriter(
         request.output,
         edit.info,
@@ -157,9 +155,9 @@ def _writer(edit: FileEdit, pixel_format: str | None, token: str) -> VideoWriter
         crf=recipe.output.crf,
         preset=recipe.output.x264_preset,
         audio=audio,
-        sound=mixed(sounds) if sounds else None,
+        sound=sound,
         audio_source=request.video,
-        track=recipe.sound.track if request.sound == SELF else 0,
+        track=track,
         start=edit.began,
         end=edit.began + edit.times[-1],
         fields=written_fields(edit.info, pixel_format),

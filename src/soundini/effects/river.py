@@ -365,7 +365,7 @@ def _course(scene: Scene, basin: Basin) -> Course:
 def _score(scene: Scene, course: Course) -> float:
     """Score a course by the free ground under it, as it is seen in the first frame."""
     height, width = scene.size
-    horizon = min(scene.layout.horizon, 0.6)
+    horizon = min(scene.layout.horizon + scene.layout.rise, 0.6)
     columns = np.linspace(0.05, 0.95, 12) * width / height
     aside = columns - width / height / 2
     near = (FOCAL_LENGTH - course.turn * aside) / (FOCAL_LENGTH + course.start / height)

@@ -18,6 +18,8 @@ from soundini.seeds import stable_seed
 
 FULL_MASK = 3.0
 """Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge."""
+NEARLY_ALL = 0.999
+"""A matte that chooses no place, but tells effects that some of the frame cannot follow a shaking camera."""
 
 # Drawing allocates many temporary pictures. glibc returns freed memory to the system at once, unless a larger piece was freed
 # before, and getting it again takes a third of the time of drawing. So one large piece is freed here. It is never written to.
@@ -43,6 +45,7 @@ def draw_effects(
     seed: int,
     spread: bool,
     layout: ShotLayout | None,
+    is_cut_out: bool = False,
 ) -> np.ndarray:
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
@@ -51,10 +54,15 @@ def draw_effects(
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
+        is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
     """
     source = np.divide(picture, 255, dtype=np.float32)
-    whole = FULL_MASK * mask.min() >= 1
-    matte = np.ones_like(mask) if whole else matte_of(np.minimum(1, FULL_MASK * mask), seed)
+    is_masked = FULL_MASK * mask.min() < 1
+    whole = is_cut_out or not is_masked
+    if whole:
+        matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
+    else:
+        matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
     layers = Layers(parts, source)
     drawn = source
     for take in takes:

@@ -22,8 +22,11 @@ SURE_GROUND = 0.65
 WHITE = 0.75
 """Darkest channel from which a colour is white."""
 
-RETURN = 0.005
+RETURN = 0.002
 """Fraction by which a tracked point returns to its first scale in each frame, so that errors do not add up."""
+
+SCALES = (0.2, 5.0)
+"""Limits of a tracked point's scale."""
 
 GroundMotion = Callable[[int, float, float], tuple[float, float, float]]
 """Takes a frame, a row and a column. Returns how the ground there moves to the next frame: right, down, and relative growth."""
@@ -105,13 +108,14 @@ class ShotLayout:
     """The layout of a shot, in one of its frames. Fractions of the picture are medians over the shot.
 
     Args:
-        horizon: row where the ground begins in the first frame, frame heights.
+        horizon: row where the ground begins, frame heights, before the camera's shift is added.
         sky: fraction of the picture that is open sky.
         water: fraction that is open water. What is all white is snow that was taken for water.
         ground: fraction that certainly is ground or water. Only the lower half counts, because a far field behind a wall gives
             water no place.
         open: how much sky is seen in each column, or at least nothing in front.
         low: how much free ground and water is seen at each point.
+        rise: how far a zoom has raised the horizon, which includes this.
         drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
             are frame heights at the picture's foot.
         travel: how far it comes over the ground in the whole shot, if that is a long way.
@@ -127,6 +131,7 @@ class ShotLayout:
     drift: tuple[float, float] = (0.0, 0.0)
     travel: tuple[float, float] = (0.0, 0.0)
     sites: Mapping[str, Any] = field(default_factory=dict)
+    rise: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -164,7 +169,7 @@ class Shot:
             for number in frames:
                 y, x, scale = path[-1]
                 right, down, growth = self.ground_motion(number, y, x)
-                scale = (1 + way * growth) * scale ** (1 - RETURN)
+                scale = min(max((1 + way * growth) * scale ** (1 - RETURN), SCALES[0]), SCALES[1])
                 path.append((y + way * down, x + way * right, scale))
             return path
 

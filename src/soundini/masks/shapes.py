@@ -21,6 +21,8 @@ _DECIMALS = 6
 """Decimals to which positions in pixels are rounded."""
 _MIN_RAMP = 1e-3
 """Pixels. A narrower ramp ends before the next pixel, and dividing by its width overflows."""
+_HOLE_RAMP = 0.25
+"""Fraction of the way to the middle of a hole that the soft edge covers at most."""
 _TINT = np.array([255, 96, 0], np.float32)
 
 
@@ -127,7 +129,8 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     """Soften a mask's edge outwards: 1 inside, falling to exactly 0 at ``pixels`` outside.
 
     The ramp is a raised cosine of the distance to the region, so the effect keeps its full strength inside, and nothing farther
-    away is touched. A level between 0 and 1 stays where it is higher than the ramp.
+    away is touched. A level between 0 and 1 stays where it is higher than the ramp. In a small hole the ramp is shorter, so
+    that what was left out stays as it is.
     """
     if pixels < _MIN_RAMP or not mask.any():
         return mask
@@ -135,7 +138,11 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     if outside.all():
         return mask
     distance = cv2.distanceTransform(outside, cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
-    ramp = 0.5 * (1 + np.cos(np.pi * np.clip(distance / pixels, 0, 1)))
+    count, holes = cv2.connectedComponents(outside)
+    depths = np.zeros(count, np.float32)
+    np.maximum.at(depths, holes.ravel(), distance.ravel())
+    reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
+    ramp = 0.5 * (1 + np.cos(np.pi * np.minimum(distance / reach[holes], 1)))
     return np.maximum(mask, ramp).astype(np.float32)
 
 

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, cast
 
 import av.error
 import av.filter
+import cv2
 import numpy as np
 from av.container import InputContainer
 from av.video.format import VideoFormat
@@ -55,6 +56,8 @@ _TRACKS = b"\x16\x54\xae\x6b"
 _TRACK = 4096
 _WRITTEN = {f"yuv{chroma}p{depth}" for chroma in (420, 422, 444) for depth in ("", "10le")}
 """Pixel formats that are written, as x264 names them."""
+_WIDEST_PIXEL = 4
+"""Width of a pixel over its height that is shown at most. A damaged file may claim any."""
 _MAX_SUBSAMPLING = 4
 """Luma samples to a chroma sample, along one side, at most."""
 
@@ -153,6 +156,11 @@ class VideoInfo(PictureFormat):
     fields: FieldOrder | None = None
     hidden: Margins | None = None
     is_spherical: bool = False
+
+    def as_shown(self, frame: np.ndarray) -> np.ndarray:
+        """Give a frame square pixels, as a player does."""
+        width = round(frame.shape[1] * min(self.sample_aspect_ratio, _WIDEST_PIXEL))
+        return frame if width == frame.shape[1] else cv2.resize(frame, (max(1, width), len(frame)))
 
 
 @once_per_file()

@@ -21,7 +21,7 @@ from av.video.frame import VideoFrame as AvFrame
 from soundini.errors import MediaError, Message
 from soundini.files import PartialFile, check_output, write_error
 from soundini.media.color import COMMON, RGB, ColorConverter, ColorTags
-from soundini.media.output_sound import AudioMode, OutputSound, chapters_between, mixed
+from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
 from soundini.media.sound import Sound
 from soundini.media.video_info import FieldOrder, Filters, PictureFormat
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from soundini.media.video import VideoFrame
 
-__all__ = ["VideoWriter", "mixed", "prepare", "timecode_after", "timecode_of"]
+__all__ = ["VideoWriter", "prepare", "timecode_after", "timecode_of"]
 
 # The same frames must give the same bytes. But x264's output depends on its number of threads, and
 # its macroblock tree reads uninitialised memory (seen with AVX-512 in PyAV 18's x264; MALLOC_PERTURB_

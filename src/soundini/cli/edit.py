@@ -191,7 +191,8 @@ class Preview(EditOptions):
                 few = edit.cut(choose(edit, wanted), neighbours=False)
                 frames = [frame.rgb for frame in few.sources()]
                 edited = [event.rgb for event in few.run(frames) if isinstance(event, FrameDone)]
-            shown += zip(frames, edited, few.frames, strict=True)
+            sources, results = (map(edit.info.as_shown, each) for each in (frames, edited))
+            shown += zip(sources, results, few.frames, strict=True)
         return shown
 
 
@@ -265,7 +266,7 @@ class MaskPreview:
             notes: list[Message] = []
             masks = make_masks(asked, region, reader, frames(), first, stop, notes)
             drawn = [overlay(held.pop(i), m) for i, m in enumerate(masks) if i in chosen]
-        write_png(output, strip([drawn]))
+        write_png(output, strip([[*map(reader.info.as_shown, drawn)]]))
         numbers = ", ".join(str(first + i) for i in sorted(chosen))
         for note in notes:
             print_warning(note)

@@ -136,7 +136,7 @@ class _Part:
     def pictures(self, side: int | None) -> Iterator[np.ndarray]:
         """Decode the frames. The first time, this also measures their times and the camera."""
         is_new = self.key not in self.reading.known
-        camera = CameraPath()
+        camera = CameraPath(float(self.reader.info.sample_aspect_ratio))
         times: list[Fraction] = []
         end = Fraction(0)
         with Video(self.reader.info.path, side=side) as reader:

@@ -13,7 +13,8 @@ from soundini.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues, Footage, Indexed, Picked, write_cues
-from soundini.drawing.draw import Drawing, region_size
+from soundini.drawing.draw import Drawing, only_leaves_out, region_size
+from soundini.drawing.film import like_the_film
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.effects.registry import all_effects, find_effect
@@ -120,6 +121,7 @@ class Pass:
         frames = self.cues.frames
         covered = frames[[box is not None for box in self.region.bounds]].tolist()
         audible = frames[np.flatnonzero(self.cues.strength)].tolist()
+        yield from self.cues.standstills([box is not None for box in self.region.bounds])
         if not audible:
             yield Message(
                 "no frame is edited: the sound is too quiet along the part; "
@@ -152,6 +154,7 @@ class Pass:
             frames = self.drawing.run(frames, self.cues, spent)
         if self.sampler is not None:
             frames = self.sampler.run(frames, progress, first_window)
+            frames = like_the_film(frames, self.cues, self.recipe, is_drawn=bool(self.drawing))
         return frames
 
     def cued(self, cues: Cues) -> Pass:
@@ -230,7 +233,8 @@ def plan_pass(
     drawing = None
     if sampler is None or sampler.starts_at_drawing:
         size = region_size(region.bounds, region.frame_size, recipe.region)
-        drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size)
+        is_cut_out = only_leaves_out(region.masks[0], recipe.region)
+        drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size, is_cut_out)
     track = replace(track, strength=cues.strength)
     return Pass(
         recipe=recipe,

@@ -150,3 +150,9 @@ def test_the_overlay_tints_inside_and_dims_outside():
     assert change[0] > 20
     assert change[2] < -20
     assert (picture == 255).all(-1).sum() > 60
+
+
+def test_feathering_does_not_fill_a_small_hole():
+    mask = np.ones((200, 300), np.float32)
+    mask[10:34, 250:290] = 0
+    assert not feather(mask, 20)[14:30, 254:286].any()

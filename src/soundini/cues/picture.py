@@ -36,6 +36,8 @@ TONES = 9
 """Grey levels, evenly spread, at which the colour of a monochrome film is kept."""
 COLORFUL = 2.5
 """Levels by which some colours must differ from the usual one of their brightness in a colour film."""
+TINT_BLUR = 0.06
+"""Fraction by which a tint may be off in addition, since video keeps colours coarser than light."""
 
 Edges = tuple[float, float, float, float]
 
@@ -139,7 +141,8 @@ def runs(flags: np.ndarray) -> list[list[int]]:
 
 def _rising(contrast: np.ndarray) -> int:
     """Count the frames up to the one at which the contrast stops rising."""
-    ahead = contrast[np.minimum(np.arange(len(contrast)) + FADE_STEP, len(contrast) - 1)]
+    padded = np.pad(contrast, (0, FADE_STEP), mode="edge")
+    ahead = np.lib.stride_tricks.sliding_window_view(padded, FADE_STEP + 1).max(1)
     return 1 + int(np.argmax(ahead <= (1 + FADE_RATE) * contrast))
 
 
@@ -167,5 +170,5 @@ def monochrome_tones(pictures: Sequence[np.ndarray]) -> np.ndarray | None:
     nearness = np.maximum(0, 1 - np.abs(light[:, None] - levels) / levels[1])
     steps = np.diff(np.eye(TONES), axis=0)  # levels that the film lacks continue their neighbours
     tones = np.linalg.solve(nearness.T @ nearness + steps.T @ steps, nearness.T @ tints)
-    off = np.abs(tints - nearness @ tones).max(1)
+    off = np.abs(tints - nearness @ tones).max(1) - TINT_BLUR * np.abs(tints).max(1)
     return levels[:, None] + tones if np.quantile(off, 0.99) < COLORFUL else None

@@ -32,6 +32,8 @@ SHARPNESS = 10.0
 """Log odds by which ``sound.typical=1`` favours a class that is certain."""
 TALL = 1.2
 """Ratio of a region's height to its width above which its longer side is upright."""
+MARK_STEP = 2**20
+"""More than the frames of a video."""
 LONG_FRAME = 0.24
 """Seconds from which an effect is seen to stand still in a frame."""
 
@@ -76,6 +78,7 @@ class Cues:
         shares: of each effect in that, ``[T, C]``; rows sum to 1.
         positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
         onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
+        strikes: number of the bolt or burst, by that frame and its picture. So two clips get different ones.
         ages: seconds since that frame.
         decay: strength as a fraction of the highest since that frame.
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
@@ -97,6 +100,7 @@ class Cues:
     shares: np.ndarray
     positions: np.ndarray
     onsets: np.ndarray
+    strikes: np.ndarray
     ages: np.ndarray
     decay: np.ndarray
     music: np.ndarray
@@ -213,6 +217,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         shares=shares,
         positions=positions,
         onsets=frames[onsets],
+        strikes=(frames + MARK_STEP * np.concatenate([shot.marks for shot in shots]))[onsets],
         ages=times - times[onsets],
         decay=strength / np.maximum(highest, 1e-3),
         music=music_along(driver, times, effects, recipe),

@@ -36,6 +36,8 @@ LEVELLING_WAY = 0.3
 """Way to the side, picture heights, after which a third of the roll is left."""
 SHAKE_FRAMES = 25
 """Frames over which a shaking camera gets nowhere."""
+MARK_LEVELS = 8
+"""Grey levels that count as one brightness in the mark of a frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,6 +50,7 @@ class ShotFootage:
         matches: of each frame but the last with the next.
         fades: see :func:`soundini.cues.picture.fades`.
         is_hidden: whether a flash or something else spoils a frame.
+        marks: a number for each frame that differs between clips, and not between the sizes at which one is read.
         copies: small copies of frames that show the scene, as JPEG.
         is_level: whether the camera's roll is taken back.
     """
@@ -59,6 +62,7 @@ class ShotFootage:
     matches: Sequence[Match]
     fades: np.ndarray
     is_hidden: np.ndarray
+    marks: np.ndarray
     copies: Mapping[int, np.ndarray]
     is_level: bool = False
 
@@ -172,7 +176,10 @@ def shots_of(
         # In a dark shot, the edge of a bar cannot be seen.
         if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):
             edges = shots[-1].edges
-        shown = _fades(light, first, stop, edges)
+        inside = _between_bars(light, edges)
+        # The blank frame that a shot comes out of belongs to the one before.
+        lead = int(first > 0 and inside[first - 1].std() < BLANK)
+        shown = fades(inside[first - lead : stop])[lead:]
         clear = CLEAR * shown[np.subtract(kept, first), 0].max()
         shots.append(
             ShotFootage(
@@ -183,20 +190,26 @@ def shots_of(
                 matches[first + 1 : stop],
                 shown,
                 is_hidden[first:stop],
+                _marks(inside[first:stop]),
                 {n - first: copies[n] for n in kept if shown[n - first, 0] >= clear},
             )
         )
     return shots
 
 
-def _fades(light: np.ndarray, first: int, stop: int, edges: Edges) -> np.ndarray:
-    """Return the fades of a shot. The blank frame that it comes out of belongs to the shot before."""
+def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:
+    if edges == WHOLE:
+        return light
     rows, columns = within(edges, light.shape[1:])
-    if edges != WHOLE:  # the outermost pixels hold some of the bars
-        rows, columns = (slice(each.start + 1, each.stop - 1) for each in (rows, columns))
-    light = light[:, rows, columns] if light[:, rows, columns].size else light
-    lead = int(first > 0 and light[first - 1].std() < BLANK)
-    return fades(light[first - lead : stop])[lead:]
+    inside = light[:, rows, columns]
+    # The outermost pixels hold some of the bars.
+    return inside[:, 1:-1, 1:-1] if min(inside.shape[1:]) > 2 else inside
+
+
+def _marks(light: np.ndarray) -> np.ndarray:
+    """Make a number of the rough brightness above and below in each thumbnail."""
+    above, below = (half.mean((1, 2)) // MARK_LEVELS for half in np.array_split(light, 2, 1))
+    return (above * (256 // MARK_LEVELS) + below).astype(int)
 
 
 def _decoded(copy: np.ndarray) -> np.ndarray:

@@ -208,7 +208,7 @@ class Drawing:
                 time=float(cue.times[0]) + delay,
                 moved=_pair(region_height * (cue.positions[0, column] + delay * velocity)),
                 heading=_pair(velocity),
-                strike=int(cue.onsets[0]) if strikes else 0,
+                strike=int(cue.strikes[0]) if strikes else 0,
                 age=float(cue.ages[0]) + delay,
                 camera=_pair(height * cue.camera[0]),
                 camera_since_onset=_pair(height * cue.camera_since_onset[0]),

@@ -12,8 +12,8 @@ import numpy as np
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
-from soundini.editing.output_sound import written_sound
 from soundini.editing.models import load_models, suffices, weight_hashes
+from soundini.editing.output_sound import written_sound
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.files import PartialFile, check_output, check_target, file_hash
 from soundini.generators import finish

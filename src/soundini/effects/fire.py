@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import cv2
@@ -26,7 +26,6 @@ from soundini.kit import (
 from soundini.kit.flames import FIRE, Flames, draw_flames, heat_of, sparks_of
 from soundini.kit.layout import GRID_ROWS, View
 from soundini.kit.pixels import distance_inside, read, scale, tint
-from soundini.kit.props import draw_wood
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.parsing.layers import FOREGROUND, LIVING
@@ -35,9 +34,8 @@ LIGHT = (1.0, 0.52, 0.18)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)
 NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
-BY_DAY = 0.25  # brightness of a picture from which the light of a fire looks weaker
-DIM = 0.22  # fraction of the daylight that is lost at the full amount
-SCORCH = 0.6  # fraction of the light that is lost near the flames
+BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
+SCORCH = 0.6  # fraction of the light that is lost behind the flames
 CHAR = (0.08, 0.35)  # height and width of the black ground at a flame's foot, relative to it
 CHAR_OPACITY = 0.8
 MIRRORED = 0.9  # brightness of flames that water mirrors
@@ -61,9 +59,8 @@ LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than
 FOLLOWED = 0.8  # fraction of the views that must show it at one position
 OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
 PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
-NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
-FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
+FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "oil": 0.3}  # how well it burns
 
 
 class FireSettings(Settings):
@@ -88,14 +85,12 @@ class FireSite:
         left: first column that burns.
         right: last column that burns.
         height: of the highest flames.
-        bare: whether no trees or bushes grow there, so that it needs wood.
     """
 
     row: float
     left: float
     right: float
     height: float
-    bare: bool = False
 
 
 def _place(shot: Shot) -> list[dict[str, Any]]:
@@ -108,8 +103,6 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
     chosen = _choose_sites(shot) if outdoors and vehicle is None else []
     if vehicle is None and shot.coverage("water") > OUTDOORS:
         chosen = chosen or _choose_sites(shot, afloat=True)
-        # Dark water can be taken for a bank. The wood drifts there.
-        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
     paths = [_follow(shot, frame, site) for frame, site in chosen]
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
@@ -121,7 +114,7 @@ def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
     """Return a site in each frame of a shot, given the frame in which it was chosen."""
     half = (site.right - site.left) / 2
     return [
-        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
+        FireSite(row, column - scale * half, column + scale * half, scale * site.height)
         for row, column, scale in shot.track(frame, site.row, site.left + half)
     ]
 
@@ -147,12 +140,6 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     if _burning_vehicle(scene):
         heat *= scene.enlarged(1 - VEHICLE_OCCLUSION * scene.coarse_parts("vehicle"))
     _light_scene(scene, canvas, flames, scene.coarse(heat))
-    height = scene.size[0]
-    for number, site in enumerate(_sites(scene)):
-        if site.bare:
-            foot = height * site.row, height * (site.left + site.right) / 2
-            size = settings.size * height * site.height, height * (site.right - site.left)
-            draw_wood(canvas.picture, scene, foot, size, number)
     draw_flames(canvas.picture, scene, heat, settings.color)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
@@ -173,8 +160,9 @@ def _light_scene(
     front = scene.coarse_parts(*FOREGROUND)
     sky = scene.coarse_parts("sky")
     shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
-    scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - scene.coarse_parts(*LIVING))
-    kept = 1 - region * (SCORCH * scorched + DIM * scene.amount)
+    shone *= np.minimum(1, 1.6 * (1 - scene.coarse(scene.picture).mean(-1)))  # nothing burns out
+    scorched = smoothstep(near, 0.1, 0.45) * (1 - sky - scene.coarse_parts(*LIVING))
+    kept = 1 - SCORCH * region * scorched
     factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * tint(shone, color))
     factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
     canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
@@ -432,7 +420,7 @@ def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSi
     Each comes with the frame in which it is there.
 
     Args:
-        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
+        afloat: whether it burns on water, like oil. Otherwise fires keep away from that.
     """
     sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
@@ -462,21 +450,19 @@ class _Ratings:
 
     Args:
         fuel: how well it burns there.
-        plants: fraction of trees and bushes around it.
         worth: how good a fire there would look.
         seen: how well it would be in sight.
         heights: how high its flames would be at each row, frame heights.
     """
 
     fuel: np.ndarray
-    plants: np.ndarray
     worth: np.ndarray
     seen: np.ndarray
     heights: np.ndarray
 
     @classmethod
     def of(cls, view: View, *, afloat: bool) -> _Ratings:
-        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
+        fuel = FUEL["oil"] * view.parts("water") if afloat else _fuel_in(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
@@ -494,8 +480,9 @@ class _Ratings:
         ground = cv2.blur(fuel, around)
         if not afloat:
             ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
+        free *= 0.5 + 0.5 * smoothstep(aside, 0.2, 0.7)  # a camera soon leaves the sides behind
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
+        return cls(fuel, worth, seen, heights[:, 0])
 
     def worth_at(self, cell: np.ndarray) -> float:
         return self._read(self.worth, cell)
@@ -517,7 +504,6 @@ class _Ratings:
             (left + 0.5) / GRID_ROWS,
             (right + 0.5) / GRID_ROWS,
             high,
-            bare=float(self.plants[row, column]) < NEEDS_WOOD,
         )
 
     @staticmethod

@@ -1,4 +1,4 @@
-"""A river: it crosses the low ground, wets its banks and runs between stones."""
+"""A river: it crosses the low ground, wets its banks and falls over ledges."""
 
 from __future__ import annotations
 
@@ -25,7 +25,6 @@ from soundini.kit import (
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
 from soundini.kit.pixels import scale, tint
-from soundini.kit.props import SHAPES, Stone, wakes
 from soundini.kit.scene import lattice, read_lattice
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
@@ -42,8 +41,6 @@ BANK_STEP = 4  # pixels between the points at which their shape is computed
 TURNS = (1.6, 0.1)  # Course.turn of a river that runs towards the camera, and aside
 STEEPEST = 50.0  # and of one that runs straight ahead
 DRAWN_OUT = 3.0  # how much wider than deep running ripples and foam are, to look like streaks
-STONES = 1024  # after which they repeat
-IN_WATER = 0.1  # fraction of them
 
 # Lengths are picture heights, as seen at its foot.
 WIDTH = 0.8  # half the width at 1
@@ -57,9 +54,6 @@ FOAM = 0.7  # length of its pattern
 RAPIDS = 7.0  # length of their pattern
 LEDGES = (0.6, 0.12)  # their distance and height
 FALL = 0.6  # how far the water on a ledge falls in a second
-STONE_SPACING = 0.025
-STONE_RADIUS = (0.035, 0.16)
-SMALLEST_STONE = 0.011  # radius in the picture below which one is left out
 
 
 class RiverSettings(Settings):
@@ -72,7 +66,7 @@ class RiverSettings(Settings):
     foam: Factor = 1.0
     """Factor on the foam."""
     stones: bool = True
-    """Whether stones lie in the water and along its banks."""
+    """Whether the water falls over ledges of stone."""
 
 
 @dataclass(frozen=True)
@@ -135,19 +129,10 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4))
 
     size = cover.shape[::-1]
-    stones = _stones(scene, basin, course, plane) if scene.settings.stones else []
-    broken = cv2.resize(wakes(scene, stones, downstream), (depth.shape[1], scene.size[0]))
-    surface[..., 2] += 0.4 * scene.amount * broken[first:]
     damp = WET * scene.amount * smoothstep(depth, -40, 0)
     ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
     look = _shaded(scene, ground, depth, surface, light, cover)
-    filled = canvas.picture
-    filled[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
-    standing = _standing(scene, basin, cover)
-    standing[scene.matte < 0.05] = np.inf  # no stones outside the region
-    color = 0.8 * water.sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
-    for stone in stones:
-        stone.draw(filled, color, opacity, standing)
+    canvas.picture[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
 
 
 def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
@@ -159,44 +144,6 @@ def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) 
     rows = np.arange(count, dtype=np.float32)[:, None]
     lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
     return water.nearest_points(rows - lift * basin.near[:count, None])
-
-
-def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:
-    """Return the row on which each thing stands, and 0 for the ground and the water: ``[H, W]``."""
-    if basin.in_front:
-        return (scene.layers.front > 0.5) * np.float32(basin.level)
-    rows = cv2.resize(scene.contact, scene.size[::-1], interpolation=cv2.INTER_NEAREST)
-    rows *= scene.ground < 0.5
-    rows[basin.first :] *= cover < 0.5
-    return rows
-
-
-def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[Stone]:
-    """Return the stones in sight, the farthest first. Most are along the banks of the full river."""
-    height, width = scene.size
-    stretch = float(np.hypot(1, course.turn))
-    spacing = STONE_SPACING * height / (1.0 if basin.in_front else stretch)
-    passed = (course.turn * plane.advanced - plane.slid) / stretch**2
-    numbers = np.arange(-STONES, STONES) + round(passed / spacing)
-    random = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
-    on_bank = random[0] > IN_WATER
-    aside = np.where(
-        on_bank, np.sign(random[0] - 0.5) * (0.85 + 0.4 * random[1]), 2 * random[1] - 1
-    )
-    aside *= scene.settings.size * WIDTH * height
-    across = numbers * spacing - aside * course.turn / stretch
-    away = course.away(across) + aside * stretch
-    if basin.in_front:
-        end = plane.away[min(int(basin.end), len(plane.away) - 1)]
-        away = end * np.where(on_bank, 0.8 + 0.3 * random[1], random[1])
-    rows, columns, near = plane.project(away, across)
-    rows += basin.first
-    radii = height * near * lerp(*STONE_RADIUS, np.where(on_bank, random[2] ** 4, random[2]))
-    shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
-    shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
-    shown &= ~(on_bank & basin.own)
-    stones = np.stack([rows, columns, radii, SHAPES * random[3]], 1)[shown].tolist()
-    return [Stone(row, column, radius, int(shape)) for row, column, radius, shape in sorted(stones)]
 
 
 def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
@@ -268,7 +215,7 @@ def _ledges(
     behind -= np.floor(behind)
     # Far ledges are finer than a pixel.
     size = scene.amount * min(1.0, abs(course.turn)) * smoothstep(plane.near, 0.15, 0.3)[:, None]
-    size = size * smoothstep(bed, -1.6, 0.2)
+    size = scene.settings.stones * size * smoothstep(bed, -1.6, 0.2)
     raised = smoothstep(behind, 0, 0.06) * (1 - behind)
     boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.08, 0.02))
     return high * height * size * raised, 0.8 * size * boiling

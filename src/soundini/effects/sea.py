@@ -34,13 +34,16 @@ WATER = "#29b0f0"  # its natural colour
 DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
 CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
 WET = 0.35  # fraction of the light that wet ground absorbs
-SHORE = 0.9  # its row at 1, as a fraction of the way from the horizon to the picture's foot
+SHORE = (
+    1.7  # its row at 1, relative to the way from the horizon to the picture's foot: out of sight
+)
 BEACH = 0.25  # slope of the ground
 SLANT = 0.25  # how much nearer a wave is for each step to the right
 PERIOD = 3.4  # seconds from one wave to the next
 
 # Lengths are picture heights, as seen at its foot. Pairs are away from the camera and to the right.
 FLOOD = 0.16  # the greatest depth
+EBB = 0.4  # distance from the foot over which it falls to the ground
 WAVELENGTH = 1.5
 WAVE_HEIGHT = 0.2
 UNEVEN = (16.0, 13.0)  # length of the pattern by which waves differ
@@ -73,7 +76,7 @@ class SeaSettings(Settings):
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
-    """Let the sea come in from the horizon, with breakers that run up a shore."""
+    """Let the sea come in from the horizon, with breakers, until it covers the ground."""
     height, width = scene.size
     basin = water.find_basin(scene)
     first = basin.first
@@ -94,8 +97,11 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
     depth, *fields = _roll(scene, basin, still, plane, tile)
-    lift = depth - still if basin.own or basin.in_front else np.maximum(depth, 0)
-    rows = np.arange(len(lift), dtype=np.float32)[:, None]
+    rows = np.arange(len(depth), dtype=np.float32)[:, None]
+    if basin.own or basin.in_front:
+        lift = depth - still
+    else:  # nothing rises from below the picture
+        lift = np.maximum(depth, 0) * np.minimum((count - 1 - rows) / (EBB * height), 1)
     seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
     fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
 
@@ -123,7 +129,8 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     horizon = scene.layout.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
     line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
-    shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
+    beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])
+    shore = 1 / (basin.near[min(max(0, line), len(basin.near) - 1)] + beyond)
     beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
     depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
     depth -= water.rim_height(scene, basin)

@@ -68,7 +68,7 @@ def test_the_shore_comes_closer_with_the_amount():
         assert blue[HORIZON + 4 : HORIZON + 12].mean() > 0.5
         return HEIGHT - np.argmax(blue[::-1], 0)
 
-    far, near = (shore(seen(sea, a)) for a in (0.25, 1.0))
+    far, near = (shore(seen(sea, a)) for a in (0.4, 1.0))
     assert np.median(near) > np.median(far) + 10
     assert np.median(near) == HEIGHT
     assert np.percentile(near, 90) - np.percentile(near, 10) < 12

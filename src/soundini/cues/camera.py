@@ -22,6 +22,10 @@ DIP = 0.7
 """Fraction of the usual likeness below which a frame may begin another shot."""
 USUAL_FRAMES = 6
 """Frames that show what is usual."""
+AROUND = 3
+"""Frames on each side with which a change is compared. Converted frame rates leave out every third or so."""
+UNUSUAL = 1.3
+"""Factor by which a break changes the colours more than they do."""
 LEAST_CHANGE = 0.15
 """Change of colours at a cut, relative to the contrast."""
 SUDDEN = 1.5
@@ -137,7 +141,9 @@ class CameraPath:
         if before is None:
             return _Step(match, glimpse.is_blank)
         usual = _usual(self._steps[-USUAL_FRAMES:])
-        is_break = match.likeness < max(LOST, DIP * usual)
+        change = glimpse.change_from(before)
+        is_more = change > UNUSUAL * max(step.change for step in self._steps[-AROUND:])
+        is_break = match.likeness < (max(LOST, DIP * usual) if is_more else LOST)
         was_clear = not (self._steps[-1].is_break or before.is_blank)
         if is_break and was_clear and self._interrupted is None:
             needed = max(2.5 * LOST, 0.4 * (match.likeness + usual))
@@ -145,7 +151,7 @@ class CameraPath:
         if match.likeness < LOST:
             self._background = Background()
             match = Match.assumed(Motion(), match.likeness)
-        return _Step(match, glimpse.is_blank, glimpse.change_from(before), is_break)
+        return _Step(match, glimpse.is_blank, change, is_break)
 
     def _look_back(self, glimpse: Glimpse) -> None:
         """Let the scene from before a break go on if it is back. The camera moved evenly meanwhile."""
@@ -192,7 +198,7 @@ def _cuts(steps: Sequence[_Step]) -> list[int]:
         else:  # with two breaks, the frame between them is spoilt
             number = start + int(changes[start:stop].argmax())
             left = steps[number].match.likeness / _usual(steps[stop : stop + USUAL_FRAMES])
-            around = max([*changes[max(0, start - 2) : start], *changes[stop : stop + 2]])
+            around = max([*changes[max(0, start - AROUND) : start], *changes[stop : stop + AROUND]])
             is_sudden = left < DIP and changes[number] > (1 + SUDDEN * left) * around
             if changes[number] > LEAST_CHANGE and (is_sudden or left < LOST):
                 cuts.append(number)

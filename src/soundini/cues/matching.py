@@ -38,6 +38,11 @@ GUESSES = 24
 MEMORY = 0.7
 """Fraction of a cell's trust that is left after a frame."""
 LEAST_TRUST = 0.05
+UNSURE = 0.05
+RETRY = 0.5
+"""Fraction of the recent likeness below which the camera may have jumped."""
+LEARNED = 0.25
+"""Likeness from which a movement tells what the background is."""
 STILL = 0.015
 """Movement below which the camera stands still, so that noise does not add up."""
 THUMBNAIL = (32, 18)
@@ -166,6 +171,7 @@ class Background:
     def __init__(self) -> None:
         self._trust: np.ndarray | float = 0.5
         self._last = Motion()
+        self._likeness = 1.0
 
     def match(self, before: Glimpse, after: Glimpse, frames: int = 1) -> Match:
         """Compare two glimpses that are some frames apart, and learn from them if they are alike."""
@@ -173,19 +179,20 @@ class Background:
         points = before.placed(pixels)
         moves, found, counted = _followed(before, after, frames * self._last.at(points))
         likeness = _likeness(weights * counted, found)
-        if likeness < 0.5:
+        if likeness < RETRY * self._likeness:
             again = _followed(before, after, np.full_like(points, _jump(before, after)))
             if (better := _likeness(weights * again[2], again[1])) > likeness:
                 (moves, found, counted), likeness = again, better
         sure = weights * found * counted
-        used = sure > 0.05
+        used = sure > UNSURE
         if np.count_nonzero(used) < 4:
             return Match.assumed(Motion(), likeness)
         rim = np.maximum(np.abs(points.real) / before.aspect, np.abs(points.imag))
         say = sure * (LEAST_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
         motion, reach = _fitted(points[used], moves[used], say[used], pixel)
-        if likeness > 0.25:
+        self._likeness += (1 - MEMORY) * (likeness - self._likeness)
+        if likeness > LEARNED:
             agrees = found * agreement(moves - motion.at(points), 2 * reach)
             kept = np.where(agrees < self._trust, 1 - MEMORY, MEMORY)  # it is lost faster
             self._trust = kept * self._trust + (1 - kept) * agrees

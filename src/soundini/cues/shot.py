@@ -26,7 +26,7 @@ SAMPLES = 4
 """Copies in which bars and colours are looked for, at most."""
 CLEAR = 0.8
 """Fraction of the scene from which a fading frame shows where things are."""
-ROLLS = np.radians((1.0, 20.0))
+ROLLS = np.radians((2.0, 20.0))
 """Roll from which a shot is levelled, and the most that is taken back."""
 SURE = (0.5, 0.8)
 """Likeness of two frames from which their roll counts, and from which it counts fully."""

@@ -34,9 +34,7 @@ WATER = "#29b0f0"  # its natural colour
 DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
 CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
 WET = 0.35  # fraction of the light that wet ground absorbs
-SHORE = (
-    1.7  # its row at 1, relative to the way from the horizon to the picture's foot: out of sight
-)
+SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 SLANT = 0.25  # how much nearer a wave is for each step to the right
 PERIOD = 3.4  # seconds from one wave to the next
@@ -128,7 +126,8 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     rows = scene.box[0]
     horizon = scene.layout.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
-    line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
+    reach = scene.amount * lerp(*SHORE, scene.amount**2)
+    line = round(begin + (rows.stop - begin) * reach) - basin.first
     beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])
     shore = 1 / (basin.near[min(max(0, line), len(basin.near) - 1)] + beyond)
     beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)

@@ -59,9 +59,8 @@ def draw_effects(
     source = np.divide(picture, 255, dtype=np.float32)
     is_masked = FULL_MASK * mask.min() < 1
     whole = is_cut_out or not is_masked
-    if whole:
-        matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
-    else:
+    matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
+    if not whole:
         matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
     layers = Layers(parts, source)
     drawn = source

@@ -16,14 +16,15 @@ import numpy as np
 import torch
 from contact_sheets import read_clip
 from looks import STEADY, sheet
-from soundini.kinds import KINDS
 from speed import SOUNDS
 
 from soundini import SoundEditor
 from soundini.config.presets import override
+from soundini.effects.registry import builtin_effects
 from soundini.lab.judge import Judge
 from soundini.request.edit import preset_for
 
+KINDS = tuple(builtin_effects())
 FRAMES = 12
 JUDGED_SECOND = 1 / 3
 TILE_SIZE = (320, 200)

@@ -13,13 +13,13 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 from paper_factory import random_raft
 from soundini.config.presets import load_preset, override
-from soundini.editing import window
-from soundini.sampling.window import WindowInputs, sample_window
 from soundini.flow.pairs import FlowPairs
 from soundini.guidance import terms
 from soundini.joint.protocol import JointSpace
 from soundini.packs.debug import debug_pack
 from soundini.perceptual.distances import TapDistance
+from soundini.sampling import window
+from soundini.sampling.window import WindowInputs, sample_window
 
 SIZE = 32
 
@@ -109,6 +109,7 @@ class _Copies(TorchDispatchMode):
         return func(*args, **kwargs)
 
 
+@pytest.mark.long
 def test_no_copy_of_a_step_waits_for_the_device(pack):
     """Once the loop runs, with RAFT."""
     recipe = override(load_preset("paper"), ["sampling.steps=3"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import dataclass
@@ -30,6 +31,10 @@ LEAST_CHANGE = 0.15
 """Change of colours at a cut, relative to the contrast."""
 SUDDEN = 1.5
 """How much more a cut changes the colours than the frames around it, for each unit of the usual likeness that is left."""
+CLEAR = 0.9
+"""Fraction of the usual likeness from which nothing has begun to hide a frame."""
+BACK = 0.3
+"""Least likeness at which a scene is back."""
 LONGEST_HIDDEN = 12
 """Frames after which a scene that comes back is another shot. Blank ones do not count."""
 SHORTEST_SHOT = 6
@@ -60,7 +65,7 @@ class _Step:
 
 @dataclass
 class _Interrupted:
-    """The last frame before a break, which is looked for in the next ones.
+    """A frame before a break, which is looked for in the next ones.
 
     Args:
         needed: likeness from which it is back.
@@ -71,7 +76,7 @@ class _Interrupted:
     number: int
     glimpse: Glimpse
     background: Background
-    needed: float
+    needed: float = 0.0
     waited: int = 0
     steady: int = 0
 
@@ -90,6 +95,7 @@ class CameraPath:
         self._copies: dict[int, np.ndarray] = {}
         self._before: Glimpse | None = None
         self._background = Background()
+        self._recent: deque[_Interrupted] = deque(maxlen=AROUND)
         self._interrupted: _Interrupted | None = None
         self._shots: list[ShotFootage] = []
 
@@ -104,6 +110,10 @@ class CameraPath:
             self._steps.append(self._step_to(glimpse))
             self._look_back(glimpse)
         self._before = glimpse
+        if self._steps[-1].is_break or glimpse.is_blank:
+            self._recent.clear()
+        else:
+            self._recent.append(_Interrupted(number, glimpse, copy(self._background)))
         self._light.append(cv2.cvtColor(glimpse.thumbnail, cv2.COLOR_RGB2GRAY))
         self._shots = []
         may_begin = self._steps[-1].is_break and not glimpse.is_blank
@@ -134,9 +144,7 @@ class CameraPath:
         before = self._before
         if before is None or before.is_blank or glimpse.is_blank:
             match = Match.assumed(Motion(), 0.0)
-            background = self._background
         else:
-            background = copy(self._background)
             match = self._background.match(before, glimpse)
         if before is None:
             return _Step(match, glimpse.is_blank)
@@ -144,10 +152,13 @@ class CameraPath:
         change = glimpse.change_from(before)
         is_more = change > UNUSUAL * max(step.change for step in self._steps[-AROUND:])
         is_break = match.likeness < (max(LOST, DIP * usual) if is_more else LOST)
-        was_clear = not (self._steps[-1].is_break or before.is_blank)
-        if is_break and was_clear and self._interrupted is None:
-            needed = max(2.5 * LOST, 0.4 * (match.likeness + usual))
-            self._interrupted = _Interrupted(len(self) - 1, before, background, needed)
+        if is_break and self._recent and self._interrupted is None:
+            # What sweeps over the picture has hidden a part of the last frames.
+            clear = (
+                f for f in self._recent if self._steps[f.number].match.likeness >= CLEAR * usual
+            )
+            self._interrupted = [self._recent[0], *clear][-1]
+            self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
         if match.likeness < LOST:
             self._background = Background()
             match = Match.assumed(Motion(), match.likeness)

@@ -208,8 +208,8 @@ class _Ground:
             more = footage.to_stage(frame, points + moves - match.motion.at(points)) - staged
             after = bisect_right(parsed, frame)
             fixed = np.min([maps[each] for each in parsed[max(0, after - 1) : after + 1]], 0)
-            rows = ((staged.imag + 0.5) * GRID[1]).astype(int).clip(0, GRID[1] - 1)
-            columns = ((staged.real / footage.aspect + 0.5) * GRID[0]).astype(int)
+            rows = ((np.imag(staged) + 0.5) * GRID[1]).astype(int).clip(0, GRID[1] - 1)
+            columns = ((np.real(staged) / footage.aspect + 0.5) * GRID[0]).astype(int)
             found.append((staged, more, tracks[:, 4] * fixed[rows, columns.clip(0, GRID[0] - 1)]))
         return found
 
@@ -218,7 +218,7 @@ class _Ground:
         """How fast the near ground usually moves against the background around each frame."""
         speeds = []
         for points, more, weights in self._points:
-            near = weights * np.maximum(points.imag, 0)
+            near = weights * np.maximum(np.imag(points), 0)
             speeds.append(abs(_median(more, near)) if near.sum() > STEADY else 0.0)
         return [
             float(np.median(speeds[max(0, frame - PASSING) : frame + PASSING + 1]))
@@ -266,8 +266,8 @@ def _movement(
     points: np.ndarray, moves: np.ndarray, weights: np.ndarray, place: complex
 ) -> tuple[complex, float]:
     """Return the move at a place and the share by which things grow there. What else moves there hardly counts."""
-    aside = points.real - place.real
-    above = points.imag - place.imag
+    aside = np.real(points) - place.real
+    above = np.imag(points) - place.imag
     near = weights / (1 + (above / STRIP[0]) ** 2 + (aside / STRIP[1]) ** 2) ** 3
     if near.sum() < 1e-3:
         return 0j, 0.0
@@ -277,7 +277,7 @@ def _movement(
         counted = near * agreement(moves - move - growth * aside, OUTLIER)
         counted /= counted.sum()
         centred = aside - counted @ aside
-        growth = float((counted * centred) @ moves.real / (counted @ centred**2 + STEADY))
+        growth = float((counted * centred) @ np.real(moves) / (counted @ centred**2 + STEADY))
         move = complex(counted @ (moves - growth * aside))
     return move, growth
 
@@ -288,4 +288,4 @@ def _median(moves: np.ndarray, weights: np.ndarray) -> complex:
         total = weights[order].cumsum()
         return float(values[order[total.searchsorted(total[-1] / 2)]])
 
-    return complex(of(moves.real), of(moves.imag))
+    return complex(of(np.real(moves)), of(np.imag(moves)))

@@ -187,7 +187,7 @@ class Background:
         used = sure > UNSURE
         if np.count_nonzero(used) < 4:
             return Match.assumed(Motion(), likeness)
-        rim = np.maximum(np.abs(points.real) / before.aspect, np.abs(points.imag))
+        rim = np.maximum(np.abs(np.real(points)) / before.aspect, np.abs(np.imag(points)))
         say = sure * (LEAST_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
         motion, reach = _fitted(points[used], moves[used], say[used], pixel)
@@ -197,13 +197,15 @@ class Background:
             kept = np.where(agrees < self._trust, 1 - MEMORY, MEMORY)  # it is lost faster
             self._trust = kept * self._trust + (1 - kept) * agrees
             self._last = Motion(motion.shift / frames, motion.twist / frames)
-        tracks = np.stack([points.real, points.imag, moves.real, moves.imag, sure], 1)
+        tracks = np.stack(
+            [np.real(points), np.imag(points), np.real(moves), np.imag(moves), sure], 1
+        )
         return Match(motion, tracks[used].astype(np.float16), likeness)
 
 
 def agreement(off: np.ndarray, reach: float) -> np.ndarray:
     """Return how much points count that are off by some distance: 1 at none, a half at ``reach``, and soon nothing."""
-    return 1 / (1 + np.square((off.real**2 + off.imag**2) / reach**2))
+    return 1 / (1 + np.square((np.real(off) ** 2 + np.imag(off) ** 2) / reach**2))
 
 
 def _likeness(weights: np.ndarray, found: np.ndarray) -> float:
@@ -219,7 +221,8 @@ def _followed(
     start = pixels - np.array((left, top), np.float32)
     guess = start + (expected[:, None].view(float) / before.pixel).astype(np.float32)
     ends = np.array((right - left, bottom - top)) - WINDOW // 2
-    counted = ((np.minimum(start, guess) >= WINDOW // 2) & (np.maximum(start, guess) < ends)).all(1)
+    inside = (np.minimum(start, guess) >= WINDOW // 2) & (np.maximum(start, guess) < ends)
+    counted = inside[:, 0] & inside[:, 1]
     moves = np.zeros((len(start), 2))
     found = np.zeros(len(start))
     if counted.any():
@@ -275,7 +278,7 @@ def _fitted(
     agreeing = agreement(moves - shifts[:, None] - twists[:, None] * points, reach)
     agrees = agreeing[(agreeing @ weights).argmax()]
     # Ground that passes a moving camera is sheared. That is no roll, so only what happens along the rows counts.
-    terms = np.stack([np.ones(count), points.real, points.imag], 1)
+    terms = np.stack([np.ones(count), np.real(points), np.imag(points)], 1)
     shift = twist = 0j
     for _ in range(2):
         weighted = terms.T * (weights * agrees)

@@ -103,7 +103,7 @@ class ShotFootage:
     def moved(self) -> np.ndarray:
         """Shift of the scene on the stage since the first frame (right, down), in its heights: ``[T, 2]``."""
         way = np.cumsum([0j, *(self._shifts * self._turns[1:])])
-        return np.stack([way.real, way.imag], 1)
+        return np.stack([np.real(way), np.imag(way)], 1)
 
     @cached_property
     def zoom(self) -> np.ndarray:
@@ -137,7 +137,7 @@ class ShotFootage:
         sure = np.interp([match.likeness for match in self.matches], SURE, (0, 1))
         steps = sure * [match.motion.twist.imag for match in self.matches]
         # The ground turns in the picture of a camera that looks down and pans, although the horizon stays level.
-        aside = self._shifts.real
+        aside = np.real(self._shifts)
         way = aside.cumsum() - aside.cumsum().mean()
         steps -= aside * (way * steps.cumsum()).mean() * way.var() / (way.var() ** 2 + PAN**4)
         speed = cv2.blur(aside[:, None], (1, SHAKE_FRAMES))[:, 0]

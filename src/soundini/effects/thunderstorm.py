@@ -68,6 +68,7 @@ def _place(shot: Shot) -> list[float]:
     velocity=DriftConfig().thunderstorm,
     strikes=True,
     place=_place,
+    needs={"layout", "sky"},
     settings=StormSettings,
 )
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:

@@ -139,11 +139,15 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
         return mask
     distance = cv2.distanceTransform(outside, cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
     count, holes = cv2.connectedComponents(outside)
-    depths = np.zeros(count, np.float32)
-    np.maximum.at(depths, holes.ravel(), distance.ravel())
+    holes = np.asarray(holes, np.int32)
+    depths = np.full(count, distance.max() if count == 2 else 0, np.float32)
+    if count > 2:
+        np.maximum.at(depths, holes.ravel(), distance.ravel())
     reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
-    ramp = 0.5 * (1 + np.cos(np.pi * np.minimum(distance / reach[holes], 1)))
-    return np.maximum(mask, ramp).astype(np.float32)
+    near = (distance > 0) & (distance < pixels)
+    ramp = (distance == 0).astype(np.float32)
+    ramp[near] = 0.5 * (1 + np.cos(np.pi * np.minimum(distance[near] / reach[holes[near]], 1)))
+    return np.maximum(mask, ramp, dtype=np.float32)
 
 
 def bounds(mask: np.ndarray) -> Box | None:

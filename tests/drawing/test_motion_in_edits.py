@@ -62,7 +62,7 @@ def whole(editor, scene):
     return edit
 
 
-@pytest.mark.parametrize("what", ["rain", "fire", "snow_wind"])
+@pytest.mark.parametrize("what", ["rain", "snow_wind"])
 def test_an_effect_moves_at_its_own_velocity(whole, scene, what):
     """What changes from frame to frame goes where the drift and its sway say; by phase correlation.
 
@@ -76,6 +76,16 @@ def test_an_effect_moves_at_its_own_velocity(whole, scene, what):
     positions = steady(what, COUNT).positions[:, 0]
     wanted = np.median(np.diff(positions, axis=0), 0) * SIDE
     assert 0.15 < (right * wanted[0] + down * wanted[1]) / np.square(wanted).sum() < 1.5
+
+
+def test_flames_rise_at_their_own_velocity(whole):
+    """By optical flow: the flickering light on the houses would mislead phase correlation."""
+    before, after = whole("fire")[2:4]
+    light = (cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in (before, after))
+    flow = cv2.calcOpticalFlowFarneback(*light, None, 0.5, 2, 9, 3, 5, 1.1, 0)
+    down = flow[cv2.absdiff(before, after).mean(-1) > 15, 1].mean()
+    wanted = SIDE * np.diff(steady("fire", 2).positions[:, 0, 1]).item()
+    assert 0.5 < down / wanted < 1.5
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,6 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
-from soundini.cues.camera import CameraPath
 from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
@@ -59,20 +58,27 @@ def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> n
 
 
 def earlier_strikes(
-    onsets: np.ndarray, frames: np.ndarray, times: np.ndarray, camera: CameraPath
+    onsets: np.ndarray,
+    numbers: np.ndarray,
+    times: np.ndarray,
+    moved: np.ndarray,
+    begins: np.ndarray,
 ) -> np.ndarray:
-    """Return the frame, the age and the camera's shift of the onsets before the last: ``[T, EARLIER_STRIKES, 4]``.
+    """Return the number, the age and the camera's shift of the strikes before the last: ``[T, EARLIER_STRIKES, 4]``.
 
-    The frame is -1 where there is none.
+    The number is -1 where there is none.
+
+    Args:
+        numbers: of a strike in each frame.
+        moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
     starts, latest = np.unique(onsets, return_inverse=True)
     strikes = []
     for back in range(EARLIER_STRIKES, 0, -1):
         rows = starts[np.maximum(latest - back, 0)]
-        number = np.where(latest >= back, frames[rows], -1)
-        strikes.append(
-            np.column_stack([number, times - times[rows], camera.moved_since(rows.tolist())])
-        )
+        number = np.where(latest >= back, numbers[rows], -1)
+        shift = moved - moved[np.maximum(begins, rows)]
+        strikes.append(np.column_stack([number, times - times[rows], shift]))
     return np.stack(strikes, 1)
 
 

@@ -21,6 +21,8 @@ _DECIMALS = 6
 """Decimals to which positions in pixels are rounded."""
 _MIN_RAMP = 1e-3
 """Pixels. A narrower ramp ends before the next pixel, and dividing by its width overflows."""
+_HOLE_RAMP = 0.25
+"""Fraction of the way to the middle of a hole that the soft edge covers at most."""
 _TINT = np.array([255, 96, 0], np.float32)
 
 
@@ -127,7 +129,8 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     """Soften a mask's edge outwards: 1 inside, falling to exactly 0 at ``pixels`` outside.
 
     The ramp is a raised cosine of the distance to the region, so the effect keeps its full strength inside, and nothing farther
-    away is touched. A level between 0 and 1 stays where it is higher than the ramp.
+    away is touched. A level between 0 and 1 stays where it is higher than the ramp. In a small hole the ramp is shorter, so
+    that what was left out stays as it is.
     """
     if pixels < _MIN_RAMP or not mask.any():
         return mask
@@ -135,8 +138,16 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     if outside.all():
         return mask
     distance = cv2.distanceTransform(outside, cv2.DIST_L2, cv2.DIST_MASK_PRECISE)
-    ramp = 0.5 * (1 + np.cos(np.pi * np.clip(distance / pixels, 0, 1)))
-    return np.maximum(mask, ramp).astype(np.float32)
+    count, holes = cv2.connectedComponents(outside)
+    holes = np.asarray(holes, np.int32)
+    depths = np.full(count, distance.max() if count == 2 else 0, np.float32)
+    if count > 2:
+        np.maximum.at(depths, holes.ravel(), distance.ravel())
+    reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
+    near = (distance > 0) & (distance < pixels)
+    ramp = (distance == 0).astype(np.float32)
+    ramp[near] = 0.5 * (1 + np.cos(np.pi * np.minimum(distance[near] / reach[holes[near]], 1)))
+    return np.maximum(mask, ramp, dtype=np.float32)
 
 
 def bounds(mask: np.ndarray) -> Box | None:

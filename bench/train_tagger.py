@@ -2,9 +2,11 @@
 
     python bench/train_tagger.py prepare CACHE --own DATA --clones FOLDER --teacher yamnet.tflite
     python bench/train_tagger.py train CACHE --own DATA --run FOLDER
+    python bench/train_tagger.py ship FOLDER/tagger.safetensors --own DATA
 
 DATA is the labelled data folder of `soundini train joint`. The clones are those of `lab/recipes/tagger-sources.csv`, each in
-FOLDER/owner/name. A run resumes from its folder, and writes `tagger.safetensors` there with every checkpoint.
+FOLDER/owner/name. A run resumes from its folder, and writes `tagger.safetensors` there with every checkpoint. `ship` puts it
+into the package.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from soundini.hearing.table import read_table
 from soundini.hearing.tagger import TAGGER_FILE
 from soundini.lab.loop import TrainStep
 from soundini.lab.recipes import load_train_recipe
-from soundini.lab.tagger import TaggerRecipe, train_tagger
+from soundini.lab.tagger import TaggerRecipe, ship, train_tagger
 from soundini.lab.tagger_data import load_clips
 from soundini.lab.tagger_sources import SOURCES, prepare, read_sources
 from soundini.lab.tagger_teacher import Teacher
@@ -39,8 +41,14 @@ def main() -> None:
     training.add_argument("--run", type=Path, required=True)
     training.add_argument("--recipe", type=Path)
     training.add_argument("--start", type=Path, default=TAGGER_FILE)
+    shipping = commands.add_parser("ship")
+    shipping.add_argument("weights", type=Path)
+    shipping.add_argument("--own", type=Path, required=True)
     args = parser.parse_args()
     try:
+        if args.command == "ship":
+            ship(args.weights, args.own, TAGGER_FILE.parent)
+            return
         sources = read_sources(args.sources)
         if args.command == "prepare":
             teacher = Teacher(args.teacher)

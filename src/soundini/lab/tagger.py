@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import ClassVar, Literal
@@ -18,21 +19,32 @@ from torch.nn.utils.fusion import fuse_linear_bn_eval
 from soundini.config.section import Share
 from soundini.hearing.table import NONE_LOGIT, SoundClass
 from soundini.hearing.tagger import TAGGER_FILE
-from soundini.joint.embedded import ResidualSoundNetwork, log_power, without_tags
+from soundini.joint.embedded import (
+    EmbeddedJointSpace,
+    ResidualSoundNetwork,
+    SoundHead,
+    log_power,
+    without_tags,
+)
 from soundini.lab.loop import (
     CheckpointSaved,
     Trainer,
     TrainEvent,
     adamw,
     lr_factor,
+    write_half,
     write_tensors,
 )
 from soundini.lab.recipes import TrainRecipe
+from soundini.lab.recordings import load_recordings
+from soundini.lab.sound_tower import fit_sound_head, gather, listen_to
 from soundini.lab.tagger_data import Clip
 from soundini.lab.tagger_teacher import FEATURES
 from soundini.lab.tagger_windows import PATCHES, Targets, Window, Windows
 
 WEIGHTS_FILE = "tagger.safetensors"
+_HEAD_COUNTS = (30, 10, 10, 10)
+"""Drawn sounds of each sort and fold for the head of the joint space, see :func:`soundini.lab.sound_tower.gather`."""
 
 
 class TaggerRecipe(TrainRecipe):
@@ -150,6 +162,18 @@ class Losses:
             "effects": F.cross_entropy(effect_logits(logits, self._members), shares),
             "embeddings": (errors * taught).sum() / taught.sum().clamp_min(1),
         }
+
+
+def ship(tagger: Path, data: Path, folder: Path) -> None:
+    """Make a tagger the sound network of a joint space, and fit the space's own head to its features."""
+    shutil.copyfile(tagger, folder / TAGGER_FILE.name)
+    joint = EmbeddedJointSpace.from_folder(folder)
+    recordings = load_recordings(data, joint.mel)
+    head = SoundHead(len(joint.prototypes), ResidualSoundNetwork().width).requires_grad_(False)
+    fit_sound_head(
+        head, gather(joint.sound_network, recordings, listen_to(joint, recordings), _HEAD_COUNTS)
+    )
+    write_half(head.state_dict(), folder / "sound_head.safetensors")
 
 
 def train_tagger(

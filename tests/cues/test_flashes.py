@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
-from cue_factory import RATE, footage
+from cue_factory import RATE, footage, steady
 from soundini.config.recipe import Recipe
 from soundini.config.stored import completed
 from soundini.cues.sheet import write_cues
@@ -53,7 +53,8 @@ def flashes(name, sound, **settings):
 
 @pytest.mark.parametrize("name", registry.all_effects())
 def test_fast_drums_make_no_effect_flash_too_often(name):
-    assert flashes(name, drums(), sound__envelope="onset") <= 3
+    envelope = "beat" if registry.all_effects()[name].strikes else "onset"
+    assert flashes(name, drums(), sound__envelope=envelope) <= 3
 
 
 @pytest.mark.parametrize("style", ["lights", "neon", "pulse", "glitch"])
@@ -61,8 +62,15 @@ def test_music_is_safe_in_every_style(style):
     assert flashes("music", drums(), effect__settings={"style": style}) <= 3
 
 
-def test_lightning_on_a_fast_beat_is_safe():
-    assert flashes("thunderstorm", drums(3.2), sound__envelope="beat") <= 3
+def test_of_two_bangs_in_quick_succession_the_louder_one_explodes():
+    samples = np.zeros((1, 16_000), np.float32)
+    samples[0, 2000:2400] = 0.1 * np.sin(np.arange(400))
+    samples[0, 6000:6400] = np.sin(np.arange(400))
+    strength = np.where(np.arange(48) < 18, 0.2, 1.0)
+    for is_limited, frames in ((True, [0, 17]), (False, [0, 5, 17])):
+        recipe = Recipe().replace(effect__limit_flashes=is_limited)
+        cues = steady("explosion", 48, sound=Sound(samples, 8000), strength=strength, recipe=recipe)
+        assert np.unique(cues.onsets) == pytest.approx(frames, abs=1)
 
 
 @effect("whiteout")

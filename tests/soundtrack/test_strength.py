@@ -45,7 +45,7 @@ def test_a_band_drives_by_itself(sound):
 @pytest.mark.parametrize(
     ("setting", "value", "words"),
     [
-        ("envelope", "loudnes", "choose off, loudness or onset, or write a curve"),
+        ("envelope", "loudnes", "choose off, loudness, onset or beat, or write a curve"),
         ("envelope", "0s:2", "from 0 to 1"),
         ("envelope", "", "choose off"),
         ("band", "150-20Hz", "choose bass, mids or highs"),

@@ -18,8 +18,10 @@ RIPPLE = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
 PAUSE = 2 * FLASH_GAP
 """Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
-FLASHES_A_STRIKE = {"explosion": 2}
-"""Effects that flash more than once when they strike. An explosion's fireball follows its flash."""
+STRIKE_GAPS = {"explosion": 0.9, "impact": 0.9}
+"""Seconds between the strikes of effects that flash more than once each time: a fireball or a wave follows the flash."""
+FULL_AFTER = 0.15
+"""Seconds after an onset at which the strength tells how loud it is."""
 
 
 def strikes_along(
@@ -31,9 +33,8 @@ def strikes_along(
     times = times - times[0]
     is_limited = recipe.effect.limit_flashes
     onsets = np.zeros(0)
-    flashes = [FLASHES_A_STRIKE.get(effect.name, 1) for effect in effects if effect.strikes]
-    if flashes:
-        onsets = _onsets(driver, sound, times, FLASH_GAP * max(flashes) * is_limited)
+    if gaps := [STRIKE_GAPS.get(effect.name, FLASH_GAP) for effect in effects if effect.strikes]:
+        onsets = _onsets(driver, sound, envelope, times, max(gaps) * is_limited)
     holding = np.searchsorted(times, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
     if is_limited:
@@ -90,10 +91,16 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
     yield top, bottom, bottom if next_top is None else next_top
 
 
-def _onsets(driver: AlignedSound, sound: Sound | None, times: np.ndarray, gap: float) -> np.ndarray:
-    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up."""
+def _onsets(
+    driver: AlignedSound, sound: Sound | None, envelope: np.ndarray, times: np.ndarray, gap: float
+) -> np.ndarray:
+    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
+
+    Within a gap, the loudest onset remains, or the beat that counts most in its bar.
+    """
     if parse_envelope(driver.config.envelope)[0] != "beat" or not len(beats := driver.beats()):
-        return np.array(onset_times(sound, gap) if sound else [])
+        onsets = np.array(onset_times(sound) if sound else [])
+        return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
     beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]

@@ -37,7 +37,7 @@ _ONSET_DB = 6.0
 _AUDIBLE_DB = 30.0
 """Decibels below the full level at which nothing is heard."""
 _ONSET_GAP = 0.35
-"""Seconds within which the level rises for one onset."""
+"""Seconds between two onsets at least."""
 _PUNCH_SECONDS = 0.035
 """Seconds within which the level of a drum rises."""
 
@@ -272,8 +272,8 @@ def _attack_release(values: np.ndarray, step: float, attack: float, release: flo
     return out
 
 
-def onset_times(sound: Sound, gap: float = 0.0) -> list[float]:
-    """Return the times of onsets, such as claps of thunder, in seconds from the start of a sound and at least a gap apart."""
+def onset_times(sound: Sound) -> list[float]:
+    """Return the times of onsets, such as claps of thunder, in seconds from the start of a sound."""
     levels = HopStatistics.of(sound.samples, sound.sample_rate).rms(_ONSET_SECONDS)
     reference = full_level(sound).reference
     if len(levels) == 0 or reference <= 0:
@@ -285,7 +285,7 @@ def onset_times(sound: Sound, gap: float = 0.0) -> list[float]:
     before = np.lib.stride_tricks.sliding_window_view(padded[:-1], hops).mean(1)
     found: list[float] = []
     for moment in seconds * (np.flatnonzero(decibels - before > _ONSET_DB) + 0.5):
-        if not found or moment - found[-1] >= max(gap, _ONSET_GAP):
+        if not found or moment - found[-1] >= _ONSET_GAP:
             found.append(float(moment))
     return found
 

@@ -16,9 +16,9 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
-from soundini.hearing.piece import Piece
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.soundtrack.align import CLEAR_BEAT, PlacedSound
+from soundini.soundtrack.piece import Piece
 
 FRAME = 1 / 24
 LOOPED_SECONDS = 20

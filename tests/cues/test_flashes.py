@@ -116,7 +116,7 @@ def test_any_strength_is_made_safe_and_never_weaker():
 
 def test_slow_swings_stay_and_a_pause_after_fast_ones_is_silent():
     times = np.arange(96) / RATE
-    slow = 0.5 + 0.5 * np.sin(2 * np.pi * 2 * times)
+    slow = 0.5 - 0.5 * np.cos(2 * np.pi * 2 * times)
     np.testing.assert_array_equal(without_flicker(slow, times), slow)
     pause = np.array([1, 0, 1, 1, *[0] * 88, 1, 1, 1, 1], float)
     assert not without_flicker(pause, times)[12:92].any()

@@ -20,7 +20,7 @@ def claps(*moments, rate=8000):
 def test_at_every_onset_the_camera_and_the_loudness_count_anew():
     panning = [np.roll(make.texture(54, 96), 2 * i, 1) for i in range(48)]
     fading = np.linspace(1, 0.5, 48)
-    cues = steady("explosion", 48, sound=claps(0.5, 1.2), strength=fading, pictures=panning)
+    cues = steady("thunderstorm", 48, sound=claps(0.5, 1.2), strength=fading, pictures=panning)
     first, second, last = np.unique(cues.onsets)
     assert (first, second, last) == pytest.approx((0, 0.5 * RATE, 1.2 * RATE), abs=1)
     assert cues.ages[-1] == pytest.approx((47 - last) / RATE)

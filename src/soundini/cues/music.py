@@ -7,11 +7,11 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.cues.strikes import FLASH_GAP
-from soundini.hearing.piece import Piece, strongest
 from soundini.kit.effect import Effect
 from soundini.kit.music import LONG_AGO, Music
 from soundini.media.loudness import Level, full_level
 from soundini.soundtrack.align import CLEAR_BEAT, AlignedSound
+from soundini.soundtrack.piece import Piece, strongest
 
 ON_BEAT = 0.07
 """Seconds within which a kick and a beat are one hit."""

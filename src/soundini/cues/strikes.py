@@ -6,11 +6,11 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
-from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.piece import strongest
 
 FLASH_GAP = 0.385
 """Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""

@@ -14,7 +14,6 @@ import numpy as np
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_moment, parse_points
 from soundini.errors import UnheardError
-from soundini.hearing.piece import SAMPLE_RATE, Piece
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import envelope, full_level
 from soundini.media.sound import (
@@ -26,6 +25,7 @@ from soundini.media.sound import (
     require_audible,
     resample,
 )
+from soundini.soundtrack.piece import SAMPLE_RATE, Piece
 
 UNSEEN = 0.01
 """Strength of an effect that changes no pixel by more than two or three of 255 levels."""

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from soundini.hearing.piece import SAMPLE_RATE, Piece, strongest
+from soundini.soundtrack.piece import SAMPLE_RATE, Piece, strongest
 
 FRAME = 1 / 24
 

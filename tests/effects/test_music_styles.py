@@ -66,6 +66,13 @@ def test_neon_outlines_a_person():
     assert min(row[143:152].max(), row[188:197].max()) > 0.6 > row[PERSON[1]].max()
 
 
+def test_lights_play_on_a_figure_that_is_the_region():
+    figure = replace(STREET, matte=np.float32(STREET.layers.front > 0.5))
+    source = STREET.picture[PERSON]
+    masked, whole = (difference(drawn("lights", each)[PERSON], source) for each in (figure, STREET))
+    assert masked > 1.5 * whole
+
+
 def test_drums_and_bass_choose_the_style():
     recordings = [(2.5, 0.0), (8.0, 0.02), (7.0, 0.2), (5.0, 0.15)]
     assert [style_of(Music(punch=punch, depth=depth)) for punch, depth in recordings] == STYLES

@@ -49,6 +49,7 @@ class MusicSettings(Settings):
     words=("song", "beat", "dance", "disco", "party", "concert", "stage lights"),
     labels={"ko": "음악"},
     color="#e879f9",
+    edge="none",
     needs={"music", "layout"},
     settings=MusicSettings,
 )

@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.kit.pixels import blur, grey, lerp, scale, screen, smoothstep, tint
 from soundini.kit.scene import Scene
-from soundini.kit.stage import burnt, darkened, draw_line
+from soundini.kit.stage import burnt, darkened, draw_line, performers
 from soundini.parsing.resize import shrink
 
 SPACING = 2  # units between the points at which outlines are found
@@ -28,11 +28,11 @@ FAINTEST_EDGE = 0.06
 def in_neon(scene: Scene, colors: np.ndarray) -> np.ndarray:
     """Return the picture in the dark, with neon of two colours, ``[2, 3]``. Without figures, the edges of things light up."""
     music = scene.moment.music
-    figures = blur(shrink(scene.layers.front, scene.grid_size(SPACING)), 1.5)
+    figures = blur(shrink(performers(scene), scene.grid_size(SPACING)), 1.5)
     outlines = _outlines(scene, figures)
     shown = np.zeros_like(figures)
     for line, level in outlines:
-        points = np.column_stack([line.real, line.imag]) * (len(figures) / scene.size[0])
+        points = np.column_stack([np.real(line), np.imag(line)]) * (len(figures) / scene.size[0])
         cv2.fillPoly(shown, [np.rint(points).astype(np.int32)], level)
     shown = blur(shown, 1)
     front = scene.enlarged(shown)
@@ -90,7 +90,7 @@ def _draw_trails(tubes: np.ndarray, scene: Scene, line: np.ndarray, colors: np.n
     music = scene.moment.music
     thrown = (1 - math.exp(-(music.age + 0.03) / 0.06)) * music.pulse(0.3)
     reach = 0.45 + 0.3 * music.energy + 0.6 * music.swell + 0.8 * music.build + 1.7 * thrown
-    middle = complex(line.real.mean(), 0.5 * (line.imag.mean() + line.imag.max()))
+    middle = complex(np.real(line).mean(), 0.5 * (np.imag(line).mean() + np.imag(line).max()))
     size = max(float(np.abs(line - middle).mean()), 90 * scene.unit)
     for number in range(TRAILS, 0, -1):
         swing = math.sin(2 * math.pi * music.phase - 0.3 * number)

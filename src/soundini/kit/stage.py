@@ -46,7 +46,7 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
     """Return the picture under stage lights of two colours, ``[2, 3]``."""
     air, pools = _shine(scene, _beams(scene, colors))
     size = air.shape[1::-1]
-    front = smoothstep(scene.layers.front, 0.15, 0.85)
+    front = smoothstep(performers(scene), 0.15, 0.85)
     figures = shrink(front, size)
     wash = cv2.resize(blur(shrink(air, scene.grid_size(24)), 2.5), size)
     # Light from above and behind catches the rim of a figure.
@@ -63,6 +63,16 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
     return lit
 
 
+def performers(scene: Scene) -> np.ndarray:
+    """Return the figures that stand in front of the lights, ``[H, W]``. In a region that is a figure, the lights play on it."""
+    front = scene.layers.front
+    if not scene.has_region:
+        return front
+    matte = scene.coarse(scene.matte)
+    share = float((scene.coarse(front) * matte).sum()) / (float(matte.sum()) + 1e-3)
+    return front * (1 - smoothstep(share, 0.3, 0.5))
+
+
 def darkened(scene: Scene, figures: np.ndarray) -> np.ndarray:
     """Return the picture with the house lights down: dark and bluish, except for a field of figures of any size.
 
@@ -70,7 +80,7 @@ def darkened(scene: Scene, figures: np.ndarray) -> np.ndarray:
     """
     spot = smoothstep(blur(scene.coarse(figures), 2.5 * scene.unit), 0, 0.8)
     kept = FIGURE_LIGHT * figures + SPOT_LIGHT * cv2.resize(spot, figures.shape[::-1])
-    gain = np.float32(NIGHT) * 0.125 / (0.1 + 0.42 * scene.brightness)
+    gain = np.array(NIGHT) * 0.125 / (0.1 + 0.42 * scene.brightness)
     matrix = gain[:, None] * (0.65 * np.eye(3) + 0.35 * LUMA)
     dark = cv2.transform(scene.picture, np.column_stack([matrix, -0.06 * gain]))
     sky = scene.enlarged(1 - 0.4 * blur(scene.coarse_parts("sky"), 2))
@@ -87,7 +97,7 @@ def draw_line(
     picture: np.ndarray, points: np.ndarray, color: np.ndarray, width: float, *, closed: bool
 ) -> None:
     """Draw a line of light into ``uint8 [H, W, 3]``. Points are column + i row. A width below a pixel dims it."""
-    corners = np.rint(np.column_stack([points.real, points.imag]) * 2**SUBPIXEL_BITS)
+    corners = np.rint(np.column_stack([np.real(points), np.imag(points)]) * 2**SUBPIXEL_BITS)
     levels = (255 * min(1.0, width) * color).clip(0, 255).tolist()
     lines = [corners.astype(np.int32)]
     cv2.polylines(picture, lines, closed, levels, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)

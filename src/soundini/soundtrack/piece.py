@@ -122,7 +122,9 @@ class Piece:
     def harmony(self, starts: np.ndarray, stops: np.ndarray) -> np.ndarray:
         """Return the place in the circle of fifths between pairs of seconds, in turns from C."""
         first, last = (np.rint(CHORD_RATE * (seconds - self.begin)) for seconds in (starts, stops))
-        x, y = span_means(np.column_stack([self.chords.real, self.chords.imag]), first, last).T
+        x, y = span_means(
+            np.column_stack([np.real(self.chords), np.imag(self.chords)]), first, last
+        ).T
         return np.arctan2(y, x) / (2 * np.pi) % 1
 
     def every(self, step: int) -> np.ndarray:

@@ -46,7 +46,7 @@ class MusicSettings(Settings):
 
 @effect(
     "music",
-    words=("song", "beat", "dance", "disco", "party", "concert", "stage lights"),
+    words=("disco", "concert", "stage lights", "light show"),
     labels={"ko": "음악"},
     color="#e879f9",
     edge="none",

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from soundini.hearing.beats import RATE, best_path, find_beats, moving_mean, span_means
 from soundini.hearing.mel import MelConfig, mel_filterbank, mel_spectrogram
+from soundini.soundtrack.beats import RATE, best_path, find_beats, moving_mean, span_means
 
 SAMPLE_RATE = 16_000
 SPECTRUM = MelConfig(SAMPLE_RATE, 768, SAMPLE_RATE // RATE, 48, 20.0, 8000.0, "htk", None)
@@ -122,7 +122,9 @@ class Piece:
     def harmony(self, starts: np.ndarray, stops: np.ndarray) -> np.ndarray:
         """Return the place in the circle of fifths between pairs of seconds, in turns from C."""
         first, last = (np.rint(CHORD_RATE * (seconds - self.begin)) for seconds in (starts, stops))
-        x, y = span_means(np.column_stack([self.chords.real, self.chords.imag]), first, last).T
+        x, y = span_means(
+            np.column_stack([np.real(self.chords), np.imag(self.chords)]), first, last
+        ).T
         return np.arctan2(y, x) / (2 * np.pi) % 1
 
     def every(self, step: int) -> np.ndarray:

@@ -180,7 +180,7 @@ def test_a_run_writes_a_small_listener_for_sounds_of_any_length(clips: list[Clip
     list(train_tagger(clips, TABLE, TaggerRecipe(steps=2, frozen=1, batch=4), tmp_path))
     assert (tmp_path / WEIGHTS_FILE).stat().st_size < 5e6
     tagger = Tagger(tmp_path / WEIGHTS_FILE)
-    assert tagger.sound_classes == tuple(CLASSES)
+    assert tagger.classes == tuple(CLASSES)
     for seconds in (0, 0.01, 50):
         shares = tagger(np.zeros(int(seconds * RATE), np.float32), np.array([-1.0, 0.3, 99.0]))
         assert shares.shape == (3, len(tagger.classes))

@@ -128,6 +128,14 @@ class Pass:
                 "choose it yourself with {option}",
                 {"option": Option("sound.heard_as", next(iter(meant)))},
             )
+        effects = self.cues.effects.values()
+        flashes = any(effect.strikes or "music" in effect.needs for effect in effects)
+        if flashes and not self.recipe.effect.limit_flashes:
+            yield Message(
+                "the effect may flash more than three times a second, which can cause seizures; "
+                "warn your viewers, or use {option}",
+                {"option": Option("effect.limit_flashes", "true")},
+            )
         drawn = self.drawing.settings.values() if self.drawing else ()
         for name in self.recipe.effect.settings:
             if not any(name in type(settings).model_fields for settings in drawn):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from fractions import Fraction
+from functools import partial
 from itertools import islice
 from pathlib import Path
 
@@ -78,7 +79,9 @@ def _load(
     sound = load_sound(path, **used)
     named = Message("sound track {track} of {file}", {"track": config.track, "file": path})
     require_audible(sound, named if config.track else path)
-    return PlacedSound(sound, config, start)
+    return PlacedSound(
+        sound, config, start, None if config.loop else partial(load_sound, path, **used)
+    )
 
 
 def _are_cut_alike(request: EditRequest) -> bool:

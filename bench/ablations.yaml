@@ -1,5 +1,5 @@
 # What each part of the method does, on clips and held-out recordings of a data folder:
-#   soundini benchmark bench/ablations.yaml --data DATA --run FOLDER --page docs/ablations.md
+#   soundini benchmark bench/ablations.yaml --data DATA --run FOLDER --page ablations.md
 clips:
   - clip: clips/palmtrees.mp4
     ellipse: 0.5,0.6,0.35,0.32

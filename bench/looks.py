@@ -1,6 +1,6 @@
-"""Draw the pictures of the README and of docs/ that show edits.
+"""Draw the pictures of docs/ that show edits.
 
-    python bench/looks.py CLIPS SOUNDS [--only readme amount ...] [-o docs/images]
+    python bench/looks.py CLIPS SOUNDS [--only region amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that are named below, which may all be published. SOUNDS is a folder with ``sounds.csv``. The
 sound is always the first recording of its label that is long enough, with its class set (``sound.heard_as``). No result is
@@ -24,21 +24,14 @@ from tyro.conf import Positional, arg
 import soundini
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
+from soundini.demo.synthetic import SYNTHETIC
 from soundini.lab.data import SOUND_CLASS
 
-MOVING = (
-    ("sam2_gallery_0.mp4", "fire"),
-    ("palmtrees.mp4", "thunderstorm"),
-    ("cherries.mp4", "explosion"),
-    ("mallard_water.mp4", "underwater"),
-)
-"""Clips and classes of the animation."""
 CLIPS = (
     "palmtrees.mp4",
     "cherries.mp4",
     "sam2_gallery_0.mp4",
     "river_rapids.mp4",
-    "mallard_water.mp4",
     "sam2_gallery_1.mp4",
 )
 """Clips of the sheet. Each is edited with every sound, whether they match or not."""
@@ -111,26 +104,8 @@ def sheet(tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> Image.I
     return drawn
 
 
-def readme(looks: Looks) -> None:
-    """Show four clips, and an animation of their edits."""
-    first, last = 8, 17
-    made = [looks.edit(clip, effect, last) for clip, effect in MOVING]
-    size = (240, 160)
-    sources = [
-        (effect, before[first]) for (_, effect), (before, _) in zip(MOVING, made, strict=True)
-    ]
-    looks.save("sources", sources, size, len(made))
-    moving = [
-        sheet([("", after[i]) for _, after in made], size, len(made)) for i in range(first, last)
-    ]
-    # Every frame is complete, because differences between frames would leave blocks on still parts.
-    how = {"quality": 37, "method": 6, "kmax": 1}
-    path = looks.output / "readme.webp"
-    moving[0].save(path, save_all=True, append_images=moving[1:], duration=90, loop=0, **how)
-
-
 def every_sound(looks: Looks) -> None:
-    """Edit six clips with eight sounds each."""
+    """Edit five clips with eight sounds each."""
     tiles: list[Tile] = []
     captions = ["source", *LABELS]
     for clip in CLIPS:
@@ -141,6 +116,17 @@ def every_sound(looks: Looks) -> None:
         tiles += zip(captions, pictures, strict=True)
         captions = [""] * len(captions)
     looks.save("every_sound", tiles, (132, 99), len(captions))
+
+
+def effects(looks: Looks) -> None:
+    """Show the effects that have no recordings in the data folder, by their synthetic sounds."""
+    tiles: list[Tile] = []
+    frames, rate = read_clip(looks.clips / STREET, 12, 1)
+    for name in sorted(SYNTHETIC.keys() - LABELS.keys()):
+        sound = SYNTHETIC[name](2.0)
+        edited = looks.editor(frames, sound, frame_rate=rate, effect=name).frames
+        tiles.append((name, edited[-1]))
+    looks.save("effects", tiles, (320, 180), 3)
 
 
 def amount(looks: Looks) -> None:
@@ -215,7 +201,7 @@ def layer(looks: Looks) -> None:
 PICTURES: dict[str, Callable[[Looks], None]] = {
     draw.__name__: draw
     for draw in (
-        readme,
+        effects,
         every_sound,
         amount,
         region,

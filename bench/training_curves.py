@@ -1,6 +1,6 @@
 """Draw the losses of finished trainings.
 
-    python bench/training_curves.py NAME=RUN [NAME=RUN ...] [-o docs/images/training_curves.png]
+    python bench/training_curves.py NAME=RUN [NAME=RUN ...] [-o training_curves.png]
 
 RUN is the folder of a run of `soundini train`, with its log.csv. Several runs of the same training are joined by commas. If a
 run has held_out.csv, its losses on held-out material are drawn too, by class, as a mean over noise levels. Needs the extra
@@ -54,9 +54,7 @@ def read_held_out(folders: list[Path]) -> dict[str, list[tuple[int, float]]]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("runs", nargs="+", metavar="NAME=RUN[,RUN]")
-    parser.add_argument(
-        "-o", "--output", type=Path, default=Path("docs/images/training_curves.png")
-    )
+    parser.add_argument("-o", "--output", type=Path, default=Path("training_curves.png"))
     given = parser.parse_args()
     panels = []
     for run in given.runs:

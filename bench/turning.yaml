@@ -1,5 +1,5 @@
 # What L_DSG does where a sound turns from one class into another within the clip, on held-out recordings of a data folder:
-#   soundini benchmark bench/turning.yaml --data DATA --run FOLDER --page docs/ablations-turning.md
+#   soundini benchmark bench/turning.yaml --data DATA --run FOLDER --page turning.md
 clips:
   - clip: clips/palmtrees.mp4
     ellipse: 0.5,0.6,0.35,0.32

@@ -1,4 +1,4 @@
-# A batch on Kubernetes with the KubeRay operator (1.5.1 or newer), see docs/batch.md. Never run: there was no Kubernetes to try it with.
+# A batch on Kubernetes with the KubeRay operator (1.5.1 or newer), see docs/batch.md. It is untested.
 # It needs an image with soundini (Dockerfile, Dockerfile.cuda), and a volume that all pods can write to, with the batch file and the clips.
 apiVersion: v1
 kind: PersistentVolumeClaim

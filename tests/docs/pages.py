@@ -14,7 +14,7 @@ from markdown_it import MarkdownIt
 ROOT = Path(__file__).parents[2]
 NOTEBOOK = ROOT / "notebooks" / "soundini_colab.ipynb"
 SHELL = {"", "bash", "console", "sh"}
-SHOWN = {"text", "yaml", "csv"}
+SHOWN = {"text", "yaml", "csv", "toml"}
 """Languages of blocks that only show something."""
 ELSEWHERE = {
     "http-api.md": "it needs a server: tests/web does it",
@@ -83,7 +83,8 @@ def blocks_of(page: Path) -> list[Block]:
             reason = match[1]
         elif token.type == "fence":
             line = token.map[0] + 1 if token.map else 0
-            found.append(Block(page, line, token.info.strip(), token.content, reason or elsewhere))
+            language = token.info.strip().partition(" ")[0]
+            found.append(Block(page, line, language, token.content, reason or elsewhere))
             reason = None
         elif token.nesting >= 0 and token.level == 0:
             reason = None  # a comment only counts for the block right below it

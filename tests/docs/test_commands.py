@@ -33,7 +33,7 @@ BLOCKS = [b for page in markdown_files() for b in blocks_of(page)]
 BLOCKS += [*notebook_blocks(), *container_blocks()]
 SIZE = (96, 128)
 SMALL = ["sampling.steps=2", "region.size=32"]
-"""Added to the commands of the pages, so that edits are quick."""
+"""Settings that sample, and do so quickly."""
 SERVERS = {"web"}
 """Commands that run until they are stopped; other tests cover them."""
 TINY = [word for setting in SMALL for word in ("--set", setting)]
@@ -44,9 +44,9 @@ def shortened(arguments):
     if arguments[0] not in ("edit", "preview"):
         return arguments
     if "--recipe" in arguments:
-        return [*arguments, *TINY]
+        return arguments
     keyframes = [int(word[1]) for a in arguments if (word := re.fullmatch(r"(\d+)=\w+\.png", a))]
-    return [*arguments, *TINY, "--end", str(1 + max(keyframes, default=3))]
+    return [*arguments, "--end", str(1 + max(keyframes, default=3))]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -150,7 +150,7 @@ def commands_of(name):
 
 
 RUN = ["README.md"]
-RUN_LONG = ["quickstart.md", "masks.md", "sounds.md", "settings.md"]
+RUN_LONG = ["quickstart.md", "masks.md", "sounds.md", "settings.md", "effects.md"]
 
 
 @pytest.mark.parametrize(

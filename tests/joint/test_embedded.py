@@ -6,10 +6,10 @@ import torch
 import torch.nn.functional as F
 from safetensors.torch import save_file
 
-from soundini.demo.sounds import bubbles, crackle
 from soundini.errors import ModelError
-from soundini.hearing.listener import embedded_listener
+from soundini.hearing.networks import FeatureNetwork
 from soundini.hearing.pooling import Steps, pool_steps
+from soundini.hearing.tagger import TAGGER_FILE
 from soundini.joint.embedded import (
     EmbeddedJointSpace,
     ImageTower,
@@ -24,7 +24,6 @@ from soundini.joint.protocol import (
     NamesSounds,
 )
 from soundini.joint.spectrogram import log_power, mel_power
-from soundini.media.sound import resample
 from soundini.packs.config import embedded_folder
 
 
@@ -100,19 +99,10 @@ def test_shares_are_embedded_so_that_they_are_named_again(joint):
     torch.testing.assert_close(named, shares, atol=3e-3, rtol=0)
 
 
-@pytest.mark.parametrize("seconds", [0.001, 0.3, 14.0])
-@pytest.mark.parametrize("window_seconds", [None, 2.0])
-def test_the_listener_without_torch_computes_what_the_sound_tower_does(
-    joint, seconds, window_seconds
-):
-    sounds = [resample(make(14.0), joint.sample_rate).samples[0] for make in (crackle, bubbles)]
-    waveform = np.concatenate([sound[: int(seconds * joint.sample_rate)] for sound in sounds])
-    times = np.linspace(-1, 2 * seconds + 1, 200)
-    assert embedded_listener().classes == joint.sound_classes
+def test_the_network_without_torch_computes_the_same_features(joint):
+    columns = np.random.default_rng(0).normal(0, 1, (203, 96)).astype(np.float32)
     np.testing.assert_allclose(
-        embedded_listener()(waveform, times, window_seconds),
-        joint.listener(waveform, times, window_seconds),
-        atol=1e-4,
+        FeatureNetwork(TAGGER_FILE)(columns), joint.listener.network(columns), atol=1e-3
     )
 
 

@@ -32,16 +32,18 @@ def test_it_prints_a_json_object_for_each_file(run, fire):
     assert code == 0
     one, two = (json.loads(line) for line in out.splitlines())
     assert one == two
-    assert set(one) == {"file", "mean", "times", "shares"}
+    assert set(one) == {"file", "mean", "times", "shares", "classes", "phrase"}
     assert one["file"] == str(fire)
-    assert set(one["mean"]) == set(one["shares"]) == set(sound_classes("embedded"))
+    assert set(one["mean"]) == set(one["shares"]) >= set(sound_classes("embedded"))
     assert next(iter(one["mean"])) == "fire"
     assert all(len(values) == len(one["times"]) for values in one["shares"].values())
     assert sum(values[0] for values in one["shares"].values()) == pytest.approx(1, abs=1e-2)
 
 
-def test_it_warns_of_what_is_none_of_the_known_kinds(run, video):
-    code, out, err = run("hear", video)  # a tone
+def test_it_warns_of_what_changes_nothing(run, fire, tmp_path):
+    table = tmp_path / "table.csv"
+    table.write_text("class,effect,phrases\nFire,none,ash\nCrackle,none,ash\n")
+    code, out, err = run("hear", fire, "--table", table)
     assert code == 0
     assert "none" in out.splitlines()[0]
     assert "--heard-as" in err

@@ -142,11 +142,12 @@ def lecture(tmp_path):
     return request
 
 
-def test_a_preview_reads_only_what_is_around_the_loudest_moment(lecture):
+def test_a_preview_reads_only_what_is_around_the_loudest_moment(lecture, monkeypatch):
     from soundini.editing.files import prepare_edit, preparing_edit
     from soundini.editing.inputs import Reading
     from soundini.generators import finish
 
+    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 100)
     request = lecture("sound.at=10s")
     (excerpt,) = Overview.of(request).around_loudest(1)
     with closing(finish(preparing_edit(request, reading=Reading(excerpt)))) as edit:

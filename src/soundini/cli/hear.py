@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.files import check_picture
-from soundini.cli.options import Force, Table, option, shown, table_text
-from soundini.cli.progress import format_shares
+from soundini.cli.options import Force, Table, format_shares, option, shown, table_text
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:

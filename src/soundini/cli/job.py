@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 
 from soundini.cli.files import check_curve, write_curve
-from soundini.cli.options import print_warning, shown
+from soundini.cli.options import format_shares, print_warning, shown
 from soundini.cli.progress import (
     EditProgress,
     PreviewFile,
     format_losses,
-    format_shares,
     format_span,
     shown_preparation,
     stop_on_interrupt,

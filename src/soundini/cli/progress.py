@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import signal
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -300,9 +299,3 @@ def stop_on_interrupt() -> Iterator[StopRequest]:
 
 def format_span(seconds: float) -> str:
     return f"{max(1, seconds):.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
-
-
-def format_shares(shares: Mapping[str, float], least: float = 0.0) -> str:
-    """Name the three likeliest of some classes, each by the first of its names in AudioSet."""
-    best = [(name, share) for name, share in list(shares.items())[:3] if share >= least]
-    return ", ".join(f"{re.split(r',| [(]', name)[0].lower()} {share:.0%}" for name, share in best)

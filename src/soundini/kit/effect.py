@@ -147,7 +147,7 @@ def effect(
     settings()  # fails if a default is missing
 
     def declare(draw: Draw) -> Effect:
-        module = draw.__module__
+        module = draw.__module__ or "__main__"
         return Effect(
             name=name,
             draw=draw,

@@ -39,6 +39,7 @@ from soundini.request.edit import EditRequest
 from soundini.sampling.coherence import warp_sums
 from soundini.sampling.store import WarpSums
 from soundini.sampling.targets import embed_track
+from soundini.soundtrack.hearing import is_drawn
 
 _CHUNK_FRAMES = 8
 """Frames that are in memory at a time, in addition to the last one before them."""
@@ -193,7 +194,7 @@ def measure_edit(
                     option=Option("sound_class"),
                 )
             sound = next(iter(names), "")
-            if number == 0:
+            if number == 0 and not (track.table or is_drawn(sound)):
                 class_columns(sound)  # raises an error if a class is unknown
             elif sound not in CLASSES:
                 sound = ""

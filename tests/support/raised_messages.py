@@ -12,7 +12,7 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
-    *("cues", "drawing", "effects", "kit", "sampling"),
+    *("cues", "drawing", "effects", "kit", "sampling", "hearing/table.py"),
     *("settings_files.py", "files.py", "errors.py"),
     # a visitor's settings may ask for weights
     *("perceptual/distances.py", "weights/importing.py", "packs/pack.py", "packs/files.py"),
@@ -36,6 +36,7 @@ NOT_REACHED = {
     "packs/files.py:sound_classes": "the server's models",
     "web/jobs.py:_run": "a defect",
     "editing/editor.py": "arrays and arguments from Python",
+    "editing/ways.py": "the server names its models",
     "settings_files.py:construct_mapping": "YAML is for files of the command line",
     "settings_files.py:_table_with": "tables are for files of the command line",
     "settings_files.py:load": "YAML is for files of the command line",

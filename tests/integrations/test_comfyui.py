@@ -12,8 +12,8 @@ import torch
 
 import media_factory as make
 from soundini import MediaError, SoundEditor
+from soundini.demo.sounds import shower
 from soundini.effects.registry import all_effects
-from soundini.hearing.table import read_table
 
 NODES = Path(__file__).parents[2] / "integrations" / "comfyui" / "__init__.py"
 
@@ -169,8 +169,9 @@ def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
 
 
 def test_hear_gives_a_value_for_each_frame(nodes, inputs):
-    heard, loudness, phrase = do(nodes["SoundiniHear"], inputs[1], 8.0)
-    assert phrase in {row.phrases[0] for row in read_table().values()}
+    rain = {"waveform": torch.from_numpy(shower(2.0).samples)[None], "sample_rate": 44_100}
+    assert "rain" in do(nodes["SoundiniHear"], rain, 8.0)[2]
+    heard, loudness, _ = do(nodes["SoundiniHear"], inputs[1], 8.0)
     assert isinstance(heard, str)
     assert len(loudness) == 8
     assert 0 <= loudness[0] < loudness[-1] <= 1

@@ -3,6 +3,8 @@
 import numpy as np
 from PIL import Image
 
+import media_factory as make
+
 PLAYS_INLINE = (
     "[...document.querySelectorAll('video')].map(film => film.hasAttribute('playsinline'))"
 )
@@ -23,6 +25,21 @@ def test_films_play_in_the_page_and_in_a_tab_of_their_own(visit, media, tmp_path
         "document.querySelector('video').muted = true"
     )  # a browser may not begin with sound
     tab.evaluate("document.querySelector('video').play()")  # fails if the film cannot be played
+
+
+def test_what_only_the_server_reads_is_played(visit, tmp_path):
+    prores = {"codec": "prores_ks", "pixel_format": "yuv422p10le", "options": {}}
+    clip = make.write_video(tmp_path / "clip.mov", 24, fps=12, audio=make.tone(2.0), **prores)
+    sound = make.write_video(
+        tmp_path / "sound.avi", 24, fps=12, audio=make.tone(2.0), audio_codec="ac3"
+    )
+    visitor = visit().bring((clip, sound))
+    visitor.click("Play the edit")
+    visitor.until(
+        "(v => v.videoWidth > 0 && !v.paused && !v.muted)(document.querySelector('.stage .source'))"
+    )
+    visitor.until("document.querySelector('.timeline audio').currentTime > 0.05")
+    assert visitor.trouble == []
 
 
 def test_a_link_from_elsewhere_leads_to_ones_own_work(visit, media, tmp_path):

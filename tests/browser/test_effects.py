@@ -45,11 +45,10 @@ def server(chromium, tmp_path_factory):
 def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_path):
     visitor = visit(viewport={"width": 1440, "height": 1000}).bring(media)
     page = visitor.page
-    visitor.click("pollen cloud", within=".heard")
+    visitor.click("pollen cloud", within=".tiles")
     page.get_by_text("Edited as pollen cloud").wait_for()
-    dot = "getComputedStyle(document.querySelector('.heard [aria-pressed=true]'), '::before')"
-    assert page.evaluate(f"{dot}.backgroundColor") == "rgb(238, 238, 34)"
-    page.get_by_text("Settings of pollen cloud").click()
+    page.locator(".tile[data-effect=fire] img[src$='fire.jpg']").wait_for()
+    page.get_by_text("Settings of pollen cloud").wait_for()
     page.get_by_label("Color", exact=True).fill("#0000ff")
     page.get_by_label("Density").fill("2.5")
     page.get_by_label("Is on").uncheck()
@@ -69,7 +68,7 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     other.choose("recipe", tmp_path / "edit.recipe.json")
     other.page.get_by_text("꽃가루 설정").wait_for()
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == chosen
-    other.click("비", within=".heard")
+    other.click("비", within=".tiles")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == {}
     assert other.trouble == []
 

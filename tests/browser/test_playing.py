@@ -72,9 +72,13 @@ def test_frames_are_shown_in_order_while_another_program_works(busy, film):
     film.page.evaluate(NOTE_FRAMES)
     film.page.keyboard.press("Space")
     film.until("window.shown.length > 5")
+    film.page.locator(".stage .source").evaluate(
+        "v => void (v.onpause = () => (window.paused = !v.ended || window.paused))"
+    )
     film.page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     film.page.evaluate("window.shown = []")
     film.until(IN_ORDER)
+    assert not film.page.evaluate("window.paused")
     assert film.trouble == []
 
 
@@ -95,12 +99,13 @@ def test_the_wipe_and_the_tools_share_the_viewer(film):
     assert (
         page.evaluate("document.querySelector('.stage').style.getPropertyValue('--cut')") == "40%"
     )
+    page.locator(".stage").click(position={"x": 5, "y": 5})  # only the handle wipes
+    assert page.get_by_label("Wipe between source and edit").input_value() == "40"
     film.choose_where()
     page.locator(".stage .edited").wait_for(state="hidden")
     page.locator(".stage .above").click(position={"x": 60, "y": 60})
     page.locator(".chosen").get_by_role("button", name="sky: leave it out").wait_for()
     page.keyboard.press("Escape")
-    film.click("Choose where")
     film.drawn()
     assert film.trouble == []
 
@@ -110,21 +115,24 @@ def test_the_first_sight_is_a_result(visit, width, height):
     visitor = visit(viewport={"width": width, "height": height})
     visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
     visitor.until("document.querySelector('.example img').naturalWidth > 100")
-    visitor.page.get_by_role("button", name="rain", exact=True).click()
+    visitor.click("rain", within=".examples")
     visitor.drawn()
     visitor.until(PLAYS)
     assert visitor.page.evaluate(BEYOND) == []
-    for words in ("As heard", "rain"):  # to correct what is heard
-        if width > 1000:
-            assert visitor.in_sight(f".chips >> text={words}")
+    strength = visitor.page.get_by_role("slider", name="Strength", exact=True)
+    if width > 1000:
+        assert visitor.in_sight(".tiles")
+    strength.scroll_into_view_if_needed()
+    assert visitor.in_sight(".stage")
     assert visitor.trouble == []
 
 
 def test_the_timeline_of_a_long_video_shows_its_part(visit, tmp_path):
-    clip = make.write_video(tmp_path / "long.mp4", 120, size=(48, 64), fps=4)
+    clip = make.write_video(tmp_path / "long.mp4", 130, size=(48, 64), fps=1)
     visitor = visit()
     visitor.choose("video", clip)
-    visitor.until(f"{DRAFT}.end === 3")
+    visitor.until(f"{DRAFT}.end === 10")
+    visitor.page.get_by_text("10 of its 130 s are chosen").wait_for()
     handle = visitor.page.locator(".handle.to").bounding_box()
     track = visitor.page.locator(".track").bounding_box()
     assert handle["x"] - track["x"] > 0.6 * track["width"]

@@ -14,12 +14,15 @@ def test_a_new_sound_is_not_repeated_unless_one_says_so(visit, media):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.frame(0)
-    visitor.page.locator(".samples").get_by_role("button", name="fire").click()
-    visitor.until(f"{DRAFT}.loop")
-    assert visitor.page.evaluate("document.activeElement.matches('.controls .round')")
+    visitor.click("fire", within=".tiles")
+    visitor.until(f"{DRAFT}.loop && {DRAFT}.audio === 'mix'")  # the clip's own sound is kept
+    visitor.click("rain", within=".tiles")
+    visitor.page.locator(".pill-name").get_by_text("rain (synthetic).wav").wait_for()
     visitor.choose("sound", media[1])
     visitor.page.locator(".pill-name").get_by_text("fire.wav").wait_for()
     visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && !{DRAFT}.loop")
+    visitor.click("sea", within=".tiles")
+    visitor.until(f"{DRAFT}.sound.label === 'fire.wav' && {DRAFT}.heardAs === 'sea'")
     assert visitor.trouble == []
 
 
@@ -84,7 +87,7 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     row = visitor.page.locator(".row-open")
     row.get_by_text("fire.wav · sky").wait_for()
     visitor.page.locator(".chosen .chip").wait_for(state="detached")
-    visitor.page.locator(".samples").get_by_role("button", name="rain").click()
+    visitor.click("rain", within=".tiles")
     visitor.until(f"{DRAFT}.heardAs === 'rain' && {DRAFT}.others.length === 1")
     row.click()
     row.get_by_text("rain").wait_for()

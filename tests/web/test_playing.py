@@ -4,6 +4,7 @@ import io
 import struct
 from contextlib import closing
 
+import av
 import numpy as np
 import pytest
 from PIL import Image
@@ -13,14 +14,17 @@ from soundini.config.presets import load_preset
 from soundini.demo.sounds import crackle
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
+from soundini.errors import ConfigError
 from soundini.events import FrameDone
 from soundini.generators import finish
+from soundini.media.video import Video
 from soundini.parsing.resize import shrink
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
+from soundini.web.limits import MissingError
 from soundini.web.service import EditService
 
-from .conftest import ME, follow, painted, serving, wait
+from .conftest import ME, YOU, follow, painted, serving, wait
 
 
 @pytest.fixture(scope="module")
@@ -125,6 +129,51 @@ def test_they_are_streamed(service, visitor, tmp_path):
         numbers.append(number)
         content = content[8 + size :]
     assert numbers == [3, 4, 5, 0, 1, 2]
+
+
+def test_fewer_and_smaller_frames_show_the_same_edit(service, form):
+    fine = dict(service.play(ME, form))
+    coarse = dict(service.play(ME, form.model_copy(update={"at": 5}), side=64, step=3))
+    assert list(coarse) == [5, 8, 11, 0, 3]
+    assert max(rgb(coarse[8]).shape) == 64
+    fewer = dict(service.play(ME, form, side=799, step=3))
+    differences = {number: np.abs(rgb(fewer[9]) - rgb(fine[number])).mean() for number in fine}
+    assert min(differences, key=differences.get) == 9
+
+
+def test_an_effect_has_a_picture_and_a_synthetic_sound(service, form):
+    plain = service.small_frame(ME, form.video, 2, 256).astype(int)
+    snow, fire = (service.effect_picture(ME, form.video, 2, name) for name in ("snow_wind", "fire"))
+    assert np.abs(snow - plain).mean() > 5
+    assert np.abs(snow.astype(int) - fire).mean() > 5
+    with pytest.raises(MissingError):
+        service.effect_picture(YOU, form.video, 2, "fire")
+    sound = service.effect_sound(ME, "snow_wind", 1)
+    assert sound.label == "snow and wind (synthetic).wav"
+    assert service.effect_sound(ME, "snow_wind", 1).id == sound.id
+    with pytest.raises(ConfigError, match="rian"):
+        service.effect_sound(ME, "rian", 1)
+
+
+@pytest.mark.parametrize(("name", "codec"), [("a.mts", "libx264"), ("a.mov", "mjpeg")])
+def test_a_copy_for_browsers_has_the_same_frames_and_sound(service, tmp_path, name, codec):
+    pixels = "yuv420p" if codec == "libx264" else "yuvj444p"
+    clip = make.write_video(
+        tmp_path / name,
+        12,
+        codec=codec,
+        pixel_format=pixels,
+        options={},
+        audio=make.tone(0.5),
+        audio_codec="ac3",
+    )
+    with clip.open("rb") as stream:
+        file = service.uploads.add(ME, "video", stream, name)
+    copy = service.playable(ME, file.id)
+    with av.open(str(copy)) as container:
+        assert [stream.codec_context.name for stream in container.streams] == ["h264", "aac"]
+    assert list(Video(copy).times()) == list(Video(clip).times())
+    assert Video(copy).info.pixel_format == "yuv420p"
 
 
 def test_a_large_video_is_drawn_smaller(service, form, tmp_path):

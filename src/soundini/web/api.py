@@ -71,6 +71,7 @@ def make_router(service: EditService) -> APIRouter:
     """Return the routes of a service."""
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
+    _add_effect_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
     _add_play_route(router, service)
@@ -133,10 +134,11 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         service.uploads.delete(owner, file_id)
 
     @router.get("/files/{file_id}/content", tags=["files"], response_class=FileResponse)
-    def content(owner: Owner, file_id: str) -> FileResponse:
-        """Get a file back."""
-        path = service.uploads.find(owner, file_id).path
-        return file_reply(path)
+    def content(owner: Owner, file_id: str, view: bool = False) -> FileResponse:
+        """Get a file back, or a copy of it to view in any browser."""
+        if view:
+            return file_reply(service.playable(owner, file_id))
+        return file_reply(service.uploads.find(owner, file_id).path)
 
     @router.get("/files/{file_id}/frames/{index}.png", tags=["files"], response_class=Response)
     def frame(
@@ -187,6 +189,26 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
     def restored(owner: Owner, file_id: str) -> Restored:
         """Read the form of an edit from a recipe, or from a video that was made here, and list what is missing here."""
         return service.restored(owner, file_id)
+
+
+def _add_effect_routes(router: APIRouter, service: EditService) -> None:
+    @router.get(
+        "/files/{file_id}/frames/{index}/effects/{name}.jpg",
+        tags=["files"],
+        response_class=Response,
+    )
+    def effect_picture(owner: Owner, file_id: str, index: int, name: str) -> Response:
+        """Get a small picture of an effect on a frame of a video."""
+        return picture_reply(service.effect_picture(owner, file_id, index, name), "JPEG")
+
+    @router.post("/effects/{name}/sound", tags=["examples"])
+    def effect_sound(
+        owner: Owner,
+        name: str,
+        seconds: Annotated[int, Query(ge=1, le=10, description="Its length.")] = 10,
+    ) -> FileView:
+        """Add a synthetic sound that suits an effect to your files."""
+        return service.effect_sound(owner, name, seconds)
 
 
 def _add_example_routes(router: APIRouter, service: EditService) -> None:
@@ -253,13 +275,20 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
 
 def _add_play_route(router: APIRouter, service: EditService) -> None:
     @router.post("/plays", tags=["looking first"], response_class=StreamingResponse)
-    async def play(owner: Owner, form: EditForm) -> StreamingResponse:
+    async def play(
+        owner: Owner,
+        form: EditForm,
+        side: Annotated[
+            int | None, Query(ge=64, description="Most pixels of a side, if fewer than usual.")
+        ] = None,
+        step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
+    ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         """
-        frames = service.play(owner, form)
+        frames = service.play(owner, form, side, step)
         first = await run_in_threadpool(next, frames, None)  # so that errors have a status
 
         async def stream() -> AsyncIterator[bytes]:

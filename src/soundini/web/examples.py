@@ -1,6 +1,7 @@
 """Examples to try: a clip that a dependency ships, a synthesised sound, and a region."""
 
 import io
+import threading
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -11,19 +12,21 @@ from soundini.web.form import EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
 
-_SECONDS = 2.0
+_SECONDS = 2
+_SYNTHESISING = threading.Lock()
 _SCENES = {"street": (140, 186), "cellar": (214, 242)}
 """Scenes of the clip: the first frame of each, and one past the last."""
 _EXAMPLES = {
-    "fire": ("cellar", "crackle", "0.695,0.44,0.925,0.44,0.925,0.77,0.70,0.74"),
-    "rain": ("street", "shower", ""),
-    "snow_wind": ("street", "wind", ""),
-    "thunderstorm": ("street", "thunder", ""),
-    "sea": ("street", "surf", "0.0,0.46,1,0.46,1,1,0,1"),
-    "underwater": ("street", "bubbles", ""),
+    "fire": ("cellar", "0.695,0.44,0.925,0.44,0.925,0.77,0.70,0.74"),
+    "rain": ("street", ""),
+    "snow_wind": ("street", ""),
+    "thunderstorm": ("street", ""),
+    "sea": ("street", "0.0,0.46,1,0.46,1,1,0,1"),
+    "underwater": ("street", ""),
 }
-"""For each class of sound: the scene, a function in :mod:`soundini.demo.sounds`, and the polygon to edit, in shares of the
-frame. Without a polygon, the whole frame is edited."""
+"""For each effect: the scene, and the polygon to edit, in shares of the frame. Without one, the whole frame is edited."""
+_ANY_EFFECT = "music"
+"""Synthetic sound for effects of other packages: it has beats, and is never silent."""
 
 
 def example_names() -> tuple[str, ...]:
@@ -34,6 +37,20 @@ def example_names() -> tuple[str, ...]:
     return ()
 
 
+def synthetic_sound(effect: str, seconds: int, folder: Path) -> Path:
+    """Return a WAV file that suits an effect. It is written once, below the server's folder."""
+    from soundini.demo.sounds import write_wav
+    from soundini.demo.synthetic import SYNTHETIC, file_name
+
+    name = effect if effect in SYNTHETIC else _ANY_EFFECT
+    path = folder / "examples" / f"{seconds}s" / file_name(name)
+    with _SYNTHESISING:
+        if not path.exists():
+            path.parent.mkdir(parents=True, exist_ok=True)
+            write_wav(path, SYNTHETIC[name](seconds))
+    return path
+
+
 def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]) -> EditForm:
     """Give the visitor the files of an example, and return the form that edits them.
 
@@ -41,7 +58,6 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
         folder: the server's folder, where files of examples are made once.
         keep: stores a file for the visitor, and returns its id.
     """
-    from soundini.demo import sounds
     from soundini.files import write_whole
     from soundini.masks.pictures import mask_png
     from soundini.masks.shapes import shape_mask
@@ -49,16 +65,14 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
 
     if name not in example_names():
         raise MissingError("there is no such example")
-    scene, maker, polygon = _EXAMPLES[name]
+    scene, polygon = _EXAMPLES[name]
     made = folder / "examples"
     made.mkdir(exist_ok=True)
     clip = made / f"{scene}.mp4"
-    sound = made / f"{name.replace('_', ' and ')}.wav"
+    sound = synthetic_sound(name, _SECONDS, folder)
     mask = made / f"{name}.png"
     if not clip.exists():
         _write_clip(scene, clip)
-    if not sound.exists():
-        sounds.write_wav(sound, getattr(sounds, maker)(_SECONDS))
     form = EditForm(video=keep("video", clip), sound=keep("sound", sound), heard_as=name)
     if not polygon:
         return form.model_copy(update={"whole_frame": True})

@@ -8,6 +8,7 @@ import shutil
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -41,6 +42,19 @@ _NUMBERS = "frames"
 """File that lists the numbers of an edit's frames."""
 
 
+@dataclass(frozen=True)
+class Fineness:
+    """How finely an edit is drawn for playing.
+
+    Args:
+        side: most pixels of a side.
+        step: only every so many frames are drawn.
+    """
+
+    side: int = MAX_SIDE
+    step: int = 1
+
+
 def play_request(request: EditRequest) -> EditRequest:
     """Return the same edit with settings that only draw, and give the first frames soon."""
     recipes = [
@@ -50,10 +64,10 @@ def play_request(request: EditRequest) -> EditRequest:
     return request.with_recipes(recipes)
 
 
-def play_name(form: EditForm) -> str:
+def play_name(form: EditForm, side: int) -> str:
     """Return the name of a form's drawn frames. It changes with every setting that changes them."""
     settings = form.model_dump_json(exclude={"scope", "at", "layer", "method"})
-    return hashlib.sha256(settings.encode()).hexdigest()[:32]
+    return hashlib.sha256(f"{side} {settings}".encode()).hexdigest()[:32]
 
 
 class FramePlayer:
@@ -69,7 +83,11 @@ class FramePlayer:
         self._footage: dict[tuple[Path, int, int | None], Footage] = {}
 
     def play(
-        self, folder: Path, form: EditForm, make_request: Callable[[], EditRequest]
+        self,
+        folder: Path,
+        form: EditForm,
+        make_request: Callable[[], EditRequest],
+        fineness: Fineness,
     ) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.
 
@@ -86,16 +104,17 @@ class FramePlayer:
             if not listed.is_file():
                 if form.at in (mask.frame for one in form.each if one.tracks for mask in one.masks):
                     yield from self._still(form, make_request)
-                edit = self._prepare(make_request)
+                edit = self._prepare(make_request, fineness.side)
                 write_whole(listed, " ".join(map(str, edit.frames)))
             numbers = [int(number) for number in listed.read_text().split()]
             start = numbers.index(form.at) if form.at in numbers else 0
-            for part in (range(start, len(numbers)), range(start)):
-                for place in part:
+            step = fineness.step
+            for part in (range(start, len(numbers), step), range(0, start, step)):
+                for done, place in enumerate(part):
                     path = folder / f"{numbers[place]}.jpg"
                     if not path.is_file():
-                        edit = edit or self._prepare(make_request)
-                        for number, picture in self._draw(edit.cut(range(place, part.stop))):
+                        edit = edit or self._prepare(make_request, fineness.side)
+                        for number, picture in self._draw(edit, part[done:]):
                             _keep(picture, folder / f"{number}.jpg")
                             yield number, picture
                         break
@@ -113,21 +132,22 @@ class FramePlayer:
                 request = play_request(make_request())
                 edit = finish(preparing_preview(request, one, self._models, MAX_SIDE))
             with closing(edit):
-                yield from self._draw(edit)
+                yield from self._draw(edit, range(len(edit.frames)))
 
-    def _prepare(self, make_request: Callable[[], EditRequest]) -> FileEdit:
+    def _prepare(self, make_request: Callable[[], EditRequest], side: int) -> FileEdit:
         with self._working:
             request = play_request(make_request())
             for key in list(self._footage)[:-_KEPT_FOOTAGE]:
                 del self._footage[key]
-            reading = Reading(side=MAX_SIDE, known=self._footage)
+            reading = Reading(side=side, known=self._footage)
             return finish(preparing_edit(request, self._models.open(request), reading=reading))
 
-    def _draw(self, edit: FileEdit) -> Iterator[tuple[int, bytes]]:
-        numbers = edit.frames
+    def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
+        chosen = edit.cut(places, neighbours=places.step == 1)
+        numbers = chosen.frames
         with (
-            closing(edit.sources()) as sources,
-            closing(edit.run(frame.rgb for frame in sources)) as events,
+            closing(chosen.sources()) as sources,
+            closing(_as_neighbours(chosen).run(frame.rgb for frame in sources)) as events,
         ):
             while True:
                 with self._working:  # not while a visitor receives a frame, which may take long
@@ -136,6 +156,13 @@ class FramePlayer:
                     return
                 if isinstance(event, FrameDone):
                     yield numbers[event.index], _jpeg(event.rgb)
+
+
+def _as_neighbours(edit: FileEdit) -> FileEdit:
+    """Number the frames of an edit in a row. The scene is then parsed in every few of them, and not in each."""
+    frames = edit.frames[0] + np.arange(len(edit.frames))
+    passes = tuple(one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
+    return replace(edit, passes=passes)
 
 
 def _keep(picture: bytes, path: Path) -> None:

@@ -26,18 +26,19 @@ from soundini.files import home_folder, take_lock, write_error, write_whole
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
-from soundini.web.examples import bring_example
+from soundini.web.examples import bring_example, synthetic_sound
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
 from soundini.web.uploads import ID, Uploads, owner_folder
-from soundini.web.views import Heard, Price, Restored, Result, VideoFacts
+from soundini.web.views import FileView, Heard, Price, Restored, Result, VideoFacts
 
 if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
+    from soundini.web.effect_pictures import EffectPictures
     from soundini.web.objects import ObjectFinder
     from soundini.web.overlays import OverlayState
     from soundini.web.playing import FramePlayer
@@ -78,6 +79,7 @@ class EditService:
             self._loading = threading.Lock()
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
+            self._copying = threading.Lock()
             self._pace = Pace(models)
             self._overlays: dict[str, OverlayState] = {}
             self._finders: dict[tuple[str, int], ObjectFinder] = {}
@@ -111,6 +113,14 @@ class EditService:
         from soundini.parsing.resize import fit_within
 
         return fit_within(self.frame(owner, file_id, index), side)
+
+    def playable(self, owner: str, file_id: str) -> Path:
+        """Return a copy of a video or a sound that every browser plays."""
+        from soundini.web.playable import playable_copy
+
+        file = self.uploads.find(owner, file_id)
+        with self._copying, in_labels({file.path: file.label, file.path.parent: ""}):
+            return playable_copy(file)
 
     def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
@@ -201,6 +211,33 @@ class EditService:
         with self._loading:
             return catalog()
 
+    def effect_sound(self, owner: str, name: str, seconds: int) -> FileView:
+        """Add a synthetic sound that suits an effect to the owner's files."""
+        from soundini.effects.registry import find_effect
+
+        path = synthetic_sound(find_effect(name).name, seconds, self.folder)
+        file_id = self.uploads.keep(owner, "sound", path.read_bytes(), path.name)
+        return self.uploads.find(owner, file_id)
+
+    def effect_picture(self, owner: str, file_id: str, index: int, name: str) -> np.ndarray:
+        """Return a small picture of an effect on a frame of a video, ``uint8 [H, W, 3]``."""
+        from soundini.effects.registry import find_effect
+        from soundini.web.effect_pictures import SIDE
+
+        self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
+        return self._effect_pictures.draw(
+            (file_id, index),
+            lambda: self.small_frame(owner, file_id, index, SIDE),
+            find_effect(name).name,
+        )
+
+    @cached_property
+    def _effect_pictures(self) -> EffectPictures:
+        from soundini.web.effect_pictures import EffectPictures
+
+        with self._loading:
+            return EffectPictures(self.folder, self.models)
+
     @cached_property
     def _listener(self) -> Listener | None:
         """A separate listener, so that analysing a sound does not wait for a running edit."""
@@ -262,19 +299,26 @@ class EditService:
             raise MissingError("there is no such overlay")
         return path
 
-    def play(self, owner: str, form: EditForm) -> Generator[tuple[int, bytes], None, None]:
+    def play(
+        self, owner: str, form: EditForm, side: int | None = None, step: int = 1
+    ) -> Generator[tuple[int, bytes], None, None]:
         """Draw the frames of an edit for playing, see :meth:`soundini.web.playing.FramePlayer.play`.
 
         Frames that were drawn before are not drawn again. The first is frame ``form.at``. A part in which the sound is silent has
         no frames.
-        """
-        from soundini.web.playing import drop_old, play_name
 
+        Args:
+            side: most pixels of a side, if frames are to be smaller than usual.
+            step: draw only every so many frames.
+        """
+        from soundini.web.playing import MAX_SIDE, Fineness, drop_old, play_name
+
+        fineness = Fineness(min(side or MAX_SIDE, MAX_SIDE), step)
         form = form.model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
         with about("masks"):
             self._check_masks(owner, form)
-        folder = owner_folder(self.folder, owner) / "plays" / play_name(form)
+        folder = owner_folder(self.folder, owner) / "plays" / play_name(form, fineness.side)
         if not folder.exists():
             self.uploads.refuse_full()
             folder.mkdir(parents=True)
@@ -284,7 +328,7 @@ class EditService:
         labels = {**self._labels(owner, form), folder: ""}
         with suppress(UnheardError), in_labels(labels):
             yield from self._player.play(
-                folder, form, lambda: self.edit_request(owner, form, folder)
+                folder, form, lambda: self.edit_request(owner, form, folder), fineness
             )
 
     @cached_property

@@ -38,6 +38,8 @@ export const remove = (path) => ask("DELETE", path);
 
 export const url = {
   content: (file) => `${API}/files/${file}/content`,
+  playable: (file) => `${API}/files/${file}/content?view=true`,
+  effectPicture: (file, index, name) => `${API}/files/${file}/frames/${index}/effects/${name}.jpg`,
   frame: (file, index, side = 1600) => `${API}/files/${file}/frames/${index}.png?side=${side}`,
   parts: (file, index) => `${API}/files/${file}/frames/${index}/parts.png`,
   thing: (file, index, [x, y]) => `${API}/files/${file}/frames/${index}/thing.png?x=${x.toFixed(4)}&y=${y.toFixed(4)}`,
@@ -59,8 +61,8 @@ export const url = {
 
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
-export const streamFrames = async (form, take, signal) => {
-  const answer = await fetch(`${API}/plays`, {
+export const streamFrames = async (form, { side, step }, take, signal) => {
+  const answer = await fetch(`${API}/plays?side=${side}&step=${step}`, {
     method: "POST",
     signal,
     headers: { "accept-language": language, "content-type": "application/json" },

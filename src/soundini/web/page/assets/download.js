@@ -30,7 +30,9 @@ const KINDS = {
 };
 const SETTLE = 700; // milliseconds in which a button that changed ignores clicks that were meant for the one before
 let settled = 0;
-const awaited = new Map(); // kinds by the ids of their jobs
+const AWAITED = "soundini-awaited";
+const awaited = new Map(JSON.parse(sessionStorage.getItem(AWAITED) ?? "[]")); // kinds by the ids of their jobs; kept after a reload
+addEventListener("pagehide", () => sessionStorage.setItem(AWAITED, JSON.stringify([...awaited])));
 let asked = null; // a kind that could not be requested, because the server did not answer
 
 const prices = {};
@@ -125,7 +127,7 @@ const show = () => {
   }
   for (const [id, kind] of awaited) {
     const job = find(id);
-    if (job && BUSY.includes(job.state)) continue;
+    if (!job || BUSY.includes(job.state)) continue;
     awaited.delete(id);
     if (job?.state === "done") save(job, kind);
     if (job?.state === "failed")

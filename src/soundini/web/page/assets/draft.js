@@ -163,6 +163,9 @@ export const soundSettings = ({ loop, offset, points, effectSettings }) => [
   ...(offset ? [`sound.offset=${offset}`] : []),
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
 ];
+// The video's own sound is not mixed with itself.
+const audio = () =>
+  draft.audio === "mix" && soundRows().some(({ sound }) => sound.id === "self") ? "guide" : draft.audio;
 // Return the API's form for one row. `where` holds the fields for its place, see `place` in layers.js.
 export const formOf = (scope, where = {}, row = draft) => ({
   video: draft.video?.id ?? "",
@@ -172,7 +175,7 @@ export const formOf = (scope, where = {}, row = draft) => ({
   strength: row.strength,
   heard_as: row.heardAs,
   settings: [
-    `output.audio=${draft.audio}`,
+    `output.audio=${audio()}`,
     ...soundSettings(row),
     ...(draft.words ? [`guidance.text=${JSON.stringify(draft.words)}`] : []),
     ...lines(),

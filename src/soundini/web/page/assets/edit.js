@@ -1,36 +1,70 @@
-// Receive the drawn frames of the edit, in order from the current frame on. They are kept until a setting changes.
+// Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
+// fewer. After a change, the old frames stay until new ones replace them.
 import { streamFrames } from "./api.js";
-import { draft, facts, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
+import { draft, facts, formOf, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
+import { effects } from "./effects.js";
 import { wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
 
+// From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
+const LEVELS = [
+  { side: 800, step: 1, cost: 1 },
+  { side: 480, step: 1, cost: 0.75 },
+  { side: 320, step: 1, cost: 0.6 },
+  { side: 320, step: 2, cost: 0.38 },
+  { side: 320, step: 3, cost: 0.28 },
+  { side: 240, step: 5, cost: 0.2 },
+];
+const SHARP = 0;
+const SPARE = 1.2; // factor by which drawing should be faster than playing
+const MEASURED = [500, 1500]; // least and most milliseconds over which its speed is measured
+const BURST = 60; // milliseconds within which frames arrive that were drawn together
+const LEAD = 0.15; // seconds by which drawing begins ahead, besides the time that its first frame takes
+const LATENCY_GROWTH = 3; // most factor at a time: the first wait is spent on reading the video, which is done once
+const LEAST_LATENCY = 0.3; // seconds
+const RESERVE = 1; // seconds of drawn frames with which nothing needs to change
+const SHORT_PART = 4; // seconds; a shorter one comes round before drawing could catch up with it
 const LONG_PART = 15; // seconds; of a longer one, only what is played is drawn
 const STILL_FRAMES = 6; // drawn frames of it while nothing plays
-const MAX_WAIT = 3000; // milliseconds after which a piece is played, even if it has to wait again
-const PIECE = 1; // seconds
-const BURST = 60; // milliseconds between frames that were drawn together
+const SETTLE = 120; // milliseconds after a change, in which another may follow
 const TRY_AGAIN = 3000;
 const MAX_FAILURES = 20; // until something is changed
-const pictures = new Map(); // by the number of the frame in the video
+const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
 const listeners = [];
-let stream = null; // {abort, received, began, last, rate}
-let pending = false; // whether something changed, and drawing starts in a moment
+let stream = null; // {abort, level, arrivals, last}
+let pending = false; // whether drawing starts in a moment
+let exhausted = false; // whether the server has no more frames for these settings
 let held = false; // while a region is chosen
-let plays = false;
+let playing = null; // the frame that plays
+let level = SHARP; // at which drawing kept up last
+let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
 
-export const pictureOf = (frame) => pictures.get(frame) ?? null;
+// Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
+export const pictureOf = (frame) => {
+  for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
+    const picture = pictures.get(back ? after(frame, most - back) : frame);
+    if (picture) return picture.jpeg;
+  }
+  return null;
+};
+export const isDrawn = (frame) => pictures.get(frame)?.isOld === false;
+const isSharp = (frame) => isDrawn(frame) && pictures.get(frame).level === SHARP;
 export const watchEdit = (work) => listeners.push(work);
 const report = (frame) => listeners.forEach((work) => work(frame));
 export const isDrawing = () => pending || stream !== null;
 
 const firstFrame = () => frameAt(partStart());
-const missingFrom = (frame) => {
-  let next = frame;
-  while (next <= lastFrame() && pictures.has(next)) next += 1;
-  return next;
+const frameCount = () => lastFrame() + 1 - firstFrame();
+// The part is played over and over, so its first frame follows its last.
+const after = (frame, count) => firstFrame() + ((Math.max(0, frame - firstFrame()) + Math.ceil(count)) % frameCount());
+const countFrom = (frame, has) => {
+  const [first, all] = [firstFrame(), frameCount()];
+  let count = 0;
+  while (count < all && has(first + ((Math.max(0, frame - first) + count) % all))) count += 1;
+  return count;
 };
 const stop = () => {
   pending = false;
@@ -38,69 +72,84 @@ const stop = () => {
   stream?.abort.abort();
   stream = null;
 };
-const mayRest = () => !plays && partSeconds() > LONG_PART && stream.received >= STILL_FRAMES;
+const mayRest = () => playing === null && partSeconds() > LONG_PART && stream.arrivals.length >= STILL_FRAMES;
 
-// Measure how many frames a second arrive.
-const measure = (mine) => {
-  const now = performance.now();
-  if (now - mine.last > BURST) {
-    if (mine.received > 1) mine.rate = (1000 * mine.received) / (now - mine.began);
-    else [mine.received, mine.began] = [0, now]; // a single first frame may come long before the others
-  }
-  mine.received += 1;
-  mine.last = now;
+// A frame also stands for those that are left out after it.
+const keep = (number, jpeg, itsLevel) => {
+  for (let frame = number; frame < number + LEVELS[itsLevel].step; frame++)
+    if (!isDrawn(frame) || pictures.get(frame).level >= itsLevel)
+      pictures.set(frame, { jpeg, level: itsLevel, isOld: false });
 };
-// Draw the edit from a frame on.
-export const drawFrom = async (frame) => {
+const drawFrom = async (frame, itsLevel) => {
   stop();
-  if (!facts() || !soundRows().length || held) return;
-  const mine = { abort: new AbortController(), received: 0, began: 0, last: -BURST, rate: 0 };
+  if (!facts() || !soundRows().length || held) return report(null);
+  const asked = performance.now();
+  const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
   stream = mine;
   report(null);
-  const take = (number, picture) => {
+  const take = (number, jpeg) => {
     if (stream !== mine) return;
-    measure(mine);
-    pictures.set(number, picture);
-    report(number);
+    const waited = (performance.now() - asked) / 1000;
+    if (!mine.arrivals.length) latency = Math.max(LEAST_LATENCY, Math.min(waited, LATENCY_GROWTH * latency));
+    mine.arrivals.push(performance.now());
+    mine.last = number;
+    keep(number, jpeg, itsLevel);
     if (mayRest()) stop();
+    report(number);
   };
   try {
     const form = await wholeForm("all");
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
-    if (stream === mine) await streamFrames({ ...form, at }, take, mine.abort.signal);
+    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], take, mine.abort.signal);
+    if (stream === mine) exhausted = itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
   } catch (error) {
-    if (error.name === "AbortError" || stream !== mine) return;
+    if (error.name === "AbortError" || stream !== mine) return undefined;
+    exhausted = true;
     if (error.status) complain(error.field, error.message) || complain("heard", error.message);
-    else if (failures++ < MAX_FAILURES) retry = setTimeout(drawFrom, TRY_AGAIN, frame); // the server is away
+    else if (failures++ < MAX_FAILURES) retry = setTimeout(drawFrom, TRY_AGAIN, frame, itsLevel); // the server is away
   }
-  if (stream !== mine) return;
+  if (stream !== mine) return undefined;
   stream = null;
-  report(null);
+  if (exhausted) for (const [number, { isOld }] of pictures) if (isOld) pictures.delete(number);
+  return report(null);
 };
 
-// Return whether the frames from this one on will arrive at least as fast as they are played.
-const isEnough = (frame) => {
-  const next = missingFrom(frame);
-  if (next > lastFrame()) return true;
-  return (
-    Boolean(stream?.rate) && (lastFrame() + 1 - next) / stream.rate <= (lastFrame() + 1 - frame) / facts().frame_rate
-  );
+// Return how many times faster than playing the frames arrive, or null if that is not known yet.
+const speedOf = ({ arrivals, level: itsLevel }) => {
+  const now = performance.now();
+  const span = Math.min(MEASURED[1], now - (arrivals[0] ?? now));
+  const count = arrivals.filter((time) => time >= now - span && time > arrivals[0] + BURST).length;
+  if (span < MEASURED[count ? 0 : 1]) return null;
+  return (1000 * count * LEVELS[itsLevel].step) / span / facts().frame_rate;
 };
-// Wait until the edit can be played from a frame on.
-export const enough = (frame) =>
-  new Promise((resolve) => {
-    plays = true;
-    if (!stream && missingFrom(frame) <= lastFrame()) drawFrom(missingFrom(frame));
-    const asked = performance.now();
-    const look = () => {
-      const waited = performance.now() - asked > MAX_WAIT && missingFrom(frame) >= frame + PIECE * facts().frame_rate;
-      if (!plays || !stream || waited || isEnough(frame)) resolve();
-      else setTimeout(look, 40);
-    };
-    look();
-  });
+const levelFor = (speed, measuredAt) => {
+  const found = LEVELS.findIndex(({ cost }) => (speed * LEVELS[measuredAt].cost) / cost >= SPARE);
+  return found < 0 ? LEVELS.length - 1 : found;
+};
+// Keep drawing ahead of the frame that plays. Once all frames are there, draw them sharp.
+export const playAt = (frame) => {
+  playing = frame;
+  if (pending || exhausted || !soundRows().length) return undefined;
+  const ready = countFrom(frame, isDrawn);
+  const lead = (latency + LEAD) * facts().frame_rate;
+  if (ready === frameCount()) {
+    if (!stream && countFrom(frame, isSharp) < ready) drawFrom(after(frame, lead), SHARP);
+    return undefined;
+  }
+  const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), level);
+  if (!stream) return drawAhead();
+  const speed = speedOf(stream);
+  if (speed === null || ready > lead + RESERVE * facts().frame_rate) return undefined;
+  level = levelFor(speed, stream.level);
+  const isSlow = speed < 1 && level > stream.level;
+  const isAhead = (stream.last - frame + frameCount()) % frameCount() < lead + RESERVE * facts().frame_rate;
+  const isLost = !ready && !isAhead && partSeconds() > SHORT_PART;
+  return isSlow || isLost ? drawAhead() : undefined;
+};
+// Sharpen the frame at which playing stopped.
 export const rest = () => {
-  plays = false;
+  if (playing !== null) drawSoon();
+  playing = null;
 };
 export const hold = (wanted) => {
   held = wanted;
@@ -110,9 +159,10 @@ export const hold = (wanted) => {
 
 const drawSoon = debounce(() => {
   pending = false;
-  if (!pictures.has(draft.frame) && !(plays && stream)) drawFrom(draft.frame);
-  else report(null);
-}, 250);
+  if (playing === null && !isSharp(draft.frame)) drawFrom(draft.frame, SHARP);
+  else if (playing === null && stream && stream.level !== SHARP) stop();
+  report(null);
+}, SETTLE);
 // Draw all frames again after a change of the edit. Opening another row changes nothing.
 const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings"];
 const madeFrom = () => JSON.stringify([draft.video?.id, soundRows(), SHARED.map((name) => draft[name])]);
@@ -123,11 +173,21 @@ watch(null, (names) => {
   if (now === drawnFrom) return;
   drawnFrom = now;
   stop();
-  pictures.clear();
+  if (playing === null || names.includes("video") || !soundRows().length) pictures.clear();
+  for (const picture of pictures.values()) picture.isOld = true;
   failures = 0;
+  exhausted = false;
   pending = Boolean(facts() && soundRows().length && !held);
   report(null);
   drawSoon();
 });
-watch(["frame"], () => !plays && drawSoon());
+// The server reads all of a video before it draws the first frame. Let it do so while an effect is being chosen.
+const readAhead = debounce(() => {
+  if (!facts() || soundRows().length || partSeconds() <= SHORT_PART || !effects.length) return;
+  const first = new AbortController();
+  const form = { ...formOf("all"), effect: effects[0].name };
+  streamFrames(form, LEVELS.at(-1), () => first.abort(), first.signal).catch(() => {});
+}, SETTLE);
+watch(["video"], readAhead);
+watch(["frame"], () => playing === null && drawSoon());
 export const start = drawSoon;

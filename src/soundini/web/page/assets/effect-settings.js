@@ -54,7 +54,7 @@ const reset = make(
   { type: "button", class: "small", onclick: () => change({ effectSettings: {} }) },
   text("effect.reset"),
 );
-export const element = make("details", { class: "more effect-settings", hidden: true }, summary, fields);
+export const element = make("details", { class: "more effect-settings", hidden: true, open: true }, summary, fields);
 
 const showValues = () => {
   for (const [, show] of controls) show();

@@ -1,6 +1,6 @@
 // The effects that the server can draw, as they are declared. Other packages may add some.
 import { get } from "./api.js";
-import { language, make, text } from "./dom.js";
+import { language, text } from "./dom.js";
 
 export const effects = await get("/effects").catch(() => []);
 export const effectOf = (name) => effects.find((effect) => effect.name === name);
@@ -19,5 +19,4 @@ export const tinted = (element, name) => {
   return element;
 };
 
-export const effectChip = (name, attributes) =>
-  tinted(make("button", { type: "button", class: "chip", ...attributes }, make("span", {}, soundName(name))), name);
+export const isSynthetic = (sound) => Boolean(sound?.label.endsWith("(synthetic).wav"));

@@ -117,9 +117,10 @@ const fill = async (shownCard, sheet) => {
     shownCard.picture.src = wanted;
   }
   const facts = await factsOf(job.form.video);
+  const strengths = [job.form, ...(job.form.also ?? [])].map(({ strength }) => `× ${strength}`);
   const one =
     sheet.length === 1
-      ? [`× ${job.form.strength}`, text("jobs.seed", { seed: job.form.seed })]
+      ? [job.form.layer && text("result.layer"), strengths.join(", "), text("jobs.seed", { seed: job.form.seed })]
       : [text("jobs.pictures", { count: sheet.length })];
   const details = [part(job, facts), ...one, clock.format(new Date(job.created))];
   shownCard.facts.textContent = details.filter(Boolean).join(" · ");

@@ -1,11 +1,12 @@
-// Show what the models hear. One click corrects it.
+// Show what the models hear.
 import { get, post } from "./api.js";
 import { change, draft, formOf, frameAt, partStart, POINTS, put, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
-import * as effectSettings from "./effect-settings.js";
-import { effectChip, soundName } from "./effects.js";
+import * as panel from "./effect-panel.js";
+import { soundName } from "./effects.js";
 import { complain, problemOf } from "./problems.js";
 import { showHeard, toLoudest } from "./lane.js";
+import { ask } from "./stage.js";
 import { lacking } from "./suits.js";
 
 const SILENT = 0.003; // largest sample
@@ -18,8 +19,6 @@ let kept = null; // the last analysis
 const said = make("span", {});
 const advice = make("span", { class: "hint" });
 const line = make("p", { class: "heard-line", role: "status" }, said, advice);
-const chips = make("div", { class: "chips", role: "group", "aria-label": text("heard.said") });
-const unsure = make("p", { class: "warning", hidden: true }, text("heard.unsure"));
 const until = make("span", {});
 const problem = problemOf("heard", ["heardAs", "sound"]);
 const repeat = make(
@@ -55,30 +54,16 @@ export const element = make(
   { class: "heard", hidden: true, "aria-label": text("heard.title") },
   line,
   silent,
-  chips,
-  unsure,
   short,
-  effectSettings.element,
   inWords,
   problem,
 );
 
-const showChips = () => {
-  const choosing = (name) => ({
-    "aria-pressed": String(draft.heardAs === name),
-    onclick: () => name !== draft.heardAs && change({ heardAs: name, effectSettings: {} }),
-  });
-  chips.replaceChildren(
-    make("button", { type: "button", class: "chip", ...choosing("") }, text("heard.as_heard")),
-    ...classes.map((name) => effectChip(name, choosing(name))),
-  );
-  chips.hidden = !classes.length;
-};
 const likeliest = (heard) => Object.entries(heard.mean)[0] ?? ["", 0];
 const show = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = classes.includes(draft.heardAs);
-  effectSettings.showSettingsOf(draft.heardAs || name);
+  panel.markHeard(name, heard.sure);
   said.textContent = meant
     ? text("heard.now", { name: soundName(draft.heardAs) })
     : name
@@ -88,7 +73,7 @@ const show = (heard) => {
   where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const last = heard.peaks.findLastIndex((level) => level > SILENT);
   const ends = (heard.seconds * (last + 1)) / heard.peaks.length;
-  unsure.hidden = Boolean(draft.heardAs) || heard.sure;
+  ask(draft.heardAs || heard.sure ? "" : text("heard.unsure"));
   short.hidden = !silent.hidden || draft.loop || heard.seconds - ends <= Math.max(0.3, 0.1 * heard.seconds);
   until.textContent = text("heard.short", { until: ends.toFixed(1), seconds: heard.seconds.toFixed(1) });
 };
@@ -139,7 +124,8 @@ const hear = debounce(async () => {
     showHeard(null);
     kept = null;
     said.textContent = advice.textContent = "";
-    unsure.hidden = short.hidden = silent.hidden = true;
+    ask("");
+    short.hidden = silent.hidden = true;
     if (!["start", "end", "settings"].includes(error.field)) complain("heard", error.message);
   }
   return undefined;
@@ -150,14 +136,14 @@ watch(["video", "layers", "heardAs"], advise);
 watch(["sound"], () => {
   kept = null;
   showHeard(null);
-  effectSettings.showSettingsOf(draft.heardAs);
+  panel.markHeard();
   said.textContent = text("heard.listening");
   advice.textContent = "";
-  unsure.hidden = short.hidden = silent.hidden = true;
+  ask("");
+  short.hidden = silent.hidden = true;
 });
 watch(["video", "sound", "start", "end", "settings", "loop", "offset", "preset"], hear);
 watch(["heardAs"], () => {
-  showChips();
   if (!kept) return;
   showHeard(kept);
   show(kept);
@@ -167,6 +153,6 @@ export const start = async () => {
   classes = (await get("/sound-classes").catch(() => [])).filter((name) => name !== "none");
   inWords.hidden = classes.length > 0;
   words.value = draft.words;
-  showChips();
+  panel.start(classes);
   hear();
 };

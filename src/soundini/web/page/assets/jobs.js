@@ -28,9 +28,11 @@ export const sheetOf = (job) => jobs.filter((other) => sheetKey(other) === sheet
 const stem = (name) => name.replace(/\.\w{2,5}$/, "");
 // Name a job by its sound, then its video, unless the visitor renamed it.
 export const titleOf = ({ label, form }) => {
-  const [video, sound] = label.split(" + ");
-  const called = /^\w+$/.test(form.heard_as) ? soundName(form.heard_as) : sound && stem(sound);
-  return called && sound ? `${called} · ${stem(video)}` : label;
+  const [video, ...sounds] = label.split(" + ");
+  const called = [form, ...(form.also ?? [])]
+    .filter(({ sound }) => sound && sound !== "self")
+    .map(({ heard_as: name }, i) => (/^\w+$/.test(name) ? soundName(name) : stem(sounds[i] ?? "")));
+  return sounds.length ? `${called.filter(Boolean).join(" + ")} · ${stem(video)}` : label;
 };
 // Return the name that the server also gives to downloads.
 export const fileNameOf = ({ label }) =>

@@ -66,8 +66,8 @@ export const toLoudest = () => {
   return change({ start: Number(begin.toFixed(2)), end: Number(end.toFixed(2)), frame: frameAt(begin) });
 };
 const showRecording = () => {
-  const long = heard?.recording_seconds ?? 0;
-  recording.hidden = own() || draft.loop || long < 1.2 * partSeconds();
+  const long = heard?.recording_seconds;
+  recording.hidden = !heard || own() || draft.loop || long < 1.2 * partSeconds();
   if (recording.hidden) return;
   recordingWindow.style.left = `${(-100 * draft.offset) / long}%`;
   recordingWindow.style.width = `${(100 * partSeconds()) / long}%`;

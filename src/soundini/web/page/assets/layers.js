@@ -183,6 +183,15 @@ const fileOf = async (layer) => {
     const canvas = document.createElement("canvas");
     [canvas.width, canvas.height] = [width, height];
     await paintLayer(canvas, draft.video.id, layer);
+    // White on black: the server would warn of a mask that is partly transparent.
+    const pen = canvas.getContext("2d");
+    for (const [operation, colour] of [
+      ["source-in", "#fff"],
+      ["destination-over", "#000"],
+    ]) {
+      Object.assign(pen, { globalCompositeOperation: operation, fillStyle: colour });
+      pen.fillRect(0, 0, width, height);
+    }
     const blob = await new Promise((done) => canvas.toBlob(done, "image/png"));
     files.set(key, (await upload("mask", blob, `mask-${layer.frame}.png`)).id);
   }

@@ -1,9 +1,10 @@
-// Choose a few seconds of a long video at first: the loudest ones, or the beginning if it has no sound.
+// A very long video would be read for minutes before it plays. So some seconds of it are chosen at first: the loudest ones, or the
+// beginning if it has no sound.
 import { post } from "./api.js";
 import { change, draft, facts, formOf } from "./draft.js";
 
-const LONG = 10;
-const CHOSEN = 3;
+const LONG = 120; // seconds
+const CHOSEN = 10;
 
 const loudest = ({ peaks, seconds }) => {
   const each = seconds / peaks.length;

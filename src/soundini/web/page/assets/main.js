@@ -5,6 +5,7 @@ import { spoken } from "./done.js";
 import { make, text } from "./dom.js";
 import * as download from "./download.js";
 import * as edit from "./edit.js";
+import * as effectPanel from "./effect-panel.js";
 import * as gallery from "./gallery.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
@@ -34,7 +35,7 @@ page.replaceChildren(
     check.problems,
     hearing.element,
   ),
-  make("div", { class: "side" }, download.element, how.element, compare.element, gallery.element),
+  make("div", { class: "side" }, download.element, effectPanel.element, how.element, compare.element, gallery.element),
   toast.element,
   spoken,
   make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),

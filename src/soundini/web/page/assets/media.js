@@ -1,13 +1,27 @@
 // Receive videos, sounds, masks and recipes that are dropped, chosen or recorded, and examples.
 import { get, post, Problem, upload, url } from "./api.js";
-import { addRow, change, draft, facts, fieldsOf, forget, MOST_ROWS, put, rows, undo, watch } from "./draft.js";
+import {
+  addRow,
+  change,
+  draft,
+  facts,
+  fieldsOf,
+  forget,
+  MOST_ROWS,
+  partSeconds,
+  put,
+  rows,
+  undo,
+  watch,
+} from "./draft.js";
 import { brief, icon, ICONS, language, make, text } from "./dom.js";
-import { effectChip, soundName, tinted } from "./effects.js";
+import { isSynthetic, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
 import { chooseSome } from "./loudest.js";
 import { player } from "./player.js";
 import { problemOf } from "./problems.js";
-import { play, toggle } from "./timeline.js";
+import { allowSounds } from "./rows.js";
+import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
 const ACCEPT = { video: "video/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
@@ -81,8 +95,9 @@ const claim = (...kinds) => {
 };
 export const notice = make("p", { class: "notice", role: "status", hidden: true });
 let wrong = false; // whether it reports a problem, which the next file removes
+let aboutPart = false; // whether it says that only a part is chosen
 const say = (words, ...more) => {
-  wrong = false;
+  wrong = aboutPart = false;
   notice.replaceChildren(words, ...more);
   notice.hidden = !words;
 };
@@ -152,6 +167,9 @@ record.addEventListener("click", async () => {
   record.classList.add("is-on");
 });
 
+// Speech is kept under the new sound, unless only one of the two was asked for.
+const audioFor = ({ facts: { has_sound: hasSound } }) =>
+  ["guide", "mix"].includes(draft.audio) ? (hasSound ? "mix" : "guide") : draft.audio;
 // A new video keeps the sounds and settings, but not the masks.
 // A video that was made here restores its settings, unless the visitor wants to edit it further.
 const took = {
@@ -162,6 +180,7 @@ const took = {
     const others = draft.others.filter(hasSound).map((row) => ({ ...row, ...anywhere }));
     change({
       video: file,
+      audio: audioFor(file),
       ...anywhere,
       frame: 0,
       start: null,
@@ -170,9 +189,26 @@ const took = {
       row: Math.min(draft.row, others.length),
       ...(hasSound(draft) ? {} : { sound: null }),
     });
-    return void chooseSome();
+    chooseSome();
+    if (draft.end === null) return undefined;
+    say(text("video.some", { chosen: draft.end, seconds: Math.round(file.facts.seconds) }));
+    aboutPart = true;
+    return undefined;
   },
   sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND }),
+};
+// Take a sound that the server synthesises for an effect. It is as long as the part, or is repeated.
+const LONGEST_SYNTHETIC = 10; // seconds
+export const takeSynthetic = async (name) => {
+  const signal = claim("sound");
+  const seconds = Math.max(1, Math.min(LONGEST_SYNTHETIC, Math.ceil(partSeconds())));
+  try {
+    const { id, label } = await post(`/effects/${name}/sound?seconds=${seconds}`, null, signal);
+    pills.sound.complain("");
+    change({ sound: { id, label }, ...NEW_SOUND, heardAs: name, loop: true });
+  } catch (problem) {
+    if (!signal.aborted) pills.sound.complain(problem.message);
+  }
 };
 // Refuse files that are too large or too long before they are uploaded.
 const LARGE = 2 ** 24; // bytes; smaller files are uploaded without a check
@@ -385,20 +421,6 @@ addEventListener("drop", (event) => {
 
 // The first view: a place to drop a video, and examples.
 const examples = make("div", { class: "examples" });
-// Sounds of the examples, for visitors who have a video but no sound.
-const samples = make("div", { class: "samples", role: "group", "aria-label": text("sound.samples") });
-const take = async (name) => {
-  const signal = claim("sound");
-  try {
-    const { sound } = await post(`/examples/${name}`, null, signal);
-    const { id, label } = await get(`/files/${sound}`, signal);
-    const held = samples.contains(document.activeElement);
-    change({ sound: { id, label }, ...NEW_SOUND, heardAs: name, loop: true }); // made to be repeated
-    if (held) play.focus();
-  } catch (problem) {
-    if (!signal.aborted) pills.sound.complain(problem.message);
-  }
-};
 const showExamples = async () => {
   const there = await get("/examples").catch(() => []);
   if (there.length && !facts()) playShowcase(there[0].name);
@@ -417,11 +439,12 @@ const showExamples = async () => {
           class: "example",
           onclick: async () => {
             card.disabled = true;
+            allowSounds();
             const signal = claim("video", "sound");
             try {
               await restoreForm(await post(`/examples/${name}`, null, signal), signal);
               put({ frame: Math.floor(facts().frames / 2) }); // all example sounds are heard there
-              toggle();
+              playEdit();
             } catch (problem) {
               if (!signal.aborted) say(problem.message);
               wrong = true;
@@ -436,8 +459,10 @@ const showExamples = async () => {
     }),
   );
   examples.parentElement.hidden = !there.length;
-  samples.replaceChildren(...there.map(({ name }) => effectChip(name, { onclick: () => take(name) })));
 };
+watch(["start", "end"], () => {
+  if (aboutPart && draft.end === null) say("");
+});
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
 const dropHere = make(
@@ -454,12 +479,15 @@ const playShowcase = (name) => {
   const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true);
   for (const film of screen.querySelectorAll("video")) {
     film.muted = true;
-    film.addEventListener("canplay", () => film.play().catch(() => {}), { once: true });
+    film.addEventListener("loadedmetadata", () => film.play().catch(() => {}), { once: true });
   }
   const wipe = screen.querySelector(".wipe");
   wipe.value = 35;
   wipe.dispatchEvent(new Event("input"));
-  showcase.replaceChildren(screen);
+  const waiting = make("p", { class: "stage-hint", role: "status" }, text("example.drawing"));
+  for (const event of ["loadedmetadata", "error"])
+    screen.querySelector(".of-edit").addEventListener(event, () => waiting.remove());
+  showcase.replaceChildren(screen, waiting);
   showcase.hidden = false;
 };
 export const welcome = make(
@@ -504,9 +532,9 @@ const show = () => {
       : "");
   pills.video.button.title = text("video.other");
   pills.sound.name.textContent = draft.sound?.label ?? text("sound.title");
-  pills.sound.more.textContent = pills.sound.sent || text(draft.sound ? "sound.other" : "sound.hint");
+  pills.sound.more.textContent =
+    pills.sound.sent || text(isSynthetic(draft.sound) ? "sound.synthetic" : draft.sound ? "sound.other" : "sound.hint");
   pills.sound.element.classList.toggle("is-held", Boolean(draft.sound));
-  samples.hidden = !known || Boolean(draft.sound);
   own.hidden = !known?.has_sound;
   another.hidden = !known || !draft.sound || rows().length >= MOST_ROWS;
   own.setAttribute("aria-pressed", String(draft.sound?.id === "self"));
@@ -518,7 +546,6 @@ export const element = make(
   { class: "media", "aria-label": text("step_media"), lang: language },
   pills.video.element,
   pills.sound.element,
-  samples,
   ...Object.values(choosers),
 );
 export const start = () => {

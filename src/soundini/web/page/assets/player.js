@@ -144,7 +144,7 @@ export const player = (sourceAddress, editAddress, still = false) => {
   });
   // Play without sound if the browser does not allow it yet.
   edited.addEventListener(
-    "canplay",
+    "loadedmetadata",
     () =>
       edited.play().catch(() => {
         if (!edited.isConnected) return;

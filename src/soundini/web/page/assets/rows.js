@@ -1,36 +1,50 @@
 // Show further sounds as rows below the timeline. A click opens a row, so that its settings can be changed.
-import { post, url } from "./api.js";
-import { draft, dropRow, facts, formOf, openRow, rows, soundRows, watch } from "./draft.js";
+import { post } from "./api.js";
+import { draft, dropRow, facts, formOf, MOST_ROWS, openRow, rows, soundRows, watch } from "./draft.js";
 import { debounce, draw, icon, ICONS, make, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 import { guide, own, soundAt, waveform } from "./lane.js";
 import { clickedIn } from "./layers.js";
+import { load } from "./playable.js";
+import { complain } from "./problems.js";
+import { source } from "./stage.js";
 
 const FAR = 0.25; // seconds by which a sound may be off
-const audios = [guide]; // the first is of the open row
+const audios = [guide, ...Array.from({ length: MOST_ROWS - 1 }, () => make("audio", { preload: "auto" }))]; // the first is of the open row
+let refused = false;
 const heard = new Map(); // analyses by their requests
 
 export const silence = () => audios.forEach((audio) => audio.pause());
+// Safari lets an element make a sound only after it was played within a click.
+export const allowSounds = () => {
+  refused = false;
+  for (const element of [source, ...audios].filter(({ paused }) => paused)) {
+    element.play().catch(() => {});
+    element.pause();
+  }
+};
+const refuse = ({ name }) => {
+  if (name !== "NotAllowedError") return;
+  refused = true;
+  complain("part", text("time.refused"));
+};
 const playAt = (audio, due) => {
-  if (due === null) return audio.pause();
+  if (due === null || refused || audio.error) return audio.pause();
   if (audio.paused || Math.abs(audio.currentTime - due) > FAR) audio.currentTime = due;
-  if (audio.paused) audio.play().catch(() => {});
+  if (audio.paused) audio.play().catch(refuse);
   return undefined;
 };
-// Play all sounds from a second of the part on. The video plays its own sound.
+// Play the sounds of the result from a second of the part on. The video plays its own.
 export const sound = (time) => {
   const each = [draft, ...draft.others];
-  audios.forEach((audio, i) => playAt(audio, each[i] && !own(each[i]) ? soundAt(time, each[i], audio) : null));
+  const hasNew = ["guide", "mix"].includes(draft.audio);
+  const hasOwn = ["source", "mix"].includes(draft.audio) || (hasNew && soundRows().some((row) => own(row)));
+  source.muted = soundRows().length > 0 && !hasOwn;
+  audios.forEach((audio, i) =>
+    playAt(audio, hasNew && each[i] && !own(each[i]) ? soundAt(time, each[i], audio) : null),
+  );
 };
-const showSounds = () => {
-  [draft, ...draft.others].forEach((row, i) => {
-    audios[i] ??= make("audio", { preload: "auto" });
-    const address = own(row) ? "" : url.content(row.sound.id);
-    if (address === (audios[i].getAttribute("src") ?? "")) return;
-    if (address) audios[i].src = address;
-    else audios[i].removeAttribute("src");
-  });
-};
+const showSounds = () => [draft, ...draft.others].forEach((row, i) => load(audios[i], own(row) ? null : row.sound.id));
 
 const placeName = ({ layers }) => {
   const names = clickedIn(layers[0]).map((item) =>

@@ -17,6 +17,7 @@ import {
   toggleAt,
 } from "./layers.js";
 import { partsOf, SURFACES, thingOf } from "./parts.js";
+import { load } from "./playable.js";
 import { button as zoomButton, zoomable, zoomByKey, zoomTo } from "./zoom.js";
 
 const DRAGGED = 6; // pixels from which a press is a stroke and not a click
@@ -84,21 +85,24 @@ const screen = make(
   above,
 );
 
-// Show the edit of a frame. The previous picture stays until it is drawn.
-let wanted = null;
+// Show the edit of a frame. Until it is drawn, the previous picture stays, or the source plays.
+let requested = 0;
+let painted = 0;
 const showWipe = () => {
   edited.hidden = choosing || !edited.dataset.frame;
   wipe.hidden = wipeLine.hidden = edited.hidden;
 };
 export const showEdit = async (frame) => {
-  wanted = frame;
+  const mine = ++requested;
   const jpeg = pictureOf(frame);
   if (!jpeg) {
-    if (!isDrawing()) delete edited.dataset.frame;
+    painted = mine;
+    if (!isDrawing() || !source.paused) delete edited.dataset.frame;
     return showWipe();
   }
   const bitmap = await createImageBitmap(jpeg).catch(() => null);
-  if (wanted !== frame || !bitmap) return undefined;
+  if (mine < painted || !bitmap) return bitmap?.close();
+  painted = mine;
   if (edited.width !== bitmap.width || edited.height !== bitmap.height)
     [edited.width, edited.height] = [bitmap.width, bitmap.height];
   edited.getContext("2d").drawImage(bitmap, 0, 0);
@@ -191,6 +195,11 @@ const check = make(
   make("span", {}, text("mask.look")),
 );
 export const checkButton = check;
+const leave = () => {
+  choose(false);
+  chooseButton.focus();
+};
+const done = make("button", { type: "button", class: "small strong", onclick: leave }, text("paint.done"));
 const bar = make(
   "div",
   { class: "tools", hidden: true, role: "toolbar", "aria-label": text("paint.tools") },
@@ -198,6 +207,7 @@ const bar = make(
   make("label", { class: "size" }, size),
   make("div", { class: "group" }, clearButton, zoomButton),
   make("div", { class: "group end" }, follow, keep, check),
+  done,
 );
 export const chooseButton = make(
   "button",
@@ -206,11 +216,15 @@ export const chooseButton = make(
     class: "small",
     "aria-pressed": "false",
     title: text("paint.where_info"),
-    onclick: () => choose(!choosing),
+    onclick: (event) => {
+      choose(!choosing);
+      if (choosing && !event.detail) above.focus(); // by the keyboard
+    },
   },
   icon(ICONS.choose),
   make("span", {}, text("paint.where")),
 );
+export const isChoosing = () => choosing;
 export const choose = (on) => {
   choosing = on;
   chooseButton.setAttribute("aria-pressed", String(on));
@@ -442,6 +456,7 @@ above.addEventListener("keydown", (event) => {
     else if (stroke) finish();
     else begin(cursor);
   } else if (event.key === "Escape" && stroke) stroke = null;
+  else if (event.key === "Escape") return leave();
   else if (event.ctrlKey || event.metaKey || !zoomByKey(event.key)) return;
   event.preventDefault();
   byKeys = true;
@@ -520,18 +535,16 @@ export const setFollowed = (known) => {
 const showVideo = () => {
   const known = facts();
   element.hidden = !known;
-  if (!known) return source.removeAttribute("src");
+  if (!known) return load(source);
   for (const canvas of [mask, above])
     if (canvas.width !== known.width || canvas.height !== known.height)
       [canvas.width, canvas.height] = [known.width, known.height];
   const smaller = Math.min(1, SHADE_SIDE / Math.max(known.width, known.height));
   [shade.width, shade.height] = [known.width, known.height].map((side) => Math.round(side * smaller));
   screen.style.setProperty("--ratio", known.width / known.height);
-  const address = url.content(draft.video.id);
-  if (source.getAttribute("src") !== address) {
+  if (load(source, draft.video.id)) {
     picture.hidden = true;
     picture.removeAttribute("src");
-    source.src = address;
     delete edited.dataset.frame;
     zoomTo(1);
   }
@@ -539,7 +552,10 @@ const showVideo = () => {
 };
 
 const words = make("div", { class: "stage-words" }, hint, chosen);
-const room = make("div", { class: "stage-place" }, bar, screen, words);
+const question = make("p", { class: "stage-hint stage-question", role: "status", hidden: true });
+// Ask something on the picture, or nothing.
+export const ask = (asked) => Object.assign(question, { textContent: asked, hidden: !asked });
+const room = make("div", { class: "stage-place" }, bar, screen, words, question);
 export const element = make("section", { class: "canvas", "aria-label": text("step_mask") }, room);
 zoomable(room, screen);
 watch(["video"], showVideo);

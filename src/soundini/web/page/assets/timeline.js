@@ -1,24 +1,13 @@
 // The timeline: pictures of the video, its sound, the edited part and the current frame. A short part of a long video fills most of
 // it, and a line above shows the whole.
 import { url } from "./api.js";
-import {
-  change,
-  draft,
-  facts,
-  frameAt,
-  partEnd,
-  partSeconds,
-  partStart,
-  put,
-  soundRows,
-  timeOf,
-  watch,
-} from "./draft.js";
+import { change, draft, facts, frameAt, partEnd, partSeconds, partStart, put, timeOf, watch } from "./draft.js";
 import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
-import { enough, pictureOf, isDrawing, rest, watchEdit } from "./edit.js";
-import { element as sounding, guide, own, recording } from "./lane.js";
+import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
+import { element as sounding, guide, recording } from "./lane.js";
+import { isConverting, isUnplayable } from "./playable.js";
 import { complain, problemOf } from "./problems.js";
-import { element as others, silence, sound } from "./rows.js";
+import { allowSounds, element as others, silence, sound } from "./rows.js";
 import { choose, chooseButton, compareButton, element as viewer, film, showEdit, source } from "./stage.js";
 
 const PICTURES = 14;
@@ -70,11 +59,7 @@ const waiting = make("span", { class: "hint", role: "status" });
 const field = (name) => make("input", { type: "number", min: "0", step: "0.1", "aria-label": text(`look.${name}`) });
 const first = field("start");
 const last = field("end");
-const all = make(
-  "button",
-  { type: "button", class: "link", onclick: () => change({ start: null, end: null }) },
-  text("time.all"),
-);
+const all = make("button", { type: "button", class: "small", onclick: () => change({ start: null, end: null }) });
 const problem = problemOf("part", ["start", "end", "video"]);
 const fullScreen = make(
   "button",
@@ -188,82 +173,86 @@ export const goTo = (frame) => {
 head.addEventListener("input", () => goTo(Number(head.value)));
 
 // The source video is the clock. The drawn frames are shown over it, and the sounds follow it.
-let plays = false; // also while the first frames are drawn
-let draws = false; // whether it waits for frames
+let plays = false;
 const turn = () => {
   play.setAttribute("aria-label", text(plays ? "time.pause" : "time.play"));
   play.replaceChildren(icon(plays ? ICONS.pause : ICONS.play));
   showWaiting();
 };
-// Say that the current frame is being drawn.
-const showWaiting = () =>
-  (waiting.textContent = draws || (!plays && isDrawing() && !pictureOf(draft.frame)) ? text("time.drawing") : "");
+// Say what is missing to show a frame.
+const showWaiting = () => {
+  const isMissing = isDrawing() && !isDrawn(plays ? shownFrame : draft.frame);
+  const words = isConverting(source) ? text("time.converting") : isMissing ? text("time.drawing") : "";
+  if (waiting.textContent !== words) waiting.textContent = words;
+};
 const stop = () => {
-  if (plays) put({ frame: frameAt(source.currentTime - least() / 2) });
-  plays = draws = false;
+  if (plays && source.readyState) put({ frame: frameAt(source.currentTime - least() / 2) });
+  plays = false;
+  cancelAnimationFrame(following);
   rest();
   source.pause();
   silence();
   turn();
   showEdit(draft.frame);
 };
-const begin = async () => {
+export const playEdit = () => {
+  if (plays) return;
+  complain("part", "");
+  allowSounds();
   plays = true;
   choose(false);
   film.hidden = true;
+  turn();
   const time = timeOf(draft.frame);
-  source.currentTime = time + least() / 4;
-  const inside = time >= partStart() - 0.001 && time < partEnd() - 2 * least();
-  await playFrom(inside ? time : partStart());
+  playFrom(time >= partStart() - 0.001 && time < partEnd() - 2 * least() ? time : partStart());
 };
-const playFrom = async (time) => {
-  draws = soundRows().length > 0;
-  turn();
-  if (draws) await enough(frameAt(time));
-  if (!plays) return;
-  draws = false;
-  turn();
+const playFrom = (time) => {
   source.currentTime = time + least() / 4;
-  source.muted = soundRows().length > 0 && !soundRows().some((row) => own(row));
-  try {
-    await source.play();
-  } catch {
-    return stop();
-  }
-  return follow();
+  source.play().catch(({ name }) => name === "NotAllowedError" && stop()); // after other errors, a copy is loaded
+  cancelAnimationFrame(following);
+  follow();
 };
-export const toggle = () => (plays ? stop() : begin());
+export const toggle = () => (plays ? stop() : playEdit());
 play.addEventListener("click", toggle);
-// Show the newest frame while waiting.
-watchEdit((frame) => {
-  if (draws && frame !== null) showEdit(frame);
+watchEdit(() => {
   showWaiting();
   showDrawn();
 });
 let shownFrame = -1;
+let following = 0;
 const follow = () => {
-  if (source.paused) return undefined;
+  following = requestAnimationFrame(follow);
   if (source.currentTime >= partEnd() - least() / 2) source.currentTime = partStart() + least() / 4;
+  if (source.paused || !source.readyState) return;
   const time = source.currentTime;
   const frame = frameAt(time - least() / 2);
   if (frame !== shownFrame) {
     shownFrame = frame;
-    if (!pictureOf(frame) && isDrawing()) {
-      source.pause();
-      silence();
-      return playFrom(timeOf(frame));
-    }
+    playAt(frame);
     showEdit(frame);
+    showWaiting();
   }
-  sound(source.currentTime - partStart());
+  sound(time - partStart());
   needle.style.left = share(time);
   clock.textContent = `${seconds(time)} / ${seconds(length())}`;
-  return requestAnimationFrame(follow);
 };
-source.addEventListener("pause", () => plays && !draws && source.paused && !source.ended && stop()); // paused by the system, for example by a phone call
+source.addEventListener("pause", () => plays && source.paused && source.readyState && !source.ended && stop()); // paused by the system, for example by a phone call
 source.addEventListener("ended", () => plays && playFrom(partStart()));
-source.addEventListener("error", () => (play.disabled = source.hasAttribute("src")));
-source.addEventListener("loadeddata", () => (play.disabled = false));
+source.addEventListener("loadstart", () => {
+  play.disabled = false;
+  if (isConverting(source)) silence();
+  showWaiting();
+});
+source.addEventListener("loadedmetadata", () => {
+  if (plays && source.paused) playFrom(Math.max(partStart(), timeOf(draft.frame)));
+  showWaiting();
+});
+source.addEventListener("error", () => {
+  if (!isUnplayable(source)) return;
+  stop();
+  play.disabled = true;
+  complain("part", text("result.unplayable"));
+});
 
 const showPart = () => {
   const [low, high] = [partStart(), partEnd()];
@@ -283,6 +272,7 @@ const showPart = () => {
   if (document.activeElement !== first) first.value = brief(low);
   if (document.activeElement !== last) last.value = brief(high);
   all.hidden = draft.start === null && draft.end === null;
+  all.textContent = text("time.all", { length: seconds(length()) });
 };
 const showHead = () => {
   const time = timeOf(draft.frame);
@@ -297,7 +287,7 @@ const showHead = () => {
 const showDrawn = debounce(() => {
   const [begin, end] = [frameAt(partStart()), frameAt(partEnd())];
   const steps = [];
-  for (let frame = begin; frame < end; frame++) steps.push(pictureOf(frame) ? 1 : 0);
+  for (let frame = begin; frame < end; frame++) steps.push(isDrawn(frame) ? 1 : 0);
   const colour = (drawn) => (drawn ? "var(--good)" : "transparent");
   const stops = steps.flatMap((drawn, i) =>
     i && drawn === steps[i - 1]
@@ -346,6 +336,7 @@ export const start = () => {
   turn();
 };
 watch(["video"], () => {
+  plays = false; // the position in the video before is not kept
   stop();
   showVideo();
 });

@@ -24,8 +24,14 @@ def film(visit, tmp_path):
     """A visitor with two seconds of a dark field and a fire that crackles, which is drawn."""
     clip = make.write_video(tmp_path / "field.mp4", [make.field() // 3] * 24, fps=12)
     sound = make.write_sound(tmp_path / "fire.wav", crackle(2.0).samples, 44_100)
-    visitor = visit().bring((clip, sound))
+    visitor = visit()
+    visitor.choose("video", clip)
+    visitor.choose("sound", sound)
+    visitor.heard()
+    visitor.click("fire", within=".tiles")
+    visitor.page.reload()  # so that no earlier picture is shown
     visitor.drawn()
+    visitor.heard()
     return visitor
 
 

@@ -44,7 +44,7 @@ def form(service, tmp_path_factory):
     for kind, path in (("video", clip), ("sound", sound)):
         with path.open("rb") as stream:
             ids[kind] = service.uploads.add(ME, kind, stream, path.name).id
-    return EditForm(**ids)
+    return EditForm(**ids, heard_as="fire")
 
 
 def rgb(jpeg):

@@ -11,6 +11,7 @@ from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
 from soundini.media.video import Video
 from soundini.packs.debug import debug_pack
+from soundini.packs.files import embedded_pack
 from soundini.parsing.layers import PARTS
 from soundini.web.examples import example_names
 from soundini.web.limits import MissingError
@@ -53,6 +54,18 @@ def test_a_frame_says_what_it_shows(service, tmp_path):
     parts = service.parts(ME, video, 1)
     assert (parts[:50] == PARTS.index("sky")).mean() > 0.9
     assert (parts[70:] == PARTS.index("ground")).mean() > 0.9
+
+
+def test_a_price_follows_the_speed_of_playing():
+    pace = Pace("embedded")
+    pace.calibrate(embedded_pack())
+    prices = []
+    for seconds, processor_seconds in ((0.03, 0.03), (0.12, 0.03), (0.06, 0.06)):
+        pace.observe(seconds, processor_seconds)
+        prices.append(pace.seconds(load_preset("fast"), 100, 480 * 270))
+    idle, busy, costly = prices
+    assert busy == pytest.approx(4 * idle)
+    assert 1.5 * idle < costly < 2 * idle
 
 
 def test_a_price_is_told_once_something_was_measured(service, form_for):

@@ -13,6 +13,9 @@ if TYPE_CHECKING:
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
+DOWNLOAD_FACTOR = 1.2
+PIXELS_SECONDS = 0.15
+"""A frame of a download takes that factor more processor time than one that was played, and so much more for a million pixels."""
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
@@ -27,6 +30,7 @@ class Pace:
         self._pixel_seconds = 0.0
         self._threads = 0
         self._correction = 1.0
+        self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
         """Count the threads, and time the diffusion network on small squares if it is loaded."""
@@ -38,6 +42,13 @@ class Pace:
             seconds, side = time_network(pack.with_prior().denoiser)
             self._pixel_seconds = seconds / side**2
         self._threads = thread_count()
+
+    def observe(self, seconds: float, processor_seconds: float) -> None:
+        """Note how long a frame took to draw for playing. That shows what the effect costs, and how busy the machine is."""
+        if processor_seconds > 0:
+            if self._played is None:  # it corrected another estimate
+                self._correction = 1.0
+            self._played = seconds, processor_seconds
 
     def learn(self, recipe: Recipe, frames: int, pixels: int, seconds: float) -> None:
         """Correct the estimate by an uninterrupted edit."""
@@ -55,6 +66,10 @@ class Pace:
         if not self._threads:
             return None
         drawing = DRAWING_SECONDS * pixels / 1e6 / self._threads
+        if self._played is not None:
+            seconds, processor_seconds = self._played
+            work = DOWNLOAD_FACTOR * processor_seconds + PIXELS_SECONDS * pixels / 1e6
+            drawing = work * seconds / processor_seconds
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         sampling = pixel_seconds * _sampled_pixels(recipe) * is_sampled(recipe, self._models)
         return self._correction * frames * (drawing + sampling)

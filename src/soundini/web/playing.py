@@ -6,6 +6,7 @@ import hashlib
 import io
 import shutil
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
@@ -23,6 +24,7 @@ from soundini.errors import SoundiniError
 from soundini.events import FrameDone
 from soundini.files import write_whole
 from soundini.generators import finish
+from soundini.parsing.parser import KEYFRAME_STEP
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
@@ -75,9 +77,13 @@ class FramePlayer:
 
     Frames are kept in a folder for each edit, so that they are drawn once. Several edits can be played at a time: their frames
     are drawn in turn.
+
+    Args:
+        observe: called with the seconds and the processor seconds that a sound's effect takes in a frame of the usual size.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, observe: Callable[[float, float], None]) -> None:
+        self._observe = observe
         self._working = threading.Lock()
         self._models = ModelCache()
         self._footage: dict[tuple[Path, int, int | None], Footage] = {}
@@ -145,21 +151,32 @@ class FramePlayer:
     def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
         chosen = edit.cut(places, neighbours=places.step == 1)
         numbers = chosen.frames
+        is_usual = edit.side == MAX_SIDE and places.step == 1
+        spent = np.zeros(2)
         with (
             closing(chosen.sources()) as sources,
             closing(_as_neighbours(chosen).run(frame.rgb for frame in sources)) as events,
         ):
             while True:
                 with self._working:  # not while a visitor receives a frame, which may take long
+                    began = _clocks()
                     event = next(events, None)
+                    spent += _clocks() - began
                 if event is None:
                     return
                 if isinstance(event, FrameDone):
+                    done = event.index + 1
+                    if is_usual and done % KEYFRAME_STEP == 0:  # so many are drawn together
+                        self._observe(*(spent / done / len(edit.passes)).tolist())
                     yield numbers[event.index], _jpeg(event.rgb)
 
 
+def _clocks() -> np.ndarray:
+    return np.array([time.perf_counter(), time.process_time()])
+
+
 def _as_neighbours(edit: FileEdit) -> FileEdit:
-    """Number the frames of an edit in a row. The scene is then parsed in every few of them, and not in each."""
+    """Give the frames of an edit consecutive numbers. The scene is then parsed in every few of them, and not in each."""
     frames = edit.frames[0] + np.arange(len(edit.frames))
     passes = tuple(one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
     return replace(edit, passes=passes)

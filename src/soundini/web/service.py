@@ -336,7 +336,7 @@ class EditService:
         from soundini.web.playing import FramePlayer
 
         with self._loading:
-            return FramePlayer()
+            return FramePlayer(self._pace.observe)
 
     def _labels(self, owner: str, form: EditForm) -> dict[Path, str]:
         files = [self.uploads.find(owner, i) for i in form.files]

@@ -32,8 +32,17 @@ const ROW = ["sound", "layers", "track", "strength", "heardAs", "effectSettings"
 export const MOST_ROWS = 4;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
-const past = []; // [{before, names, time}]: the values that each change replaced, the latest last
-const undone = [];
+const HISTORY = "soundini-history";
+// [{before, names, time}]: the values that each change replaced, the latest last
+const [past, undone] = JSON.parse(sessionStorage.getItem(HISTORY) ?? "[[], []]");
+sessionStorage.removeItem(HISTORY); // the draft may need its room
+addEventListener("pagehide", () => {
+  try {
+    sessionStorage.setItem(HISTORY, JSON.stringify([past, undone]));
+  } catch {
+    // the storage is full
+  }
+});
 const TOGETHER = 1000; // milliseconds within which a slider's steps are one change
 const MOST = 200;
 

@@ -6,12 +6,11 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_envelope
-from soundini.cues.camera import CameraPath
-from soundini.hearing.piece import strongest
 from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.piece import strongest
 
 FLASH_GAP = 0.385
 """Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
@@ -19,12 +18,14 @@ RIPPLE = 0.05
 """Swing of the strength that is too small for a flash, as a fraction of its height."""
 PAUSE = 2 * FLASH_GAP
 """Seconds of a dip through which an effect that flashes by itself keeps its strength, or the dip would be one more flash."""
-FLASHES_A_STRIKE = {"explosion": 2}
-"""Effects that flash more than once when they strike. An explosion's fireball follows its flash."""
 EARLIER_STRIKES = 7
 """Number of onsets before the last one that an effect can still show."""
 LINGERING_FADE = 1.0
 """Seconds in which an effect fades once it has lingered."""
+STRIKE_GAPS = {"explosion": 0.9, "impact": 0.9}
+"""Seconds between the strikes of effects that flash more than once each time: a fireball or a wave follows the flash."""
+FULL_AFTER = 0.15
+"""Seconds after an onset at which the strength tells how loud it is."""
 
 
 def strikes_along(
@@ -36,9 +37,8 @@ def strikes_along(
     times = times - times[0]
     is_limited = recipe.effect.limit_flashes
     onsets = np.zeros(0)
-    flashes = [FLASHES_A_STRIKE.get(effect.name, 1) for effect in effects if effect.strikes]
-    if flashes:
-        onsets = _onsets(driver, sound, times, FLASH_GAP * max(flashes) * is_limited)
+    if gaps := [STRIKE_GAPS.get(effect.name, FLASH_GAP) for effect in effects if effect.strikes]:
+        onsets = _onsets(driver, sound, envelope, times, max(gaps) * is_limited)
     holding = np.searchsorted(times, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
     if is_limited:
@@ -59,20 +59,27 @@ def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> n
 
 
 def earlier_strikes(
-    onsets: np.ndarray, frames: np.ndarray, times: np.ndarray, camera: CameraPath
+    onsets: np.ndarray,
+    numbers: np.ndarray,
+    times: np.ndarray,
+    moved: np.ndarray,
+    begins: np.ndarray,
 ) -> np.ndarray:
-    """Return the frame, the age and the camera's shift of the onsets before the last: ``[T, EARLIER_STRIKES, 4]``.
+    """Return the number, the age and the camera's shift of the strikes before the last: ``[T, EARLIER_STRIKES, 4]``.
 
-    The frame is -1 where there is none.
+    The number is -1 where there is none.
+
+    Args:
+        numbers: of a strike in each frame.
+        moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
     starts, latest = np.unique(onsets, return_inverse=True)
     strikes = []
     for back in range(EARLIER_STRIKES, 0, -1):
         rows = starts[np.maximum(latest - back, 0)]
-        number = np.where(latest >= back, frames[rows], -1)
-        strikes.append(
-            np.column_stack([number, times - times[rows], camera.moved_since(rows.tolist())])
-        )
+        number = np.where(latest >= back, numbers[rows], -1)
+        shift = moved - moved[np.maximum(begins, rows)]
+        strikes.append(np.column_stack([number, times - times[rows], shift]))
     return np.stack(strikes, 1)
 
 
@@ -124,10 +131,16 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
     yield top, bottom, bottom if next_top is None else next_top
 
 
-def _onsets(driver: AlignedSound, sound: Sound | None, times: np.ndarray, gap: float) -> np.ndarray:
-    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up."""
+def _onsets(
+    driver: AlignedSound, sound: Sound | None, envelope: np.ndarray, times: np.ndarray, gap: float
+) -> np.ndarray:
+    """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
+
+    Within a gap, the loudest onset remains, or the beat that counts most in its bar.
+    """
     if parse_envelope(driver.config.envelope)[0] != "beat" or not len(beats := driver.beats()):
-        return np.array(onset_times(sound, gap) if sound else [])
+        onsets = np.array(onset_times(sound) if sound else [])
+        return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]
     beats = beats[strongest(beats, 1.0 * (counts == 0) + (counts % 2 == 0), gap)]

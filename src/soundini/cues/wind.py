@@ -6,6 +6,7 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.cues.camera import CameraPath
+from soundini.cues.shot import ShotFootage
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink
@@ -29,7 +30,7 @@ def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTra
         return track
     choice = recipe.effect.wind
     if choice == "auto" and not track.is_said:
-        is_snowy = SNOW in track.named or _is_snowy(camera.shots[0].picture(0))
+        is_snowy = SNOW in track.named or _is_snowy(camera.shots[0])
         choice = SNOW if is_snowy else WIND
     if choice != SNOW:
         return track
@@ -38,7 +39,8 @@ def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTra
     return replace(track, meant=Classes(names, shares))
 
 
-def _is_snowy(picture: np.ndarray) -> bool:
+def _is_snowy(shot: ShotFootage) -> bool:
+    picture = shot.picture(min(shot.copies))
     parts = embedded_parser()(picture)
     height, width = parts.shape[1:]
     ground = shrink(picture, (width, height))[parts[PARTS.index("ground")] > 0.5].astype(int)

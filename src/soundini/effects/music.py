@@ -46,9 +46,11 @@ class MusicSettings(Settings):
 
 @effect(
     "music",
-    words=("song", "beat", "dance", "disco", "party", "concert", "stage lights"),
+    moves_picture=True,
+    words=("disco", "concert", "stage lights", "light show"),
     labels={"ko": "음악"},
     color="#e879f9",
+    edge="none",
     needs={"music", "layout"},
     settings=MusicSettings,
 )

@@ -1,16 +1,9 @@
-"""Train the sound tagger, with YAMNet and with labels from names as teachers.
-
-    python -m soundini.lab.tagger prepare CACHE --own DATA --clones FOLDER --teacher yamnet.tflite
-    python -m soundini.lab.tagger train CACHE --own DATA --run FOLDER
-
-DATA is the labelled data folder of ``soundini train joint``. The clones are those of ``recipes/tagger-sources.csv``, each in
-FOLDER/owner/name. A run resumes from its folder, and writes ``tagger.safetensors`` there with every checkpoint.
-"""
+"""Train the sound tagger, with YAMNet and with labels from names as teachers. ``bench/train_tagger.py`` runs it."""
 
 from __future__ import annotations
 
-import argparse
 import json
+import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import ClassVar, Literal
@@ -24,26 +17,34 @@ from torch import Tensor, nn
 from torch.nn.utils.fusion import fuse_linear_bn_eval
 
 from soundini.config.section import Share
-from soundini.errors import SoundiniError
-from soundini.hearing.table import NONE_LOGIT, SoundClass, read_table
-from soundini.joint.embedded import ResidualSoundNetwork, log_power
+from soundini.hearing.table import NONE_LOGIT, SoundClass
+from soundini.hearing.tagger import TAGGER_FILE
+from soundini.joint.embedded import (
+    EmbeddedJointSpace,
+    ResidualSoundNetwork,
+    SoundHead,
+    log_power,
+    without_tags,
+)
 from soundini.lab.loop import (
     CheckpointSaved,
     Trainer,
     TrainEvent,
-    TrainStep,
     adamw,
     lr_factor,
+    write_half,
     write_tensors,
 )
-from soundini.lab.recipes import TrainRecipe, load_train_recipe
-from soundini.lab.tagger_data import Clip, load_clips
-from soundini.lab.tagger_sources import SOURCES, prepare, read_sources
-from soundini.lab.tagger_teacher import FEATURES, Teacher
+from soundini.lab.recipes import TrainRecipe
+from soundini.lab.recordings import load_recordings
+from soundini.lab.sound_tower import fit_sound_head, gather, listen_to
+from soundini.lab.tagger_data import Clip
+from soundini.lab.tagger_teacher import FEATURES
 from soundini.lab.tagger_windows import PATCHES, Targets, Window, Windows
-from soundini.packs.pack import embedded_folder
 
 WEIGHTS_FILE = "tagger.safetensors"
+_HEAD_COUNTS = (30, 10, 10, 10)
+"""Drawn sounds of each sort and fold for the head of the joint space, see :func:`soundini.lab.sound_tower.gather`."""
 
 
 class TaggerRecipe(TrainRecipe):
@@ -74,10 +75,10 @@ class TaggerRecipe(TrainRecipe):
     )
     """Weight of each loss."""
     shares: dict[str, float] = Field(
-        default={"drawn": 0.58, "sampled": 0.15, "speech": 0.03, "unlabelled": 0.24}
+        default={"drawn": 0.62, "sampled": 0.14, "speech": 0.06, "unlabelled": 0.18}
     )
     """Share of each pool of recordings, see :class:`soundini.lab.tagger_windows.Windows`."""
-    mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.1})
+    mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.15})
     """Share of the windows to which each kind of sound is added."""
 
 
@@ -163,10 +164,26 @@ class Losses:
         }
 
 
+def ship(tagger: Path, data: Path, folder: Path) -> None:
+    """Make a tagger the sound network of a joint space, and fit the space's own head to its features."""
+    shutil.copyfile(tagger, folder / TAGGER_FILE.name)
+    joint = EmbeddedJointSpace.from_folder(folder)
+    recordings = load_recordings(data, joint.mel)
+    head = SoundHead(len(joint.prototypes), ResidualSoundNetwork().width).requires_grad_(False)
+    fit_sound_head(
+        head, gather(joint.sound_network, recordings, listen_to(joint, recordings), _HEAD_COUNTS)
+    )
+    write_half(head.state_dict(), folder / "sound_head.safetensors")
+
+
 def train_tagger(
-    clips: Sequence[Clip], table: Mapping[str, SoundClass], recipe: TaggerRecipe, folder: Path
+    clips: Sequence[Clip],
+    table: Mapping[str, SoundClass],
+    recipe: TaggerRecipe,
+    folder: Path,
+    start: Path = TAGGER_FILE,
 ) -> Iterator[TrainEvent]:
-    """Train on the recordings of the training split, starting from the embedded sound network."""
+    """Train on the recordings of the training split, starting from the convolutions of a sound network."""
     clips = [clip for clip in clips if clip.split == "train"]
     yield f"{len(clips)} recordings, {sum(clip.seconds for clip in clips) / 3600:.1f} hours"
     targets = Targets(table)
@@ -177,7 +194,7 @@ def train_tagger(
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(recipe.seed)
         network = TaggerNetwork(len(table), recipe.dropout)
-    network.trunk.load_state_dict(load_file(embedded_folder() / "joint/sound_network.safetensors"))
+    network.trunk.load_state_dict(without_tags(load_file(start)))
     network.trunk.requires_grad_(False)
     # folded batch norms have left the convolutions with very different scales
     rates: list[tuple[nn.Module, float]] = [
@@ -204,39 +221,3 @@ def train_tagger(
             if isinstance(event, CheckpointSaved):
                 trainer.average.write(list(table), folder / WEIGHTS_FILE)
             yield event
-
-
-def main() -> None:
-    """Run the command line."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawTextHelpFormatter
-    )
-    commands = parser.add_subparsers(dest="command", required=True)
-    preparing, training = commands.add_parser("prepare"), commands.add_parser("train")
-    for command in (preparing, training):
-        command.add_argument("cache", type=Path)
-        command.add_argument("--own", type=Path, required=True)
-        command.add_argument("--sources", type=Path, default=SOURCES)
-    preparing.add_argument("--clones", type=Path, required=True)
-    preparing.add_argument("--teacher", type=Path, required=True)
-    training.add_argument("--run", type=Path, required=True)
-    training.add_argument("--recipe", type=Path)
-    args = parser.parse_args()
-    try:
-        sources = read_sources(args.sources)
-        if args.command == "prepare":
-            teacher = Teacher(args.teacher)
-            for origin, count in prepare(sources, args.clones, args.own, teacher, args.cache):
-                print(f"{origin}: {count} recordings", flush=True)
-            return
-        table, recipe = read_table(), load_train_recipe(TaggerRecipe, args.recipe)
-        clips = load_clips(args.cache, sources, args.own, list(table))
-        for event in train_tagger(clips, table, recipe, args.run):
-            if not isinstance(event, TrainStep):
-                print(event, flush=True)
-    except SoundiniError as error:
-        parser.exit(1, f"{error}\n")
-
-
-if __name__ == "__main__":
-    main()

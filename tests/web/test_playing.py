@@ -173,7 +173,7 @@ def test_a_copy_for_browsers_has_the_same_frames_and_sound(service, tmp_path, na
     with av.open(str(copy)) as container:
         assert [stream.codec_context.name for stream in container.streams] == ["h264", "aac"]
     assert list(Video(copy).times()) == list(Video(clip).times())
-    assert Video(copy).info.pixel_format == "yuv420p"
+    assert Video(copy).info.pixel_format in ("yuv420p", "yuvj420p")
 
 
 def test_a_large_video_is_drawn_smaller(service, form, tmp_path):

@@ -83,9 +83,12 @@ def owner_folder(root: Path, owner: str) -> Path:
 def folder_bytes(folder: Path) -> int:
     """Return the size of all files in a folder and its subfolders, in bytes."""
     total = 0
-    for path in folder.rglob("*"):
-        with suppress(OSError):  # gone meanwhile
-            total += path.lstat().st_size
+    for place, folders, files in os.walk(
+        folder
+    ):  # unlike rglob, it skips what is deleted meanwhile
+        for name in (*folders, *files):
+            with suppress(OSError):
+                total += Path(place, name).lstat().st_size
     return total
 
 

@@ -105,6 +105,7 @@ const showFrame = () => {
   if (element.hidden) frame = null;
   if (element.hidden || stays) return;
   frame = frameAt(partStart() + partSeconds() / 2);
+  grid.classList.toggle("is-upright", facts().height > facts().width);
   for (const tile of tiles.values()) {
     tile.shows = "";
     tile.picture.className = "is-plain";

@@ -6,8 +6,10 @@ import hashlib
 import io
 import shutil
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -22,6 +24,7 @@ from soundini.errors import SoundiniError
 from soundini.events import FrameDone
 from soundini.files import write_whole
 from soundini.generators import finish
+from soundini.parsing.parser import KEYFRAME_STEP
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
@@ -41,6 +44,19 @@ _NUMBERS = "frames"
 """File that lists the numbers of an edit's frames."""
 
 
+@dataclass(frozen=True)
+class Fineness:
+    """How finely an edit is drawn for playing.
+
+    Args:
+        side: most pixels of a side.
+        step: only every so many frames are drawn.
+    """
+
+    side: int = MAX_SIDE
+    step: int = 1
+
+
 def play_request(request: EditRequest) -> EditRequest:
     """Return the same edit with settings that only draw, and give the first frames soon."""
     recipes = [
@@ -50,10 +66,10 @@ def play_request(request: EditRequest) -> EditRequest:
     return request.with_recipes(recipes)
 
 
-def play_name(form: EditForm) -> str:
+def play_name(form: EditForm, side: int) -> str:
     """Return the name of a form's drawn frames. It changes with every setting that changes them."""
     settings = form.model_dump_json(exclude={"scope", "at", "layer", "method"})
-    return hashlib.sha256(settings.encode()).hexdigest()[:32]
+    return hashlib.sha256(f"{side} {settings}".encode()).hexdigest()[:32]
 
 
 class FramePlayer:
@@ -61,15 +77,23 @@ class FramePlayer:
 
     Frames are kept in a folder for each edit, so that they are drawn once. Several edits can be played at a time: their frames
     are drawn in turn.
+
+    Args:
+        observe: called with the seconds and the processor seconds that a sound's effect takes in a frame of the usual size.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, observe: Callable[[float, float], None]) -> None:
+        self._observe = observe
         self._working = threading.Lock()
         self._models = ModelCache()
         self._footage: dict[tuple[Path, int, int | None], Footage] = {}
 
     def play(
-        self, folder: Path, form: EditForm, make_request: Callable[[], EditRequest]
+        self,
+        folder: Path,
+        form: EditForm,
+        make_request: Callable[[], EditRequest],
+        fineness: Fineness,
     ) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.
 
@@ -86,16 +110,17 @@ class FramePlayer:
             if not listed.is_file():
                 if form.at in (mask.frame for one in form.each if one.tracks for mask in one.masks):
                     yield from self._still(form, make_request)
-                edit = self._prepare(make_request)
+                edit = self._prepare(make_request, fineness.side)
                 write_whole(listed, " ".join(map(str, edit.frames)))
             numbers = [int(number) for number in listed.read_text().split()]
             start = numbers.index(form.at) if form.at in numbers else 0
-            for part in (range(start, len(numbers)), range(start)):
-                for place in part:
+            step = fineness.step
+            for part in (range(start, len(numbers), step), range(0, start, step)):
+                for done, place in enumerate(part):
                     path = folder / f"{numbers[place]}.jpg"
                     if not path.is_file():
-                        edit = edit or self._prepare(make_request)
-                        for number, picture in self._draw(edit.cut(range(place, part.stop))):
+                        edit = edit or self._prepare(make_request, fineness.side)
+                        for number, picture in self._draw(edit, part[done:]):
                             _keep(picture, folder / f"{number}.jpg")
                             yield number, picture
                         break
@@ -113,29 +138,48 @@ class FramePlayer:
                 request = play_request(make_request())
                 edit = finish(preparing_preview(request, one, self._models, MAX_SIDE))
             with closing(edit):
-                yield from self._draw(edit)
+                yield from self._draw(edit, range(len(edit.frames)))
 
-    def _prepare(self, make_request: Callable[[], EditRequest]) -> FileEdit:
+    def _prepare(self, make_request: Callable[[], EditRequest], side: int) -> FileEdit:
         with self._working:
             request = play_request(make_request())
             for key in list(self._footage)[:-_KEPT_FOOTAGE]:
                 del self._footage[key]
-            reading = Reading(side=MAX_SIDE, known=self._footage)
+            reading = Reading(side=side, known=self._footage)
             return finish(preparing_edit(request, self._models.open(request), reading=reading))
 
-    def _draw(self, edit: FileEdit) -> Iterator[tuple[int, bytes]]:
-        numbers = edit.frames
+    def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
+        chosen = edit.cut(places, neighbours=places.step == 1)
+        numbers = chosen.frames
+        is_usual = edit.side == MAX_SIDE and places.step == 1
+        spent = np.zeros(2)
         with (
-            closing(edit.sources()) as sources,
-            closing(edit.run(frame.rgb for frame in sources)) as events,
+            closing(chosen.sources()) as sources,
+            closing(_as_neighbours(chosen).run(frame.rgb for frame in sources)) as events,
         ):
             while True:
                 with self._working:  # not while a visitor receives a frame, which may take long
+                    began = _clocks()
                     event = next(events, None)
+                    spent += _clocks() - began
                 if event is None:
                     return
                 if isinstance(event, FrameDone):
+                    done = event.index + 1
+                    if is_usual and done % KEYFRAME_STEP == 0:  # so many are drawn together
+                        self._observe(*(spent / done / len(edit.passes)).tolist())
                     yield numbers[event.index], _jpeg(event.rgb)
+
+
+def _clocks() -> np.ndarray:
+    return np.array([time.perf_counter(), time.process_time()])
+
+
+def _as_neighbours(edit: FileEdit) -> FileEdit:
+    """Give the frames of an edit consecutive numbers. The scene is then parsed in every few of them, and not in each."""
+    frames = edit.frames[0] + np.arange(len(edit.frames))
+    passes = tuple(one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
+    return replace(edit, passes=passes)
 
 
 def _keep(picture: bytes, path: Path) -> None:

@@ -32,8 +32,17 @@ const ROW = ["sound", "layers", "track", "strength", "heardAs", "effectSettings"
 export const MOST_ROWS = 4;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
-const past = []; // [{before, names, time}]: the values that each change replaced, the latest last
-const undone = [];
+const HISTORY = "soundini-history";
+// [{before, names, time}]: the values that each change replaced, the latest last
+const [past, undone] = JSON.parse(sessionStorage.getItem(HISTORY) ?? "[[], []]");
+sessionStorage.removeItem(HISTORY); // the draft may need its room
+addEventListener("pagehide", () => {
+  try {
+    sessionStorage.setItem(HISTORY, JSON.stringify([past, undone]));
+  } catch {
+    // the storage is full
+  }
+});
 const TOGETHER = 1000; // milliseconds within which a slider's steps are one change
 const MOST = 200;
 
@@ -163,6 +172,9 @@ export const soundSettings = ({ loop, offset, points, effectSettings }) => [
   ...(offset ? [`sound.offset=${offset}`] : []),
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
 ];
+// The video's own sound is not mixed with itself.
+const audio = () =>
+  draft.audio === "mix" && soundRows().some(({ sound }) => sound.id === "self") ? "guide" : draft.audio;
 // Return the API's form for one row. `where` holds the fields for its place, see `place` in layers.js.
 export const formOf = (scope, where = {}, row = draft) => ({
   video: draft.video?.id ?? "",
@@ -172,7 +184,7 @@ export const formOf = (scope, where = {}, row = draft) => ({
   strength: row.strength,
   heard_as: row.heardAs,
   settings: [
-    `output.audio=${draft.audio}`,
+    `output.audio=${audio()}`,
     ...soundSettings(row),
     ...(draft.words ? [`guidance.text=${JSON.stringify(draft.words)}`] : []),
     ...lines(),

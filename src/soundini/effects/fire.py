@@ -23,34 +23,41 @@ from soundini.kit import (
     recolor,
     smoothstep,
 )
-from soundini.kit.flames import FIRE, Flames, draw_flames, heat_of, sparks_of
+from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
 from soundini.kit.layout import GRID_ROWS, View
 from soundini.kit.pixels import distance_inside, read, scale, tint
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.parsing.layers import FOREGROUND, LIVING
 
-LIGHT = (1.0, 0.52, 0.18)  # that flames throw
+LIGHT = (1.0, 0.6, 0.2)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)
 NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
 BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
-SCORCH = 0.6  # fraction of the light that is lost behind the flames
-CHAR = (0.08, 0.35)  # height and width of the black ground at a flame's foot, relative to it
-CHAR_OPACITY = 0.8
+SHINE = 15.0  # light on what is close to the flames, in multiples of its own
+RIM_LIGHT = 2.0  # on the side of people that faces them
+BLOOM = 0.8  # brightness of the halo around them
+SCORCH = 0.55  # fraction of the light that is lost behind the flames
+CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
+POOL = (0.3, 0.8)  # the same for the ground that it lights
+CHAR_OPACITY = 0.82
+EMBERS = 0.45  # glow of the brightest embers there
 MIRRORED = 0.9  # brightness of flames that water mirrors
-SMOKE = 0.35  # its opacity
-SOOT = 0.8  # the same for a burning vehicle
+SMOKE = 0.62  # its opacity
+SOOT = 0.9  # the same for a burning vehicle
 
-FLAMES = 9  # of one fire
+FLAMES = 12  # of one fire
 DEPTH = 0.16  # of the burning ground, relative to the flames' height
 SMALLEST = 0.06  # height below which a flame is not drawn, picture heights
 SPACING = (20.0, 30.0)  # rows and columns from one possible flame in a region to the next, units
 COVER = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVER = 1.2  # the same at 1
 CROWDED = 1.3  # the same at 1 where flames rise behind people
+TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
+LEAN = 0.95  # see Flames.lean, at the highest speed
 VEHICLE_ASPECT = 2.8
-VEHICLE_OCCLUSION = 0.12  # fraction of the heat that a vehicle hides, because it burns inside
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
 MIN_WORTH = 0.002  # of a site, below which nothing burns there
@@ -105,9 +112,18 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
         chosen = chosen or _choose_sites(shot, afloat=True)
     paths = [_follow(shot, frame, site) for frame, site in chosen]
     return [
-        {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
-        for frame in range(len(shot))
+        {"vehicle": vehicle, "lean": lean, "ground": [vars(path[frame]) for path in paths]}
+        for frame, lean in enumerate(_leans(shot))
     ]
+
+
+def _leans(shot: Shot) -> list[float]:
+    """Return how far flames trail behind what the camera follows, in each frame."""
+    frames, first = np.unique([view.frame for view in shot.views], return_index=True)
+    if len(frames) < 2:
+        return [0.0] * len(shot)
+    speeds = np.gradient([shot.views[number].camera[0] for number in first], frames)
+    return (LEAN * np.tanh(np.interp(range(len(shot)), frames, speeds) / TRAILING)).tolist()
 
 
 def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
@@ -134,43 +150,58 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     """Set fire to what burns best in the scene, from a few low flames to a blaze."""
     settings = scene.settings
     flames = _flames(scene)
-    heat = heat_of(scene, flames)
-    if not _is_on_people(scene):
-        heat *= 1 - scene.layers.of(*LIVING)
-    if _burning_vehicle(scene):
-        heat *= scene.enlarged(1 - VEHICLE_OCCLUSION * scene.coarse_parts("vehicle"))
-    _light_scene(scene, canvas, flames, scene.coarse(heat))
-    draw_flames(canvas.picture, scene, heat, settings.color)
+    blaze = blaze_of(scene, flames)
+    if blaze is None:
+        return
+    hidden = np.zeros(scene.size, np.float32) if _is_on_people(scene) else scene.layers.of(*LIVING)
+    glow = scene.coarse(blaze.glow)
+    color = recolor(LIGHT, FIRE, settings.color)
+    _light_scene(scene, canvas, flames, glow, color)
+    _char(scene, canvas.picture, flames, blaze)
+    draw_flames(canvas.picture, scene, blaze, hidden, settings.color)
+    # The halo lies over people too, so that the light wraps around them.
+    halo = BLOOM * bloom(glow * (1 - scene.coarse(hidden))) * scene.coarse(scene.soft_matte)
+    canvas.light(halo + MIRRORED * _on_water(scene, flames, glow), color**1.6, amount=1)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
 def _light_scene(
-    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, heat: np.ndarray
+    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray, color: np.ndarray
 ) -> None:
     """Draw the light of the fire and its smoke. All fields are coarse."""
-    color = recolor(LIGHT, FIRE, scene.settings.color)
     region = scene.coarse(scene.soft_matte)
-    mean = float(np.mean(cv2.mean(scene.picture)[:3]))
-    near = blur(heat, NEAR_GLOW * len(heat))
-    far = blur(heat, FAR_GLOW * len(heat))
+    small = scene.coarse(scene.picture)
+    mean = float(small.mean())
+    near = blur(glow, NEAR_GLOW * len(glow))
+    far = blur(glow, FAR_GLOW * len(glow))
     flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12)
-    # By day, a fire hardly lights its surroundings.
-    flicker *= min(1.0, BY_DAY / max(mean, 0.01))
-    light = region * flicker * (near + 1.5 * far)
+    # By day, a fire lights its surroundings less.
+    flicker *= region * min(2.0, BY_DAY / max(mean, 0.01))
     front = scene.coarse_parts(*FOREGROUND)
+    living = scene.coarse_parts(*LIVING)
     sky = scene.coarse_parts("sky")
-    shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
-    shone *= np.minimum(1, 1.6 * (1 - scene.coarse(scene.picture).mean(-1)))  # nothing burns out
-    scorched = smoothstep(near, 0.1, 0.45) * (1 - sky - scene.coarse_parts(*LIVING))
-    kept = 1 - SCORCH * region * scorched
-    factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * tint(shone, color))
-    factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
-    canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
+    pool = cv2.GaussianBlur(
+        _around_feet(scene, flames, POOL), (0, 0), 0.12 * len(glow), None, 0.05 * len(glow)
+    )
+    # The side of a figure that faces the fire is where its matte grows as the light falls.
+    facing = -cv2.Sobel(blur(front, 1), cv2.CV_32F, 1, 0) * cv2.Sobel(
+        np.sqrt(far), cv2.CV_32F, 1, 0
+    )
+    light = (0.5 * near + 1.5 * far) * (1 - sky) + 0.5 * pool * scene.coarse_parts("ground")
+    light += RIM_LIGHT * front * np.maximum(facing, 0)
+    factor = lit_by(small, tint(SHINE * flicker * light * (1.15 - small.mean(-1)), color**1.6))
+    scorched = smoothstep(near, 0.05, 0.3) * (1 - sky - living)
+    canvas.picture = cv2.multiply(
+        scene.picture, scene.enlarged(scale(factor, 1 - SCORCH * region * scorched))
+    )
     thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke = scene.enlarged(thickest * region * rising_smoke(scene, heat))
-    smoke *= 1 - 0.8 * scene.layers.of(*LIVING)
-    canvas.paint(smoke, 0.06 + 0.2 * mean + tint(0.5 * light, color))
-    canvas.light(0.22 * light + MIRRORED * _on_water(scene, flames, heat), color, amount=1)
+    smoke, daylight = rising_smoke(
+        scene, glow, flames.lean + scene.draws("breeze").between(-0.7, 0.7)
+    )
+    smoke = scene.enlarged(thickest * region * smoke)
+    smoke *= 1 - 0.9 * scene.layers.of(*LIVING)
+    grey = 0.04 + (0.15 + 0.4 * mean) * daylight
+    canvas.paint(smoke, grey[..., None] + tint(flicker * (near + 2 * far), color**1.6))
 
 
 def _sites(scene: Scene) -> list[FireSite]:
@@ -178,22 +209,37 @@ def _sites(scene: Scene) -> list[FireSite]:
     return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
 
 
-def _charred(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return how black the ground is at the feet of flames, in [0, 1] at each coarse cell."""
-    black = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    step = scene.size[0] / len(black)
+def _around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.ndarray:
+    """Return a coarse field that is 1 in an ellipse at the foot of each flame. Its half axes are relative to the flame."""
+    field = np.zeros(scene.coarse_grid[0].shape, np.float32)
+    step = scene.size[0] / len(field)
     for (row, column), high in zip(flames.feet.tolist(), flames.heights.tolist(), strict=True):
         # OpenCV takes eighths of a pixel here, so that the ground does not jump while the camera moves.
-        middle = row - 0.6 * CHAR[0] * high
-        centre = round(8 * column / step - 4), round(8 * middle / step - 4)
-        axes = round(8 * CHAR[1] * high / step), round(8 * CHAR[0] * high / step)
-        cv2.ellipse(black, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
+        centre = round(8 * column / step - 4), round(8 * row / step - 4)
+        axes = round(8 * size[1] * high / step), round(8 * size[0] * high / step)
+        cv2.ellipse(field, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
+    return field
+
+
+def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> None:
+    """Blacken what burns, and add its embers to the blaze. Both change in place."""
+    black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
     if _burning_vehicle(scene):
-        return blur(black, 1) * scene.coarse_parts("vehicle")
-    cell = (14 * scene.unit, 30 * scene.unit)
-    burnt = scene.noise("burnt", cell, octaves=1)
-    black = smoothstep(blur(black, 1.5) * (0.4 + 1.2 * burnt), 0.2, 0.8)
-    return black * (1 - scene.coarse_parts("sky", "person", "animal", "water"))
+        black *= scene.coarse_parts("vehicle")
+    black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
+    left, top, wide, high = cv2.boundingRect((black > 0.02).view(np.uint8))
+    if not wide:
+        return
+    box = np.s_[top : top + high, left : left + wide]
+    rows, columns = np.mgrid[box[0].start : box[0].stop : 2, left : left + wide : 2].astype(
+        np.float32
+    )
+    cell = 5 * scene.unit, 13 * scene.unit
+    burnt = cv2.resize(scene.noise("burnt", cell, (rows, columns)), (wide, high))
+    black = black[box]
+    picture[box] = scale(picture[box], 1 - CHAR_OPACITY * smoothstep(black * (2 * burnt), 0, 0.9))
+    embers = EMBERS * smoothstep(black * (1 - burnt), 0.5, 0.95)
+    np.maximum(blaze.glow[box], embers, out=blaze.glow[box])
 
 
 def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
@@ -226,7 +272,8 @@ def _flames(scene: Scene) -> Flames:
     burning = flames.heights > SMALLEST * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
     heights = scene.settings.size * flames.heights
-    return Flames(flames.feet[burning], heights[burning], flames.random[burning])
+    lean = scene.sites.get("lean", 0.0) if _burning_vehicle(scene) else 0.0
+    return Flames(flames.feet[burning], heights[burning], flames.random[burning], lean)
 
 
 def _on_ground(scene: Scene) -> Flames:

@@ -24,16 +24,19 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
-from soundini.kit.pixels import scale, tint
+from soundini.kit.pixels import grey, scale, tint
 from soundini.kit.scene import lattice, read_lattice
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
 from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
-DEEP = (0.25, 0.24, 0.15)  # deep water, relative to daylight
-CLEAR = 14.0  # depth at which a third of the ground's light is left, units
-WET = 0.35  # fraction of the light that wet banks absorb
+DEEP = (0.17, 0.18, 0.13)  # deep water, relative to daylight
+CLEAR = 20.0  # depth at which a third of the ground's light is left, units
+WET = 0.42  # fraction of the light that wet banks absorb
+DAMP = 36.0  # how far above the water they are wet at most, units
+HOLLOWS = 70.0  # depth of black specks in white ground, units
+LAPPING = 3.0  # how far waves run up the banks, units
 SPEED = 4.0  # of the water, relative to the effect's movement
 NARROWEST = 0.22  # width at a small amount, relative to that at 1
 STEEP = 0.3  # slope of the banks
@@ -50,9 +53,9 @@ UNEVEN = (0.14, 0.22)  # the same for its banks
 WAVE_HEIGHT = 0.012
 STANDING = (1.3, 0.35)  # length and strength of waves that stand in the stream
 RUNNING = (0.42, 0.42)  # and of ripples that run with it
-FOAM = 0.7  # length of its pattern
+FOAM = 0.5  # length of its pattern
 RAPIDS = 7.0  # length of their pattern
-LEDGES = (0.6, 0.12)  # their distance and height
+LEDGES = (0.6, 0.07)  # their distance and height
 FALL = 0.6  # how far the water on a ledge falls in a second
 
 
@@ -126,10 +129,15 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     surface = water.as_seen(surface, seen)
     _add_falls(scene, surface, seen)
     depth = water.as_seen(depth, seen) / scene.unit
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4))
+    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
+    bed = grey(shrink(scene.picture[first:], depth.shape[::-1]))
+    depth += HOLLOWS * (cv2.blur(bed, (9, 9)) - bed) + LAPPING * surface[..., 0]
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 6))
 
     size = cover.shape[::-1]
-    damp = WET * scene.amount * smoothstep(depth, -40, 0)
+    stains = scene.noise("stains", (20 * scene.unit, 60 * scene.unit))
+    soaked = depth + DAMP * cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
+    damp = WET * scene.amount * (0.6 * smoothstep(soaked, -4, 2) + 0.4 * smoothstep(depth, -20, 4))
     ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
     look = _shaded(scene, ground, depth, surface, light, cover)
     canvas.picture[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
@@ -138,9 +146,9 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
 def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
     """Return the row of the surface that each pixel shows when waves lift it. All fields are ``[r, w]``."""
     count = len(lift)
-    lift = lift * smoothstep(depth / scene.unit, -10, 30)
+    lift = lift * smoothstep(depth / scene.unit, 0, 45)
     if not basin.own and not basin.in_front:
-        lift += 0.3 * np.maximum(depth, 0)
+        lift += 0.12 * np.maximum(depth, 0)
     rows = np.arange(count, dtype=np.float32)[:, None]
     lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
     return water.nearest_points(rows - lift * basin.near[:count, None])
@@ -211,14 +219,14 @@ def _ledges(
     """
     height = scene.size[0]
     apart, high = LEDGES
-    behind = plane.away[:, None] / np.float32(apart * height) + 0.2 * bed + 0.55
+    behind = plane.away[:, None] / np.float32(apart * height) + 0.3 * bed + 0.55
     behind -= np.floor(behind)
     # Far ledges are finer than a pixel.
     size = scene.amount * min(1.0, abs(course.turn)) * smoothstep(plane.near, 0.15, 0.3)[:, None]
-    size = scene.settings.stones * size * smoothstep(bed, -1.6, 0.2)
-    raised = smoothstep(behind, 0, 0.06) * (1 - behind)
-    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.08, 0.02))
-    return high * height * size * raised, 0.8 * size * boiling
+    size = scene.settings.stones * size * smoothstep(bed, -1.0, 0.6)
+    raised = smoothstep(behind, 0, 0.16) * (1 - behind)
+    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.2, 0.02))
+    return high * height * size * raised, 0.75 * size * boiling
 
 
 def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
@@ -227,8 +235,8 @@ def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     points = np.indices(seen.shape, np.float32)
     rows = points[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
     columns = scene.layers.step * points[1] - scene.moment.camera[0]
-    threads = upright_foam(scene, 0.2 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
-    surface[..., 3] += steep * (threads - surface[..., 3])
+    threads = upright_foam(scene, 0.4 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
+    surface[..., 3] += 0.7 * steep * (threads - surface[..., 3])
 
 
 @lru_cache(maxsize=8)
@@ -262,8 +270,14 @@ def _shaded(
     )
     look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
     mirrored = water.reflection(scene, cover, surface[..., :2], light)
-    mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))
-    gloss = 0.1 + 0.7 * smoothstep(down - 0.4 * near, -1.0, 0.7)
+    mirrored = blend(
+        mirrored,
+        light * light / max(float(light.max()), 0.01),
+        0.4 + 0.55 * smoothstep(down, -0.2, 0.6),
+    )
+    gloss = 0.1 + 0.8 * smoothstep(down - 0.4 * near, -0.9, 0.55)
+    gloss *= 0.35 + 0.65 * murk
+    white += 0.5 * scene.amount * water.wash(scene, cover, white.shape) - 0.5 * (1 - murk)
     return water.with_foam(
         blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light
     )

@@ -229,9 +229,9 @@ def _shaded(
         look = scale(deep, 1 - thin)
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
     look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
-    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
+    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (0.88 - 0.88 * gloss))
     mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
-    look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
+    look += scale(mirrored, 0.1 + 0.7 * gloss) + tint(gloss, 0.3 * light)
     # The foam of a breaker stands upright and tumbles down.
     rows, columns = np.indices(depth.shape, np.float32)
     rows -= TUMBLE * height * scene.moment.time + scene.moment.camera[1]
@@ -239,4 +239,5 @@ def _shaded(
     froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
     pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
     white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
+    white += 0.9 * water.wash(scene, cover, white.shape)
     return water.with_foam(look, scene.settings.foam * white, pattern, light)

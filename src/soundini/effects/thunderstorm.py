@@ -30,7 +30,7 @@ DROPS = (
 )
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
-NO_SKY = 0.02  # fraction of sky below which no bolt is seen
+NO_SKY = 0.005  # fraction of sky below which no bolt is seen
 OUTDOORS = (
     0.04,
     0.12,

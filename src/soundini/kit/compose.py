@@ -10,9 +10,10 @@ import numpy as np
 
 from soundini.config.section import Section
 from soundini.kit.effect import Effect
+from soundini.kit.footage import Footage
 from soundini.kit.layout import ShotLayout
 from soundini.kit.pixels import blend
-from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.kit.scene import Draws, Moment, Scene, matte_of
 from soundini.parsing.layers import Layers
 from soundini.seeds import stable_seed
 
@@ -47,7 +48,7 @@ def draw_effects(
     layout: ShotLayout | None,
     is_cut_out: bool = False,
 ) -> np.ndarray:
-    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
+    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other, and match them to its :class:`Footage`.
 
     Args:
         parts: the picture's :attr:`soundini.parsing.layers.Layers.shares`.
@@ -76,4 +77,5 @@ def draw_effects(
             cv2.accumulateWeighted(exposure, result, 1 / count)
         unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
-    return cv2.convertScaleAbs(drawn, alpha=255)
+    grain = Draws(seed, "grain", round(1000 * takes[0].moments[0].time) if takes else 0).rng
+    return Footage.of(picture).filmed(picture, cv2.convertScaleAbs(drawn, alpha=255), grain)

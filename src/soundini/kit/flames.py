@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
@@ -10,8 +9,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.kit.particles import dots
-from soundini.kit.pixels import blend, read, smoothstep
+from soundini.kit.exposure import expose
+from soundini.kit.particles import trails
+from soundini.kit.pixels import read, scale, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.parsing.resize import shrink
@@ -32,12 +32,35 @@ RAMP = (
 )
 """Its colours, from no heat to the most."""
 
-COOLEST = 0.08  # heat below which a flame is not seen
-BEND = 14.0  # how far the air bends flames, units
-STREAK = (48.0, 16.0)  # height and width of cooler streaks in the flames, units
-STREAK_STEP = 3.0  # units between the points at which they are computed
-COOLED = 0.27  # fraction of the heat that they lack
-RISE = 330.0  # their speed, units a second
+RADIANCE = {
+    0.0: (0.0, 0.0, 0.0),
+    0.1: (0.8, 0.055, 0.002),
+    0.25: (4.0, 0.25, 0.006),
+    0.45: (10.0, 0.7, 0.025),
+    0.68: (22.0, 2.4, 0.18),
+    0.85: (40.0, 6.5, 0.9),
+    1.0: (70.0, 18.0, 3.5),
+}
+"""Linear light of flames, by how much they glow."""
+
+SHEETS = 3  # layers of flames, which shine through each other
+FRONT = (0.1, 0.42)  # heat between which gas begins to glow
+FOLDS = (0.3, 0.55)  # heat at which a sheet is seen from its side, as a thin bright line
+FOLD = 0.085  # glow of those lines
+BODY = 0.68  # glow of the hottest gas of one sheet
+OPAQUE = 0.3  # glow from which flames hide what is behind them
+EDDY = (46.0, 20.0)  # height and width of the largest eddies, units
+EDDY_STEP = 3.0  # units between the points at which they are computed
+BEND = (36.0, 22.0)  # how far they carry flames up and aside, units
+TORN = 0.7  # heat that they take or bring
+UNEVEN = 1.3  # how much they change the glow
+RISE = 300.0  # their speed, units a second
+SMEAR = 4.0  # of their motion blur, units
+CRISP = 0.9  # contrast that is added to their fine structure
+CRISP_SIDE = 11.0  # size of that, units
+HOT_AIR = 0.3  # how far it reaches above the flames, relative to their height
+SHIMMER = 5.0  # how far it bends the light, units
+SPARK_SECONDS = 0.022  # of its way that the trail of a spark shows
 
 
 @dataclass(frozen=True)
@@ -48,11 +71,13 @@ class Flames:
         feet: row and column of each flame's foot, ``[N, 2]``.
         heights: pixels, ``[N]``.
         random: numbers of each flame in [0, 1], ``[N, 4]``.
+        lean: how far their tips trail to the right, relative to their height.
     """
 
     feet: np.ndarray
     heights: np.ndarray
     random: np.ndarray
+    lean: float = 0.0
 
 
 @cache
@@ -76,81 +101,165 @@ def _color_table(color: str) -> np.ndarray:
     return recolor(np.stack(channels, -1), FIRE, color)
 
 
-def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return the heat of all flames together, in [0, 1]."""
+@lru_cache(maxsize=8)
+def _radiance_table(color: str) -> np.ndarray:
+    """Return :data:`RADIANCE` in a colour, for 256 levels of glow: ``[1, 256, 3]``."""
+    known = np.sqrt(list(RADIANCE.values()))
+    light = (
+        np.stack([np.interp(np.linspace(0, 1, 256), list(RADIANCE), c) for c in known.T], -1) ** 2
+    )
+    seen = recolor(np.sqrt(light / (1 + light)), FIRE, color).clip(0, 0.995) ** 2
+    return (seen / (1 - seen)).astype(np.float32)[None]
+
+
+@cache
+def _glow_table() -> np.ndarray:
+    """Return how much one sheet glows at 256 levels of heat."""
+    heat = np.linspace(0, 1, 256)
+    folds = sum(
+        smoothstep(heat, fold - 0.05, fold) * np.exp(-np.maximum(heat - fold, 0) / 0.09)
+        for fold in FOLDS
+    )
+    return (smoothstep(heat, *FRONT) * (FOLD * folds + BODY * heat**1.7)).astype(np.float32)
+
+
+@dataclass(frozen=True)
+class Blaze:
+    """All flames of a frame together.
+
+    Args:
+        box: rows and columns of the flames and of the hot air above them.
+        glow: of the whole picture, ``[H, W]`` in [0, 1].
+        eddies: two fields around 0 that rise through the box, of its size.
+    """
+
+    box: tuple[slice, slice]
+    glow: np.ndarray
+    eddies: tuple[np.ndarray, np.ndarray]
+
+
+def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
+    """Let eddies tear at flames, and add up their glow. Return None if none is in the picture."""
+    sheets = _sheets(scene, flames)
+    left, top, wide, high = cv2.boundingRect(sheets.max(0))
+    if not wide:
+        return None
     height, width = scene.size
     unit = scene.unit
-    total = np.zeros(scene.size, np.float32)
+    side = round(0.4 * BEND[1] * unit)
+    box = np.s_[
+        max(0, top - round(HOT_AIR * high)) : min(height, top + high + side),
+        max(0, left - side) : min(width, left + wide + side),
+    ]
+    first, second = eddies = _eddies(scene, box, flames.lean)
+    rows, columns = np.indices(first.shape, np.float32)
+    total = np.zeros(first.shape, np.float32)
+    turns = (first, second), (second, -first), (-second, first)
+    for sheet, (up, aside) in zip(sheets, turns, strict=True):
+        bent = cv2.scaleAdd(up, BEND[0] * unit, rows), cv2.scaleAdd(aside, BEND[1] * unit, columns)
+        heat = read(sheet[box], *bent)
+        heat = cv2.multiply(heat, 1 + 2 * TORN * aside, dtype=cv2.CV_8U)
+        cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
+    # Flames move while the shutter is open.
+    total = cv2.blur(total, (1, round(SMEAR * unit) | 1))
+    glow = np.zeros(scene.size, np.float32)
+    total += CRISP * (total - cv2.blur(total, (round(CRISP_SIDE * unit) | 1,) * 2))
+    glow[box] = np.tanh(np.maximum(total, 0))
+    return Blaze(box, glow, eddies)
+
+
+def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
+    """Return the heat of the flames, each in one of a few layers: ``uint8 [SHEETS, H, W]``."""
+    sheets = np.zeros((SHEETS, *scene.size), np.uint8)
     film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
-        size = high / FLAME_ROWS
-        wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
-        step, fraction = divmod(
-            scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1
-        )
+        wide = high * FLAME_COLUMNS / FLAME_ROWS * (0.8 + 0.4 * random[3])
+        trail = flames.lean * high
+        high /= np.hypot(1, 0.6 * flames.lean)
+        tip = row - high * (1 - FLAME_FOOT / FLAME_ROWS)
+        top = max(0, int(tip))
+        left = max(0, int(column - wide / 2 + min(trail, 0)))
+        right = max(0, int(column + wide / 2 + max(trail, 0)))
+        sheet = sheets[int(1000 * random[1]) % SHEETS, top : max(0, int(tip + high)), left:right]
+        if not sheet.size:
+            continue
+        time = scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3]
+        step, fraction = divmod(time, 1)
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - fraction) / 255, fraction / 255
-        flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
-        if random[0] >= 0.5:
-            flame = flame[:, ::-1]
-        how = cv2.INTER_AREA if size < 1 else cv2.INTER_LINEAR
-        flame = cv2.resize(flame, (wide, max(2, round(high))), interpolation=how)
-        top = round(row - high + FLAME_FOOT * size)
-        left = round(column - wide / 2)
-        flame = flame[max(0, -top) : max(0, height - top), max(0, -left) : max(0, width - left)]
-        top = max(0, top)
-        left = max(0, left)
-        # The fourth power lets the hottest flame win without an edge between flames.
-        flame = flame * flame
-        flame *= flame
-        total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    left, top, wide, high = cv2.boundingRect((total > 0).view(np.uint8))
-    if not wide:
-        return total
-    reach = math.ceil(BEND * unit) + 1
-    box = np.s_[
-        max(0, top - reach) : top + high + reach, max(0, left - reach) : left + wide + reach
-    ]
-    heat = np.minimum(np.sqrt(np.sqrt(total[box])), 1)
-
-    def bend(name: str) -> np.ndarray:
-        noise = scene.noise(name, 26 * unit, speed=0.7, period=0.7)
-        return scene.enlarged(BEND * unit * (noise - 0.5))[box]
-
-    rows = bend("drawn out") + np.arange(len(heat), dtype=np.float32)[:, None]
-    columns = bend("bent") + np.arange(heat.shape[1], dtype=np.float32)
-    total[box] = read(heat, rows, columns)
-    return total
+        flame = cv2.addWeighted(before, 1 - fraction, after, fraction, 0)
+        if high < FLAME_ROWS / 2:
+            flame = cv2.pyrDown(flame)
+        across = wide if random[0] < 0.5 else -wide
+        way = [
+            [
+                across / flame.shape[1],
+                -trail / len(flame),
+                column - across / 2 + 0.9 * trail - left,
+            ],
+            [0, high / len(flame), tip - top],
+        ]
+        np.maximum(sheet, cv2.warpAffine(flame, np.array(way), sheet.shape[::-1]), out=sheet)
+    return sheets
 
 
-def draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:
-    """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
-    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
-    if not wide:
-        return
-    box = np.s_[top : top + high, left : left + wide]
-    step = max(1, round(STREAK_STEP * scene.unit))
-    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
+def _eddies(scene: Scene, box: tuple[slice, slice], lean: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return two fields of noise around 0 that rise through a box."""
+    step = max(1, round(EDDY_STEP * scene.unit))
+    # The points keep their places when the box changes, or the flames would tremble.
+    points = (slice(each.start // step, each.stop // step + 1) for each in box)
+    rows, columns = step * np.mgrid[*points].astype(np.float32)
+    columns += 0.5 * lean * rows
     rows += RISE * scene.unit * scene.moment.time
-    cell = STREAK[0] * scene.unit, STREAK[1] * scene.unit
-    streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)
-    cooled = cv2.resize(1 - COOLED * smoothstep(streaks, 0.75, 0.2), (wide, high))
-    cooled *= heat[box]
-    half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
-    colors = cv2.resize(heat_color(0.3 + 0.75 * half**1.4, color), (wide, high))
-    picture[box] = blend(picture[box], colors, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
+    cell = EDDY[0] * scene.unit, EDDY[1] * scene.unit
+    inside = tuple(
+        slice(each.start % step, each.start % step + each.stop - each.start) for each in box
+    )
+    first, second = (
+        cv2.resize(
+            scene.noise(name, cell, (rows, columns), period=0.35) - 0.5, None, fx=step, fy=step
+        )[inside]
+        for name in ("drawn out", "bent")
+    )
+    return first, second
+
+
+def draw_flames(
+    picture: np.ndarray, scene: Scene, blaze: Blaze, hidden: np.ndarray, color: str
+) -> None:
+    """Draw flames into a picture in place, and let it shimmer above them.
+
+    Args:
+        hidden: fraction of the flames that things in front of them hide, ``[H, W]``.
+    """
+    box = blaze.box
+    seen = smoothstep(hidden[box], 0.85, 0.1)
+    glow = blaze.glow[box]
+    high, wide = glow.shape
+    small = shrink(glow, (max(2, wide // 8), max(2, high // 8)))
+    reach = max(1, round(HOT_AIR * len(small) / (1 + HOT_AIR)))
+    air = np.minimum(12 * cv2.blur(small, (1, reach), anchor=(0, 0)), 1)
+    air = SHIMMER * scene.unit * cv2.resize(air, (wide, high)) * seen
+    rows, columns = np.indices(glow.shape, np.float32)
+    behind = read(picture[box], rows + air * blaze.eddies[0], columns + air * blaze.eddies[1])
+    # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
+    behind = scale(behind, 1 - 0.9 * seen * smoothstep(glow, 0, OPAQUE))
+    levels = cv2.convertScaleAbs(glow * seen, alpha=255)
+    light = cv2.LUT(cv2.cvtColor(levels, cv2.COLOR_GRAY2RGB), _radiance_table(color))
+    picture[box] = expose(behind, light)
 
 
 def sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
     """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
     random = flames.random
-    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
-    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
-    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
-    points = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
-    light = 0.8 * (1 - age).ravel()
-    sparks = np.zeros(scene.size, np.float32)
-    dots(sparks, points, light, 0.8 * scene.unit)
-    dots(sparks, points, 0.1 * light, 2.6 * scene.unit)
-    return sparks
+    life = 0.7 + 0.9 * random
+    now = (scene.moment.time / life + 7 * random) % 1
+
+    def points(age: np.ndarray) -> np.ndarray:
+        up = 2.2 * (0.4 + random[:, ::-1]) * age**0.8
+        sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
+        way = np.stack([-up, sway + flames.lean * up], -1)
+        return (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
+
+    starts = points(np.maximum(now - SPARK_SECONDS / life, 0))
+    return trails(scene, starts, points(now), (1 - now).ravel())

@@ -11,6 +11,8 @@ from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 
+SMOKE_RISE = 110.0  # units a second
+
 
 class Air:
     """The air in front of a picture: the fraction of the picture that is kept, and light of one colour that is added."""
@@ -134,13 +136,25 @@ def clouds(
     return whole(thick), whole(lit)
 
 
-def rising_smoke(scene: Scene, source: np.ndarray) -> np.ndarray:
-    """Return the opacity of smoke that rises from a source and spreads. Both fields are coarse, in [0, 1]."""
+def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the opacity of smoke that rises from a source and spreads, and the daylight on it. Fields are coarse, in [0, 1].
+
+    Args:
+        lean: how far it drifts to the right for each step that it rises.
+    """
     rising = np.zeros_like(source)
     row = np.zeros((1, source.shape[1]), np.float32)
+    spread = np.exp(-0.5 * ((np.arange(-4, 5, dtype=np.float32)[None] + lean) / 0.9) ** 2)
+    spread *= 0.98 / spread.sum()
     for number in range(len(source) - 1, -1, -1):
-        row = cv2.blur(0.97 * row, (5, 1)) + 0.3 * source[number]
         rising[number] = row
-    puffs = scene.noise("smoke", (70 * scene.unit, 90 * scene.unit), speed=0.25, period=2.5)
+        row = cv2.filter2D(row, -1, spread) + 0.45 * source[number]
+    rows, columns = scene.coarse_grid
+    risen = SMOKE_RISE * scene.unit * scene.moment.time
+    at = rows + risen, columns - lean * risen
+    puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5)
+    curls = np.abs(2 * scene.noise("curls", 55 * scene.unit, at, period=1.5, octaves=2) - 1)
     plume = 1 - np.exp(-rising)
-    return np.minimum(4 * plume, 1) * smoothstep(plume + puffs - 0.6, 0, 1)
+    thick = plume + 1.2 * (puffs - 0.5) + 0.5 * curls - 0.1
+    lit = 0.85 - 0.55 * thick + 0.2 * cv2.Sobel(thick, cv2.CV_32F, 0, 1)
+    return np.minimum(4 * plume, 1) * smoothstep(thick, 0, 1), np.clip(lit, 0, 1)

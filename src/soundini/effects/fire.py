@@ -26,7 +26,7 @@ from soundini.kit import (
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
 from soundini.kit.layout import GRID_ROWS, View
-from soundini.kit.pixels import distance_inside, read, scale, tint
+from soundini.kit.pixels import distance_inside, grey, read, scale, tint
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.parsing.layers import FOREGROUND, LIVING
@@ -38,7 +38,7 @@ FAR_GLOW = 0.14
 BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
 SHINE = 15.0  # light on what is close to the flames, in multiples of its own
 RIM_LIGHT = 2.0  # on the side of people that faces them
-BLOOM = 0.8  # brightness of the halo around them
+BLOOM = 1.0  # brightness of the halo around them
 SCORCH = 0.55  # fraction of the light that is lost behind the flames
 CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
 POOL = (0.3, 0.8)  # the same for the ground that it lights
@@ -154,54 +154,55 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     if blaze is None:
         return
     hidden = np.zeros(scene.size, np.float32) if _is_on_people(scene) else scene.layers.of(*LIVING)
-    glow = scene.coarse(blaze.glow)
-    color = recolor(LIGHT, FIRE, settings.color)
-    _light_scene(scene, canvas, flames, glow, color)
+    _light_scene(scene, canvas, flames, scene.coarse(blaze.glow))
     _char(scene, canvas.picture, flames, blaze)
     draw_flames(canvas.picture, scene, blaze, hidden, settings.color)
-    # The halo lies over people too, so that the light wraps around them.
-    halo = BLOOM * bloom(glow * (1 - scene.coarse(hidden))) * scene.coarse(scene.soft_matte)
-    canvas.light(halo + MIRRORED * _on_water(scene, flames, glow), color**1.6, amount=1)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
 def _light_scene(
-    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray, color: np.ndarray
+    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray
 ) -> None:
-    """Draw the light of the fire and its smoke. All fields are coarse."""
+    """Draw the light of the fire, its smoke and its halo. All fields are coarse."""
+    color = recolor(LIGHT, FIRE, scene.settings.color) ** 1.6
     region = scene.coarse(scene.soft_matte)
     small = scene.coarse(scene.picture)
     mean = float(small.mean())
+    living = scene.coarse_parts(*LIVING) * (not _is_on_people(scene))
     near = blur(glow, NEAR_GLOW * len(glow))
     far = blur(glow, FAR_GLOW * len(glow))
-    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12)
+    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12, octaves=1)
     # By day, a fire lights its surroundings less.
     flicker *= region * min(2.0, BY_DAY / max(mean, 0.01))
-    front = scene.coarse_parts(*FOREGROUND)
-    living = scene.coarse_parts(*LIVING)
-    sky = scene.coarse_parts("sky")
-    pool = cv2.GaussianBlur(
-        _around_feet(scene, flames, POOL), (0, 0), 0.12 * len(glow), None, 0.05 * len(glow)
-    )
-    # The side of a figure that faces the fire is where its matte grows as the light falls.
-    facing = -cv2.Sobel(blur(front, 1), cv2.CV_32F, 1, 0) * cv2.Sobel(
-        np.sqrt(far), cv2.CV_32F, 1, 0
-    )
-    light = (0.5 * near + 1.5 * far) * (1 - sky) + 0.5 * pool * scene.coarse_parts("ground")
-    light += RIM_LIGHT * front * np.maximum(facing, 0)
-    factor = lit_by(small, tint(SHINE * flicker * light * (1.15 - small.mean(-1)), color**1.6))
-    scorched = smoothstep(near, 0.05, 0.3) * (1 - sky - living)
-    canvas.picture = cv2.multiply(
-        scene.picture, scene.enlarged(scale(factor, 1 - SCORCH * region * scorched))
-    )
+    light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.15 - grey(small))
+    scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
+
+    lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
+    smoke, daylight = rising_smoke(scene, glow, lean)
     thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke, daylight = rising_smoke(
-        scene, glow, flames.lean + scene.draws("breeze").between(-0.7, 0.7)
+    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.9 * living), 1)
+    added = tint(smoke * flicker * (near + 2 * far), color)
+    added += (smoke * (0.04 + (0.15 + 0.4 * mean) * daylight))[..., None]
+    # The halo lies over people too, so that the light wraps around them.
+    halo = BLOOM * region * bloom(glow * (1 - living)) + MIRRORED * _on_water(scene, flames, glow)
+    clear = 1 - tint(np.minimum(halo, 1), color)
+    kept = scale(lit_by(small, tint(light, color)), (1 - SCORCH * region * scorched) * (1 - smoke))
+    added = scene.enlarged(1 - clear * (1 - np.minimum(added, 1)))
+    canvas.picture = cv2.accumulateProduct(scene.picture, scene.enlarged(kept * clear), added)
+
+
+def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
+    """Return how much of a fire's light falls on each coarse cell, given its glow with a narrow and a wide blur."""
+    pool = _around_feet(scene, flames, POOL)
+    pool = cv2.GaussianBlur(pool, (0, 0), 0.12 * len(pool), sigmaY=0.05 * len(pool))
+    # The side of a figure that faces the fire is where its matte grows as the light falls.
+    front = scene.coarse_parts(*FOREGROUND)
+    grows, brightens = (
+        cv2.Sobel(each, cv2.CV_32F, 1, 0) for each in (blur(front, 1), np.sqrt(far))
     )
-    smoke = scene.enlarged(thickest * region * smoke)
-    smoke *= 1 - 0.9 * scene.layers.of(*LIVING)
-    grey = 0.04 + (0.15 + 0.4 * mean) * daylight
-    canvas.paint(smoke, grey[..., None] + tint(flicker * (near + 2 * far), color**1.6))
+    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky"))
+    light += 0.5 * pool * scene.coarse_parts("ground")
+    return light + RIM_LIGHT * front * np.maximum(-grows * brightens, 0)
 
 
 def _sites(scene: Scene) -> list[FireSite]:

@@ -13,7 +13,7 @@ from soundini.kit.effect import Effect
 from soundini.kit.footage import Footage
 from soundini.kit.layout import ShotLayout
 from soundini.kit.pixels import blend
-from soundini.kit.scene import Draws, Moment, Scene, matte_of
+from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.parsing.layers import Layers
 from soundini.seeds import stable_seed
 
@@ -57,7 +57,7 @@ def draw_effects(
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
     """
-    source = np.divide(picture, 255, dtype=np.float32)
+    source = np.multiply(picture, np.float32(1 / 255))
     is_masked = FULL_MASK * mask.min() < 1
     whole = is_cut_out or not is_masked
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
@@ -77,5 +77,5 @@ def draw_effects(
             cv2.accumulateWeighted(exposure, result, 1 / count)
         unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
-    grain = Draws(seed, "grain", round(1000 * takes[0].moments[0].time) if takes else 0).rng
-    return Footage.of(picture).filmed(picture, cv2.convertScaleAbs(drawn, alpha=255), grain)
+    time = takes[0].moments[0].time if takes else 0.0
+    return Footage.of(picture).filmed(picture, cv2.convertScaleAbs(drawn, alpha=255), time)

@@ -9,9 +9,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.kit.exposure import expose
+from soundini.kit.exposure import expose, response
 from soundini.kit.particles import trails
-from soundini.kit.pixels import read, scale, smoothstep
+from soundini.kit.pixels import read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.parsing.resize import shrink
@@ -35,14 +35,15 @@ RAMP = (
 RADIANCE = {
     0.0: (0.0, 0.0, 0.0),
     0.1: (0.8, 0.055, 0.002),
-    0.25: (4.0, 0.25, 0.006),
-    0.45: (10.0, 0.7, 0.025),
-    0.68: (22.0, 2.4, 0.18),
-    0.85: (40.0, 6.5, 0.9),
-    1.0: (70.0, 18.0, 3.5),
+    0.25: (4.5, 0.3, 0.008),
+    0.45: (12.0, 0.95, 0.04),
+    0.68: (28.0, 3.6, 0.28),
+    0.85: (55.0, 10.0, 1.3),
+    1.0: (90.0, 28.0, 5.0),
 }
 """Linear light of flames, by how much they glow."""
 
+LEVELS = np.linspace(0, 1, 256)
 SHEETS = 3  # layers of flames, which shine through each other
 FRONT = (0.1, 0.42)  # heat between which gas begins to glow
 FOLDS = (0.3, 0.55)  # heat at which a sheet is seen from its side, as a thin bright line
@@ -55,11 +56,11 @@ BEND = (36.0, 22.0)  # how far they carry flames up and aside, units
 TORN = 0.7  # heat that they take or bring
 UNEVEN = 1.3  # how much they change the glow
 RISE = 300.0  # their speed, units a second
-SMEAR = 4.0  # of their motion blur, units
+SMEAR = 2  # rows that their motion blur joins, of which only one is computed
 CRISP = 0.9  # contrast that is added to their fine structure
 CRISP_SIDE = 11.0  # size of that, units
 HOT_AIR = 0.3  # how far it reaches above the flames, relative to their height
-SHIMMER = 5.0  # how far it bends the light, units
+SHIMMER = 7.0  # how far it bends the light, units
 SPARK_SECONDS = 0.022  # of its way that the trail of a spark shows
 
 
@@ -102,20 +103,17 @@ def _color_table(color: str) -> np.ndarray:
 
 
 @lru_cache(maxsize=8)
-def _radiance_table(color: str) -> np.ndarray:
-    """Return :data:`RADIANCE` in a colour, for 256 levels of glow: ``[1, 256, 3]``."""
-    known = np.sqrt(list(RADIANCE.values()))
-    light = (
-        np.stack([np.interp(np.linspace(0, 1, 256), list(RADIANCE), c) for c in known.T], -1) ** 2
-    )
-    seen = recolor(np.sqrt(light / (1 + light)), FIRE, color).clip(0, 0.995) ** 2
-    return (seen / (1 - seen)).astype(np.float32)[None]
+def _emitted(color: str) -> np.ndarray:
+    """Return what is recorded of :data:`RADIANCE` in a colour, for 256 levels of glow: ``[256, 3]``."""
+    known = np.sqrt(list(RADIANCE.values())).T
+    light = np.stack([np.interp(LEVELS, list(RADIANCE), channel) for channel in known], -1) ** 2
+    return np.square(recolor(np.sqrt(response(light)), FIRE, color).clip(0, 1), dtype=np.float32)
 
 
 @cache
 def _glow_table() -> np.ndarray:
     """Return how much one sheet glows at 256 levels of heat."""
-    heat = np.linspace(0, 1, 256)
+    heat = LEVELS
     folds = sum(
         smoothstep(heat, fold - 0.05, fold) * np.exp(-np.maximum(heat - fold, 0) / 0.09)
         for fold in FOLDS
@@ -130,12 +128,12 @@ class Blaze:
     Args:
         box: rows and columns of the flames and of the hot air above them.
         glow: of the whole picture, ``[H, W]`` in [0, 1].
-        eddies: two fields around 0 that rise through the box, of its size.
+        eddies: a field around 0 that rises through the box, with every :data:`SMEAR`-th row.
     """
 
     box: tuple[slice, slice]
     glow: np.ndarray
-    eddies: tuple[np.ndarray, np.ndarray]
+    eddies: np.ndarray
 
 
 def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
@@ -144,39 +142,38 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
     left, top, wide, high = cv2.boundingRect(sheets.max(0))
     if not wide:
         return None
-    height, width = scene.size
     unit = scene.unit
     side = round(0.4 * BEND[1] * unit)
-    box = np.s_[
-        max(0, top - round(HOT_AIR * high)) : min(height, top + high + side),
-        max(0, left - side) : min(width, left + wide + side),
+    part = np.s_[
+        max(0, top - round(HOT_AIR * high)) : min(sheets.shape[1], top + high + side),
+        max(0, left - side) : min(sheets.shape[2], left + wide + side),
     ]
-    first, second = eddies = _eddies(scene, box, flames.lean)
+    first, second = _eddies(scene, part, flames.lean)
     rows, columns = np.indices(first.shape, np.float32)
     total = np.zeros(first.shape, np.float32)
     turns = (first, second), (second, -first), (-second, first)
     for sheet, (up, aside) in zip(sheets, turns, strict=True):
-        bent = cv2.scaleAdd(up, BEND[0] * unit, rows), cv2.scaleAdd(aside, BEND[1] * unit, columns)
-        heat = read(sheet[box], *bent)
-        heat = cv2.multiply(heat, 1 + 2 * TORN * aside, dtype=cv2.CV_8U)
+        bent = rows + up * (BEND[0] * unit / SMEAR), columns + aside * (BEND[1] * unit)
+        heat = cv2.multiply(read(sheet[part], *bent), 1 + 2 * TORN * aside, dtype=cv2.CV_8U)
         cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
-    # Flames move while the shutter is open.
-    total = cv2.blur(total, (1, round(SMEAR * unit) | 1))
+    around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
+    total += CRISP * (total - cv2.blur(total, around))
+    total = np.tanh(np.maximum(cv2.GaussianBlur(total, (1, 3), 0.55), 0))
     glow = np.zeros(scene.size, np.float32)
-    total += CRISP * (total - cv2.blur(total, (round(CRISP_SIDE * unit) | 1,) * 2))
-    glow[box] = np.tanh(np.maximum(total, 0))
-    return Blaze(box, glow, eddies)
+    box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
+    glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]
+    return Blaze(box, glow, second)
 
 
 def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return the heat of the flames, each in one of a few layers: ``uint8 [SHEETS, H, W]``."""
-    sheets = np.zeros((SHEETS, *scene.size), np.uint8)
+    """Return the heat of the flames, each in one of a few layers: ``uint8 [SHEETS, H / SMEAR, W]``."""
+    sheets = np.zeros((SHEETS, -(-scene.size[0] // SMEAR), scene.size[1]), np.uint8)
     film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         wide = high * FLAME_COLUMNS / FLAME_ROWS * (0.8 + 0.4 * random[3])
         trail = flames.lean * high
-        high /= np.hypot(1, 0.6 * flames.lean)
-        tip = row - high * (1 - FLAME_FOOT / FLAME_ROWS)
+        high /= SMEAR * np.hypot(1, 0.6 * flames.lean)
+        tip = row / SMEAR - high * (1 - FLAME_FOOT / FLAME_ROWS)
         top = max(0, int(tip))
         left = max(0, int(column - wide / 2 + min(trail, 0)))
         right = max(0, int(column + wide / 2 + max(trail, 0)))
@@ -188,7 +185,7 @@ def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
         flame = cv2.addWeighted(before, 1 - fraction, after, fraction, 0)
-        if high < FLAME_ROWS / 2:
+        if wide < FLAME_COLUMNS / 2:
             flame = cv2.pyrDown(flame)
         across = wide if random[0] < 0.5 else -wide
         way = [
@@ -203,25 +200,23 @@ def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
     return sheets
 
 
-def _eddies(scene: Scene, box: tuple[slice, slice], lean: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return two fields of noise around 0 that rise through a box."""
+def _eddies(scene: Scene, part: tuple[slice, slice], lean: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return two fields of noise around 0 that rise through a part of the sheets."""
     step = max(1, round(EDDY_STEP * scene.unit))
-    # The points keep their places when the box changes, or the flames would tremble.
-    points = (slice(each.start // step, each.stop // step + 1) for each in box)
+    # The points keep their places when the part changes, or the flames would tremble.
+    points = (slice(each.start // step, each.stop // step + 1) for each in part)
     rows, columns = step * np.mgrid[*points].astype(np.float32)
+    rows *= SMEAR
     columns += 0.5 * lean * rows
     rows += RISE * scene.unit * scene.moment.time
     cell = EDDY[0] * scene.unit, EDDY[1] * scene.unit
-    inside = tuple(
-        slice(each.start % step, each.start % step + each.stop - each.start) for each in box
-    )
-    first, second = (
-        cv2.resize(
-            scene.noise(name, cell, (rows, columns), period=0.35) - 0.5, None, fx=step, fy=step
-        )[inside]
-        for name in ("drawn out", "bent")
-    )
-    return first, second
+    down, right = (slice(each.start % step, each.stop - each.start // step * step) for each in part)
+
+    def field(name: str) -> np.ndarray:
+        noise = scene.noise(name, cell, (rows, columns), period=0.35) - 0.5
+        return cv2.resize(noise, None, fx=step, fy=step)[down, right]
+
+    return field("drawn out"), field("bent")
 
 
 def draw_flames(
@@ -232,21 +227,41 @@ def draw_flames(
     Args:
         hidden: fraction of the flames that things in front of them hide, ``[H, W]``.
     """
-    box = blaze.box
-    seen = smoothstep(hidden[box], 0.85, 0.1)
-    glow = blaze.glow[box]
-    high, wide = glow.shape
-    small = shrink(glow, (max(2, wide // 8), max(2, high // 8)))
-    reach = max(1, round(HOT_AIR * len(small) / (1 + HOT_AIR)))
-    air = np.minimum(12 * cv2.blur(small, (1, reach), anchor=(0, 0)), 1)
-    air = SHIMMER * scene.unit * cv2.resize(air, (wide, high)) * seen
-    rows, columns = np.indices(glow.shape, np.float32)
-    behind = read(picture[box], rows + air * blaze.eddies[0], columns + air * blaze.eddies[1])
-    # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
-    behind = scale(behind, 1 - 0.9 * seen * smoothstep(glow, 0, OPAQUE))
+    picture = picture[blaze.box]
+    glow = blaze.glow[blaze.box]
+    seen = np.clip(1.15 - 1.35 * hidden[blaze.box], 0, 1)
+    _shimmer(picture, scene, glow, seen, blaze.eddies)
     levels = cv2.convertScaleAbs(glow * seen, alpha=255)
-    light = cv2.LUT(cv2.cvtColor(levels, cv2.COLOR_GRAY2RGB), _radiance_table(color))
-    picture[box] = expose(behind, light)
+    # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
+    kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE)) ** 2
+    for columns in _spans(levels):
+        picture[:, columns] = expose(picture[:, columns], levels[:, columns], _emitted(color), kept)
+
+
+def _spans(field: np.ndarray) -> list[slice]:
+    """Return the runs of columns in which a field is not 0."""
+    ends = np.flatnonzero(np.diff(field.any(0), prepend=False, append=False))
+    return [slice(*pair) for pair in ends.reshape(-1, 2).tolist()]
+
+
+def _shimmer(
+    picture: np.ndarray, scene: Scene, glow: np.ndarray, seen: np.ndarray, eddies: np.ndarray
+) -> None:
+    """Let the upper half of a blaze's box waver above flames, in place."""
+    high, wide = len(glow) // 2, glow.shape[1]
+    if high < 2:
+        return
+    small = shrink(glow, (max(2, wide // 8), max(2, high // 4)))
+    count = len(small) // 2
+    air = np.minimum(12 * cv2.blur(small, (1, count), anchor=(0, 0))[:count], 1)
+    air *= SHIMMER * scene.unit * np.sin(np.linspace(0, np.pi, count))[:, None]
+    air = cv2.resize(air, (wide, high)) * seen[:high]
+    air *= cv2.resize(eddies[: high // SMEAR], (wide, high))
+    for span in _spans(air):
+        rows, columns = np.indices(air[:, span].shape, np.float32)
+        picture[:high, span] = read(
+            picture[:high, span], rows + 0.5 * air[:, span], columns + air[:, span]
+        )
 
 
 def sparks_of(scene: Scene, flames: Flames) -> np.ndarray:

@@ -84,11 +84,11 @@ def falling(
         tile = _tile(scene.seed, layer.name, side, *lengths, round(slant, 1))
         right = round(layer.speed * moved[0] + camera[0])
         down = round(layer.speed * moved[1] + camera[1])
-        start = -right % side
-        repeated = np.tile(
-            tile[(np.arange(height) - down) % side], (1, -(-(start + width) // side))
+        shown = np.roll(tile, (down, right), (0, 1))[:height, :width]
+        shown = cv2.LUT(shown, layer.opacity * table)
+        alpha = cv2.copyMakeBorder(
+            shown, 0, height - len(shown), 0, width - shown.shape[1], cv2.BORDER_WRAP
         )
-        alpha = cv2.LUT(repeated[:, start : start + width], layer.opacity * table)
         if layer.hidden:
             alpha -= cv2.multiply(alpha, scene.layers.front, scale=hiding * layer.hidden)
         (np.add if sheets else np.maximum)(total, alpha, out=total)

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from soundini.kit.ground import nearness
-from soundini.kit.pixels import blur, scale, smoothstep, tint
+from soundini.kit.pixels import add_scaled, blur, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
@@ -43,9 +43,7 @@ class Air:
 
     def over(self, picture: np.ndarray) -> np.ndarray:
         """Return the picture seen through the air."""
-        seen = scale(picture, self._kept)
-        seen += tint(self._added, self.color)
-        return seen
+        return add_scaled(tint(self._added, self.color), picture, self._kept)
 
 
 def steady(amount: float) -> float:

@@ -37,7 +37,7 @@ NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
 BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
 SHINE = 15.0  # light on what is close to the flames, in multiples of its own
-RIM_LIGHT = 2.0  # on the side of people that faces them
+RIM_LIGHT = 0.03  # on the side of people that faces them
 BLOOM = 1.0  # brightness of the halo around them
 SCORCH = 0.55  # fraction of the light that is lost behind the flames
 CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
@@ -112,7 +112,8 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
         chosen = chosen or _choose_sites(shot, afloat=True)
     paths = [_follow(shot, frame, site) for frame, site in chosen]
     return [
-        {"vehicle": vehicle, "lean": lean, "ground": [vars(path[frame]) for path in paths]}
+        {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
+        | ({"lean": lean} if vehicle else {})
         for frame, lean in enumerate(_leans(shot))
     ]
 
@@ -200,9 +201,9 @@ def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarr
     grows, brightens = (
         cv2.Sobel(each, cv2.CV_32F, 1, 0) for each in (blur(front, 1), np.sqrt(far))
     )
-    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky"))
+    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky") - 0.65 * front)
     light += 0.5 * pool * scene.coarse_parts("ground")
-    return light + RIM_LIGHT * front * np.maximum(-grows * brightens, 0)
+    return np.maximum(light, 0) + RIM_LIGHT * len(far) * front * np.maximum(-grows * brightens, 0)
 
 
 def _sites(scene: Scene) -> list[FireSite]:

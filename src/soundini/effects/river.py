@@ -130,7 +130,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     _add_falls(scene, surface, seen)
     depth = water.as_seen(depth, seen) / scene.unit
     # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
-    bed = grey(shrink(scene.picture[first:], depth.shape[::-1]))
+    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
     depth += HOLLOWS * (cv2.blur(bed, (9, 9)) - bed) + LAPPING * surface[..., 0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 6))
 

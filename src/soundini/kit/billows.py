@@ -14,7 +14,7 @@ from soundini.kit.settings import recolor
 
 ROWS = 144
 COLUMNS = 168
-DEPTH = 20  # voxels along the line of sight
+DEPTH = 18  # voxels along the line of sight
 CLOUD_TOP = -1.85  # ends of the cloud's space, from the burst, in sizes of the cloud
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
@@ -22,7 +22,7 @@ CLOUD_SIDE = 1.35
 GLOW = (1.0, 0.4, 0.11)  # light inside the smoke
 SOOT = (1.04, 1.0, 0.94)
 COOLS = 1.3  # seconds in which the fire falls to a third of its heat
-THICK = 0.66  # extinction of the smoke at first
+THICK = 0.73  # extinction of the smoke at first
 CLEARS = 1.6  # seconds in which it gets thin
 FINER = 2  # pixels of the cloud's picture along a voxel
 CURLS = 0.11  # heat that the finest billows take or bring

@@ -38,8 +38,8 @@ RADIANCE = {
     0.25: (4.5, 0.3, 0.008),
     0.45: (12.0, 0.95, 0.04),
     0.68: (28.0, 3.6, 0.28),
-    0.85: (55.0, 10.0, 1.3),
-    1.0: (90.0, 28.0, 5.0),
+    0.85: (55.0, 10.0, 1.1),
+    1.0: (90.0, 26.0, 3.5),
 }
 """Linear light of flames, by how much they glow."""
 
@@ -158,7 +158,7 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
         cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
     around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
     total += CRISP * (total - cv2.blur(total, around))
-    total = np.tanh(np.maximum(cv2.GaussianBlur(total, (1, 3), 0.55), 0))
+    total = 1 - np.exp(-1.25 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.55), 0))
     glow = np.zeros(scene.size, np.float32)
     box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
     glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]

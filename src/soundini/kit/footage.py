@@ -11,7 +11,7 @@ import numpy as np
 from soundini.kit.pixels import smoothstep
 from soundini.kit.scene import Draws
 
-ROW_STEP = 16  # between the rows that are measured
+ROW_STEP = 24  # between the rows that are measured
 EXTREME = 0.002  # fraction of the pixels that are darker than black, or brighter than white
 GREYEST_BLACK = 16  # a picture without darker pixels just shows nothing black
 DULLEST_WHITE = 240

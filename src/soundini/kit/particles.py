@@ -210,6 +210,7 @@ def trails(scene: Scene, starts: np.ndarray, ends: np.ndarray, light: np.ndarray
     # The dots of a short trail overlap.
     apart = np.linalg.norm(ends - starts, axis=1) / (TRAIL_DOTS * scene.unit)
     strengths = (light * np.clip(apart, 0.15, 1.5))[:, None] * (0.25 + along.T**2)
+    strengths *= min(1.0, 2 * scene.unit)  # a dot is never smaller than a pixel
     field = np.zeros(scene.size, np.float32)
     dots(field, points.reshape(-1, 2), strengths.ravel(), 0.55 * scene.unit)
     return field

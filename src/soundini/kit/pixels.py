@@ -16,7 +16,7 @@ def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
     """Rise smoothly from 0 at ``low`` to 1 at ``high``."""
     t = np.asarray(np.subtract(x, low, dtype=np.float32))
     t *= 1 / (high - low)
-    np.clip(t, 0, 1, out=t)
+    t.clip(0, 1, out=t)
     square = t * t
     t *= -2
     t += 3

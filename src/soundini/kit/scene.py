@@ -280,9 +280,16 @@ class Scene(Generic[SettingsT]):
             near[0] = 0
             square = np.ones((5, 5), np.uint8)
             front = self.layers.of(*(LIVING if self.has_region else FOREGROUND))
-            front = cv2.morphologyEx(front, cv2.MORPH_CLOSE, square)  # no gaps between stripes
-            around = blur(cv2.dilate(near.take(foreground.labels), square), 1)
-            self._behind[row] = 1 - smoothstep(front, 0.5, 0.95) * self.enlarged(around)
+            seen = self._behind[row] = np.ones(self.size, np.float32)
+            left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
+            if wide:
+                box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
+                front = cv2.morphologyEx(
+                    front[box], cv2.MORPH_CLOSE, square
+                )  # no gaps between stripes
+                around = blur(cv2.dilate(near.take(foreground.labels[box[0]]), square), 1)
+                around = cv2.resize(around, (self.size[1], len(around)))[:, box[1]]
+                seen[box] -= smoothstep(front, 0.5, 0.95) * around
         return self._behind[row]
 
     @cached_property

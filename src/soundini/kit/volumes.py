@@ -62,8 +62,11 @@ def open_sky(scene: Scene) -> np.ndarray:
     weight = shrink(sky, size) * small**3 + 1e-6
     side = 2 * (min(size) // 6) + 1
     usual = cv2.blur(weight * small, (side, side)) / cv2.blur(weight, (side, side))
-    blue /= scene.enlarged(np.maximum(usual, 0.02))
-    return sky * smoothstep(blue, 0.47, 0.74)
+    end = len(sky) - int(sky.any(1)[::-1].argmax())
+    blue = blue[:end] / scene.enlarged(np.maximum(usual, 0.02))[:end]
+    clear = np.zeros_like(sky)
+    np.multiply(sky[:end], smoothstep(blue, 0.47, 0.74), out=clear[:end])
+    return clear
 
 
 def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarray:

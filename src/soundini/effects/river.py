@@ -32,7 +32,7 @@ from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
 DEEP = (0.17, 0.18, 0.13)  # deep water, relative to daylight
-CLEAR = 20.0  # depth at which a third of the ground's light is left, units
+CLEAR = 13.0  # depth at which a third of the ground's light is left, units
 WET = 0.42  # fraction of the light that wet banks absorb
 DAMP = 36.0  # how far above the water they are wet at most, units
 HOLLOWS = 70.0  # depth of black specks in white ground, units
@@ -276,7 +276,7 @@ def _shaded(
         0.4 + 0.55 * smoothstep(down, -0.2, 0.6),
     )
     gloss = 0.1 + 0.8 * smoothstep(down - 0.4 * near, -0.9, 0.55)
-    gloss *= 0.35 + 0.65 * murk
+    gloss *= 0.5 + 0.5 * murk
     white += 0.5 * scene.amount * water.wash(scene, cover, white.shape) - 0.5 * (1 - murk)
     return water.with_foam(
         blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light

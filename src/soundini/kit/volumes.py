@@ -62,7 +62,7 @@ def open_sky(scene: Scene) -> np.ndarray:
     weight = shrink(sky, size) * small**3 + 1e-6
     side = 2 * (min(size) // 6) + 1
     usual = cv2.blur(weight * small, (side, side)) / cv2.blur(weight, (side, side))
-    end = len(sky) - int(sky.any(1)[::-1].argmax())
+    end = len(sky) - int(np.argmax(sky.max(1)[::-1] > 0))
     blue = blue[:end] / scene.enlarged(np.maximum(usual, 0.02))[:end]
     clear = np.zeros_like(sky)
     np.multiply(sky[:end], smoothstep(blue, 0.47, 0.74), out=clear[:end])

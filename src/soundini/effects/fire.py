@@ -175,15 +175,15 @@ def _light_scene(
     flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12, octaves=1)
     # By day, a fire lights its surroundings less.
     flicker *= region * min(2.0, BY_DAY / max(mean, 0.01))
-    light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.15 - grey(small))
+    light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.25 - grey(small))
     scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
 
     lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
     smoke, daylight = rising_smoke(scene, glow, lean)
     thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.9 * living), 1)
+    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.65 * living), 1)
     added = tint(smoke * flicker * (near + 2 * far), color)
-    added += (smoke * (0.04 + (0.15 + 0.4 * mean) * daylight))[..., None]
+    added += tint(smoke * (0.04 + (0.15 + 0.4 * mean) * daylight), 0.8 + 0.25 * color)
     # The halo lies over people too, so that the light wraps around them.
     halo = BLOOM * region * bloom(glow * (1 - living)) + MIRRORED * _on_water(scene, flames, glow)
     clear = 1 - tint(np.minimum(halo, 1), color)

@@ -156,6 +156,6 @@ def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndar
     puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5)
     curls = np.abs(2 * scene.noise("curls", 55 * scene.unit, at, period=1.5, octaves=2) - 1)
     plume = 1 - np.exp(-rising)
-    thick = plume + 1.2 * (puffs - 0.5) + 0.5 * curls - 0.1
-    lit = 0.85 - 0.55 * thick + 0.2 * cv2.Sobel(thick, cv2.CV_32F, 0, 1)
+    thick = plume + 1.2 * (puffs - 0.5) + 0.28 * curls - 0.03
+    lit = 0.7 - 0.4 * thick + 0.1 * cv2.Sobel(thick, cv2.CV_32F, 0, 1)
     return np.minimum(4 * plume, 1) * smoothstep(thick, 0, 1), np.clip(lit, 0, 1)

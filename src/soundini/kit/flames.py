@@ -55,7 +55,7 @@ EDDY_STEP = 3.0  # units between the points at which they are computed
 BEND = (36.0, 22.0)  # how far they carry flames up and aside, units
 TORN = 0.7  # heat that they take or bring
 UNEVEN = 1.3  # how much they change the glow
-RISE = 300.0  # their speed, units a second
+RISE = 0.85  # their speed, relative to the effect's movement
 SMEAR = 2  # rows that their motion blur joins, of which only one is computed
 CRISP = 0.9  # contrast that is added to their fine structure
 CRISP_SIDE = 11.0  # size of that, units
@@ -208,12 +208,11 @@ def _eddies(scene: Scene, part: tuple[slice, slice], lean: float) -> tuple[np.nd
     rows, columns = step * np.mgrid[*points].astype(np.float32)
     rows *= SMEAR
     columns += 0.5 * lean * rows
-    rows += RISE * scene.unit * scene.moment.time
     cell = EDDY[0] * scene.unit, EDDY[1] * scene.unit
     down, right = (slice(each.start % step, each.stop - each.start // step * step) for each in part)
 
     def field(name: str) -> np.ndarray:
-        noise = scene.noise(name, cell, (rows, columns), period=0.35) - 0.5
+        noise = scene.noise(name, cell, (rows, columns), speed=RISE, period=0.35) - 0.5
         return cv2.resize(noise, None, fx=step, fy=step)[down, right]
 
     return field("drawn out"), field("bent")

@@ -11,7 +11,7 @@ from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 
-SMOKE_RISE = 110.0  # units a second
+SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 
 
 class Air:
@@ -151,8 +151,8 @@ def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndar
         rising[number] = row
         row = cv2.filter2D(row, -1, spread) + 0.45 * source[number]
     rows, columns = scene.coarse_grid
-    risen = SMOKE_RISE * scene.unit * scene.moment.time
-    at = rows + risen, columns - lean * risen
+    right, down = SMOKE_RISE * np.array(scene.moment.moved, np.float32)
+    at = rows - down, columns - right + lean * down
     puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5)
     curls = np.abs(2 * scene.noise("curls", 55 * scene.unit, at, period=1.5, octaves=2) - 1)
     plume = 1 - np.exp(-rising)

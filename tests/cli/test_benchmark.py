@@ -11,6 +11,8 @@ from soundini.errors import ModelError
 
 from .conftest import BOX, SUITE, assert_refused, rows, write_suite
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):

@@ -66,6 +66,7 @@ def mirror(published, dead, monkeypatch):
         yield server
 
 
+@pytest.mark.long
 def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch):
     assert_refused(edit("--models", "paper-256"), "soundini weights fetch guided_256_uncond")
     unet = mirror.files["/256x256_diffusion_uncond.pt"]

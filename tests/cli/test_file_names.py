@@ -55,6 +55,7 @@ def called(tmp_path, media, monkeypatch):
     return call
 
 
+@pytest.mark.long
 def test_any_name_is_a_name(run, called, tmp_path):
     for name in NAMES:
         video, sound, mask = called(name)

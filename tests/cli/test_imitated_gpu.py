@@ -12,7 +12,10 @@ import media_factory as make
 import paper_factory
 from soundini.media.video import Video
 
-pytestmark = pytest.mark.skipif(not imitated_gpu.IS_POSSIBLE, reason="torch is too old")
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.skipif(not imitated_gpu.IS_POSSIBLE, reason="torch is too old"),
+]
 
 MISTAKES = """
 import pytest, torch, imitated_gpu

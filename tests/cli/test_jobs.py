@@ -121,6 +121,7 @@ def test_clean_asks_and_deletes_what_does_not_run(edit, run, interrupted, out, h
     assert "there are no jobs" in run("jobs")[1]
 
 
+@pytest.mark.long
 def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, video, sound, out, home):
     process = start(
         *("edit", video, "-s", sound, "--box", BOX, "-o", out, *QUICK),

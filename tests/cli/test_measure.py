@@ -11,6 +11,8 @@ from soundini.errors import ModelError
 
 from .conftest import BOX, QUICK, assert_refused, write_noise
 
+pytestmark = pytest.mark.long
+
 FIRE = ("--sound-class", "fire")
 
 

@@ -9,6 +9,8 @@ from soundini.config.presets import load_preset
 
 from .conftest import SUITE, assert_refused, rows
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):
@@ -37,7 +39,6 @@ def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
     assert len(sound) > 2 * 5 * 44100 * 2
 
 
-@pytest.mark.long
 def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder):
     from safetensors.torch import save_file
 

@@ -8,7 +8,7 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini import ModelError, SoundEditor, edit_file, load_preset
-from soundini.demo.sounds import bubbles, shower, write_wav
+from soundini.demo.sounds import RATE, shower, write_wav
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
 from soundini.media.video import Video
@@ -107,13 +107,12 @@ def test_a_named_pack_is_kept(run, video, patter, moss, out):
     assert "no effect draws; --models paper-cpu samples it" in printed
 
 
-def test_talk_between_two_sounds_changes_nothing():
-    """Bubbles stand in for speech."""
-    parts = shower(4.0), bubbles(5.0), shower(4.0, seed=1)
-    sound = Sound(np.concatenate([part.samples for part in parts], 1), parts[0].sample_rate)
+def test_a_stretch_without_an_effect_changes_nothing():
+    """Silence stands in for speech. The loudness is ignored."""
+    rain = shower(4.0).samples
+    sound = Sound(np.concatenate([rain, np.zeros((1, 5 * RATE), np.float32), rain], 1), RATE)
     frames = np.stack([make.texture(48, 64)] * 13)
-    table = table_for(underwater="none")
-    recipe = load_preset("fast").replace(sound__table=table, sound__envelope="off")
+    recipe = load_preset("fast").replace(sound__envelope="off")
     edited = SoundEditor.from_pretrained()(frames, sound, frame_rate=1, recipe=recipe).frames
     changed = (edited != frames).any((1, 2, 3))
     assert changed[[0, 1, 2, 10, 11, 12]].all()

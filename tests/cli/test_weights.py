@@ -178,6 +178,7 @@ def test_six_files_in_a_folder(run, home, published, monkeypatch):
     assert all(name in out for name in SIX)
 
 
+@pytest.mark.long
 def test_the_pack_edits_and_leaves_a_record(edit, full_home, out):
     few = ("sampling.steps=2", "region.size=32", "guidance.augment.views=2")
     small = (*(word for setting in few for word in ("--set", setting)), "--end", "2")

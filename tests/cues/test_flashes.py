@@ -47,7 +47,9 @@ def flashes(name, sound, **settings):
     own = effect_settings(cues.effects.values(), recipe.effect.settings)
     drawing = Drawing(recipe, own, TINY, TINY)
     frame = Frame(PICTURE, np.ones(TINY, np.float32), PICTURE)
-    drawn = (drawing._draw_frame(frame, PICTURE, PICTURE, PARTS, cues[[i]], None) for i in range(FRAMES))
+    drawn = (
+        drawing._draw_frame(frame, PICTURE, PICTURE, PARTS, cues[[i]], None) for i in range(FRAMES)
+    )
     return flashes_a_second([each.edited / 255 for each in drawn], RATE)
 
 

@@ -28,13 +28,13 @@ def test_any_sound_has_probabilities_at_any_time(samples):
     assert listener(hiss(samples), np.empty(0)).shape == (0, len(listener.classes))
 
 
-def test_a_change_of_class_is_heard_within_a_second():
+def test_a_change_of_class_is_heard_within_half_a_second():
     listener = embedded_tagger()
     sounds = [resample(make(5.0), listener.sample_rate).samples[0] for make in (crackle, bubbles)]
     times = np.arange(0.1, 10, 0.05)
     names = np.array(listener.effects)[listener(np.concatenate(sounds), times).argmax(1)]
-    assert set(names[times < 4]) == {"fire"}
-    assert set(names[times > 6]) == {"underwater"}
+    assert set(names[times < 4.5]) == {"fire"}
+    assert set(names[times > 5.5]) == {"underwater"}
 
 
 def test_a_long_sound_is_processed_in_parts_that_fit_together(monkeypatch):

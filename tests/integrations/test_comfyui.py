@@ -14,6 +14,7 @@ import media_factory as make
 from soundini import MediaError, SoundEditor
 from soundini.demo.sounds import shower
 from soundini.effects.registry import all_effects
+from soundini.packs.files import embedded_pack
 
 NODES = Path(__file__).parents[2] / "integrations" / "comfyui" / "__init__.py"
 
@@ -168,7 +169,8 @@ def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
     assert comfy.loaded == [("embedded", "cpu")] * 2, "loaded again once they were let go"
 
 
-def test_hear_gives_a_value_for_each_frame(nodes, inputs):
+def test_hear_gives_a_value_for_each_frame(nodes, inputs, module, monkeypatch):
+    monkeypatch.setattr(module, "_drawing_editor", lambda: SoundEditor(embedded_pack()))
     rain = {"waveform": torch.from_numpy(shower(2.0).samples)[None], "sample_rate": 44_100}
     assert "rain" in do(nodes["SoundiniHear"], rain, 8.0)[2]
     heard, loudness, _ = do(nodes["SoundiniHear"], inputs[1], 8.0)

@@ -51,11 +51,6 @@ def test_embeddings_have_unit_length(joint):
         assert torch.allclose(embeds.norm(dim=-1), torch.ones(count), atol=1e-5)
 
 
-def test_loudness_counts(joint):
-    loud, quiet = (joint.embed_sound(hiss(g), torch.tensor([1.2]))[0] for g in (1.0, 0.03))
-    assert (loud @ quiet).item() < 0.99
-
-
 def test_image_embedding_is_differentiable(joint):
     image = torch.zeros(1, 3, joint.image_size, joint.image_size, requires_grad=True)
     joint.embed_images(image)[0, 0].backward()

@@ -181,9 +181,9 @@ def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
         monkeypatch.setattr("soundini.sampling.painting.survey", lambda *_: (orientation, False))
         return edit(pack, still(1))
 
-    monkeypatch.setattr("soundini.sampling.painting._look_of", lambda *_: "clouds")
+    monkeypatch.setattr("soundini.surfaces.looks.Materials.main_look", lambda *_: "clouds")
     np.testing.assert_array_equal(edited(FLOOR), edited(VEIL))
-    monkeypatch.setattr("soundini.sampling.painting._look_of", lambda *_: "waves")
+    monkeypatch.setattr("soundini.surfaces.looks.Materials.main_look", lambda *_: "waves")
     assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
 
 

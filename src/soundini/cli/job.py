@@ -21,7 +21,7 @@ from soundini.cli.progress import (
     shown_preparation,
     stop_on_interrupt,
 )
-from soundini.errors import ConfigError, MediaError, Message, ModelError, shell_command
+from soundini.errors import ConfigError, MediaError, Message, shell_command
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.generators import finish
 from soundini.request.own_files import keep_other_files
@@ -52,24 +52,21 @@ def prepare(
         gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
-        from soundini.editing.ways import require_clip, sampled_request
+        from soundini.editing.ways import sampled_request
 
         gc.enable()
         edit = finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
-    if not any_models or (sampled := sampled_request(edit)) is None:
-        return edit
-    edit.close()
-    try:
-        require_clip(edit)
-    except ModelError as error:
-        if not sys.stdin.isatty():
-            raise
-        from soundini.cli.fetching import fetch
+    offer = _offer_clip if sys.stdin and sys.stdin.isatty() else None
+    if any_models and (sampled := sampled_request(edit, offer)) is not None:
+        return prepare(sampled, console, excerpt=excerpt)
+    return edit
 
-        print(str(error).partition(";")[0])
-        fetch(["clip_vit_b32"])
-        require_clip(edit)
-    return prepare(sampled, console, excerpt=excerpt)
+
+def _offer_clip() -> None:
+    from soundini.cli.fetching import fetch
+
+    print("no effect draws this sound, and sampling it needs CLIP")
+    fetch(["paper-cpu"])
 
 
 def do_edit(

@@ -205,7 +205,7 @@ class SoundConfig(Section):
     """Name of the sound, which helps to recognise its kind: ``auto`` for its file name and tags, or your words; empty to ignore
     names."""
     table: str = Field(default="", max_length=200_000)
-    """Rows of CSV that replace those of the table of what each class of sound looks like; ``--table FILE`` reads them."""
+    """Rows of CSV that replace those of the table of what each class of sound looks like."""
     track: int = Field(default=0, ge=0, le=999)
     """Number of the sound track, from 1; 0 for the default track, or the first audible one."""
     begin: Written = ""

@@ -10,7 +10,8 @@ from soundini.cues.shot import ShotFootage
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink
-from soundini.soundtrack.hearing import SNOW, WIND, Classes, SoundTrack
+from soundini.soundtrack.hearing import Classes, SoundTrack
+from soundini.soundtrack.names import SNOW, WIND
 
 SNOW_LIGHT = 175
 SNOW_TINT = 45

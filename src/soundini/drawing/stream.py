@@ -7,6 +7,9 @@ import numpy as np
 
 from soundini.events import EditEvent
 
+DRAWING_SECONDS = 0.3
+"""Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
+
 
 @dataclass(frozen=True, eq=False)
 class Frame:

@@ -11,7 +11,7 @@ import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
-from soundini.drawing.stream import Frame
+from soundini.drawing.stream import DRAWING_SECONDS, Frame
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
@@ -20,8 +20,6 @@ from soundini.parsing.parser import KEYFRAME_STEP
 from soundini.threads import thread_count
 from soundini.weights.store import LIGHT_PACK
 
-DRAWING_SECONDS = 0.3
-"""Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
 _MIB = 2**20
 _FRAME_BYTES = 7.5
 """Bytes that a native pixel takes while it waits: the source, its original samples, and the edit."""

@@ -22,7 +22,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import suited_region
 from soundini.editing.metrics import LazyWarpError
 from soundini.editing.passes import Region, plan_pass
-from soundini.editing.ways import require_clip, sampled_request
+from soundini.editing.ways import sampled_request
 from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.masks.parts import masks_of_parts
@@ -510,8 +510,6 @@ def edit_file(
     )
     edit = prepare_edit(request)
     if models is None and (sampled := sampled_request(edit)) is not None:
-        edit.close()
-        require_clip(edit)
         edit = prepare_edit(sampled)
     for _ in run_edit(edit):
         pass

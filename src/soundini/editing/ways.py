@@ -1,5 +1,7 @@
 """Choose the way to the picture for sounds, if the user names no models: drawing where an effect fits, and otherwise sampling."""
 
+from collections.abc import Callable
+
 from soundini.config.presets import differing
 from soundini.config.recipe import Recipe
 from soundini.config.section import with_values
@@ -17,11 +19,22 @@ LEAST_SAMPLED = 0.2
 """Share of a sound that no effect draws, below which it is not sampled: a cough in a speech changes nothing."""
 
 
-def sampled_request(edit: FileEdit) -> EditRequest | None:
-    """Return the request that samples those sounds of an edit that no effect draws, or None if there are none."""
+def sampled_request(
+    edit: FileEdit, offer: Callable[[], object] | None = None
+) -> EditRequest | None:
+    """Return the request that samples the sounds that no effect draws, and close the edit. Without such sounds, return None.
+
+    Args:
+        offer: called if CLIP is missing, to get it.
+
+    Raises:
+        ModelError: CLIP is missing.
+    """
     sampled = [_needs_sampling(one) for one in edit.passes]
     if edit.request.models != EMBEDDED or edit.steps or not any(sampled):
         return None
+    edit.close()
+    _require_clip(edit.passes[sampled.index(True)], offer)
     recipes = [
         _for_sampling(recipe) if samples else recipe.replace(method="drawn")
         for recipe, samples in zip(edit.request.recipes, sampled, strict=True)
@@ -29,17 +42,17 @@ def sampled_request(edit: FileEdit) -> EditRequest | None:
     return edit.request.with_recipes(recipes).model_copy(update={"models": LIGHT_PACK})
 
 
-def require_clip(edit: FileEdit) -> None:
-    """Raise an error that says what was heard, unless the weights for :func:`sampled_request` are there."""
+def _require_clip(one: Pass, offer: Callable[[], object] | None) -> None:
     with needing_torch():
         from soundini.weights.importing import converted_file
 
+    if offer is not None and not converted_file(CLIP).is_file():
+        offer()
     if not converted_file(CLIP).is_file():
-        heard = next(one for one in edit.passes if _needs_sampling(one)).track.main_class
         raise ModelError(
             "the sound is heard as {name}, which no effect draws, and sampling it needs CLIP; "
             "run: soundini weights fetch paper-cpu",
-            name=heard.name if heard else "",
+            name=heard.name if (heard := one.track.main_class) else "",
         )
 
 

@@ -20,7 +20,7 @@ from soundini.dnn import reading_weights
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import FeatureNetwork
 from soundini.hearing.pooling import STRIDE
-from soundini.hearing.segments import segment_steps
+from soundini.hearing.segments import segment_steps, sharpen
 from soundini.hearing.table import Effects, SoundClass, read_table
 
 TAGGER_FILE = (
@@ -34,10 +34,12 @@ WINDOW_STEPS = 16
 CONTEXT_SECONDS = 6.0
 """Default length over which the moments are averaged for the shares of effects."""
 
-_CHANGE_PENALTY = 5.0
+_CHANGE_PENALTY = 4.0
 """Log likelihood in nats that a change of effect must gain. Six windows overlap, so they repeat their evidence."""
 _DOUBT = 0.01
 """Share that every effect is given, so that a single certain moment makes no change."""
+_BLUR = 3
+"""Moments on either side that a window reaches."""
 _CHUNK_COLUMNS = 2048
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
@@ -49,13 +51,15 @@ class Tags:
 
     Args:
         power: mean mel power of the window of each moment.
+        levels: log-mel spectrum of the half second around each moment.
 
     Shape:
-        ``logits``: ``[moments, classes]``; ``power``: ``[moments]``.
+        ``logits``: ``[moments, classes]``; ``power``: ``[moments]``; ``levels``: ``[bands, moments]``.
     """
 
     logits: np.ndarray
     power: np.ndarray
+    levels: np.ndarray
 
     @property
     def times(self) -> np.ndarray:
@@ -114,6 +118,9 @@ class Tagger:
         """
         seconds_per_column = self.mel.hop_length / self.sample_rate
         times = np.arange(0, max(1, power.shape[1]) * seconds_per_column, MOMENT_SECONDS)
+        starts = ((times - MOMENT_SECONDS / 2) / seconds_per_column).clip(0).astype(int)
+        parts = np.split(power, starts[1:], 1)
+        spectra = log_mel(np.stack([part.sum(1) / max(1, part.shape[1]) for part in parts], 1))
         missing = max(0, WINDOW_STEPS * STRIDE - power.shape[1])
         power = np.pad(power, ((0, 0), (missing // 2, missing - missing // 2)))
         features = self._features(power)
@@ -124,7 +131,7 @@ class Tagger:
             pooled = np.concatenate([steps.mean(0), steps.max(0)])
             logits.append(self._dense("out", self._dense("hidden", pooled).clip(min=0)))
             levels.append(power[:, first * STRIDE : (first + WINDOW_STEPS) * STRIDE].mean())
-        return Tags(np.stack(logits), np.array(levels))
+        return Tags(np.stack(logits), np.array(levels), spectra)
 
     def shares(self, tags: Tags, window_seconds: float | None = None) -> np.ndarray:
         """Compute the share of each class at each moment, ``[moments, classes]``.
@@ -135,11 +142,15 @@ class Tagger:
         effects = Effects(self.effects)
         of_effects = effects.shares(tags.logits)
         shares = effects.of_classes(of_effects, tags.logits)
+        weights = np.sqrt(tags.power, dtype=float) + 1e-6
         changes = []
         if window_seconds is None:
-            changes = segment_steps(np.log(of_effects + _DOUBT), _CHANGE_PENALTY)[1:]
+            found = segment_steps(np.log(of_effects + _DOUBT), _CHANGE_PENALTY)
+            changes = sharpen(tags.levels, found, _BLUR)[1:]
+        for change in changes:  # these moments hear both sides
+            weights[max(0, change - _BLUR) : change + _BLUR] *= 1e-12
         reach = round((window_seconds or self.window_seconds) / MOMENT_SECONDS / 2)
-        weighted = shares * (np.sqrt(tags.power)[:, None] + 1e-6)
+        weighted = shares * weights[:, None]
         sums = np.concatenate([_smoothed(part, reach) for part in np.split(weighted, changes)])
         return sums / sums.sum(1, keepdims=True)
 

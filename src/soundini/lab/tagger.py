@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import ClassVar, Literal
@@ -18,7 +17,7 @@ from torch.nn.utils.fusion import fuse_linear_bn_eval
 
 from soundini.config.section import Share
 from soundini.hearing.table import NONE_LOGIT, SoundClass
-from soundini.hearing.tagger import TAGGER_FILE
+from soundini.hearing.tagger import TAGGER_FILE, Tagger
 from soundini.joint.embedded import (
     EmbeddedJointSpace,
     ResidualSoundNetwork,
@@ -38,11 +37,13 @@ from soundini.lab.loop import (
 from soundini.lab.recipes import TrainRecipe
 from soundini.lab.recordings import load_recordings
 from soundini.lab.sound_tower import fit_sound_head, gather, listen_to
-from soundini.lab.tagger_data import Clip
+from soundini.lab.tagger_data import KIND_CLASS, Clip
 from soundini.lab.tagger_teacher import FEATURES
 from soundini.lab.tagger_windows import PATCHES, Targets, Window, Windows
 
 WEIGHTS_FILE = "tagger.safetensors"
+KIND_BIAS = 0.4
+"""Logit by which the eight kinds are favoured. With it, about 5 % of the development split's other sounds are taken for one."""
 _HEAD_COUNTS = (30, 10, 10, 10)
 """Drawn sounds of each sort and fold for the head of the joint space, see :func:`soundini.lab.sound_tower.gather`."""
 
@@ -164,9 +165,18 @@ class Losses:
         }
 
 
+def write_favouring_kinds(tagger: Path, path: Path) -> None:
+    """Copy a tagger, with :data:`KIND_BIAS` added to the classes of fire, water and weather."""
+    state = load_file(tagger)
+    table = Tagger(tagger).table
+    kinds = {table[name].effect for name in KIND_CLASS.values()}
+    state["out.bias"] += KIND_BIAS * torch.tensor([row.effect in kinds for row in table.values()])
+    write_tensors(state, path, {"classes": json.dumps(list(table))})
+
+
 def ship(tagger: Path, data: Path, folder: Path) -> None:
     """Make a tagger the sound network of a joint space, and fit the space's own head to its features."""
-    shutil.copyfile(tagger, folder / TAGGER_FILE.name)
+    write_favouring_kinds(tagger, folder / TAGGER_FILE.name)
     joint = EmbeddedJointSpace.from_folder(folder)
     recordings = load_recordings(data, joint.mel)
     head = SoundHead(len(joint.prototypes), ResidualSoundNetwork().width).requires_grad_(False)

@@ -16,7 +16,7 @@ from soundini.hearing.table import SAMPLED, SoundClass
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.names import labelled_shares, named_classes, sayable
+from soundini.soundtrack.names import SNOW, WIND, labelled_shares, named_classes, sayable
 
 NAMED_EVERY = 0.25
 """Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
@@ -24,9 +24,6 @@ MAX_MOMENTS = 480
 UNSURE = 0.6
 """Probability of the likeliest class below which there is a warning: between 0.5 and 0.6, half of the recordings are of
 another."""
-WIND = "gust"
-SNOW = "snow_wind"
-"""No sound is heard as snow. Wind brings it where a name or the scene speaks of it."""
 UNNAMED_WEIGHT = 0.03
 """Weight of effects that the sound's name does not mention, if it mentions one."""
 NO_EFFECT_WEIGHT = 0.3
@@ -177,7 +174,7 @@ def _weighted_by_name(
 ) -> np.ndarray:
     weights = dict.fromkeys(named, 1.0) | {NO_EFFECT: NO_EFFECT_WEIGHT}
     weights[WIND] = weights.get(SNOW, weights.get(WIND, UNNAMED_WEIGHT))
-    shares = shares * np.float32([weights.get(name, UNNAMED_WEIGHT) for name in effects])
+    shares = shares * np.array([weights.get(name, UNNAMED_WEIGHT) for name in effects], np.float32)
     return shares / shares.sum(1, keepdims=True)
 
 

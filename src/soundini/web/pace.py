@@ -5,14 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from soundini.config.recipe import Recipe
+from soundini.drawing.stream import DRAWING_SECONDS
 from soundini.request.edit import is_sampled
 from soundini.web.form import steps_of
 
 if TYPE_CHECKING:
     from soundini.packs.files import Pack
 
-DRAWING_SECONDS = 0.3
-"""Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
 DOWNLOAD_FACTOR = 1.2
 PIXELS_SECONDS = 0.15
 """A frame of a download takes that factor more processor time than one that was played, and so much more for a million pixels."""

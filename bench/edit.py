@@ -69,7 +69,7 @@ def report(known: dict[str, Any]) -> str:
 {rows}
 
 By `python bench/edit.py`: `soundini edit` as a whole process, {CASES[0].frames} frames of rain at {FRAME_RATE} a second,
-with starting, reading and writing. On two cores it takes a little over half of that.
+with starting, reading and writing. On two cores it takes about two thirds of that.
 {known[CASES[-1].name]["machine"]}.
 """
 

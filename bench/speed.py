@@ -123,7 +123,16 @@ def main() -> None:
             x264_seconds.append(run_measured(x264).cpu_seconds)
             alone = run_measured(command)
             encoding_seconds.append(time_encoding(folder / f"{kind}.mp4"))
-            one_frame = [*command, "--end", "1", "--set", "sound.envelope=off"]
+            one_frame = [
+                *SOUNDINI,
+                "edit",
+                str(clip),
+                "--effect",
+                kind,
+                "--end",
+                "1",
+                *command[-2:],
+            ]
             start_seconds.append(run_measured(one_frame).cpu_seconds)
             with busy_program():
                 beside = run_measured(command)

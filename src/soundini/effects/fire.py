@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import cv2
@@ -23,41 +23,36 @@ from soundini.kit import (
     recolor,
     smoothstep,
 )
-from soundini.kit.exposure import bloom, lit_by
-from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
+from soundini.kit.flames import FIRE, Flames, draw_flames, heat_of, sparks_of
 from soundini.kit.layout import GRID_ROWS, View
-from soundini.kit.pixels import distance_inside, grey, read, scale, tint
+from soundini.kit.pixels import distance_inside, read, scale, tint
+from soundini.kit.props import draw_wood
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.parsing.layers import FOREGROUND, LIVING
 
-LIGHT = (1.0, 0.6, 0.2)  # that flames throw
+LIGHT = (1.0, 0.52, 0.18)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)
 NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
-BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
-SHINE = 15.0  # light on what is close to the flames, in multiples of its own
-RIM_LIGHT = 0.03  # on the side of people that faces them
-BLOOM = 1.0  # brightness of the halo around them
-SCORCH = 0.55  # fraction of the light that is lost behind the flames
-CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
-POOL = (0.3, 0.8)  # the same for the ground that it lights
-CHAR_OPACITY = 0.82
-EMBERS = 0.45  # glow of the brightest embers there
+BY_DAY = 0.25  # brightness of a picture from which the light of a fire looks weaker
+DIM = 0.22  # fraction of the daylight that is lost at the full amount
+SCORCH = 0.6  # fraction of the light that is lost near the flames
+CHAR = (0.08, 0.35)  # height and width of the black ground at a flame's foot, relative to it
+CHAR_OPACITY = 0.8
 MIRRORED = 0.9  # brightness of flames that water mirrors
-SMOKE = 0.62  # its opacity
-SOOT = 0.9  # the same for a burning vehicle
+SMOKE = 0.35  # its opacity
+SOOT = 0.8  # the same for a burning vehicle
 
-FLAMES = 12  # of one fire
+FLAMES = 9  # of one fire
 DEPTH = 0.16  # of the burning ground, relative to the flames' height
 SMALLEST = 0.06  # height below which a flame is not drawn, picture heights
 SPACING = (20.0, 30.0)  # rows and columns from one possible flame in a region to the next, units
 COVER = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVER = 1.2  # the same at 1
 CROWDED = 1.3  # the same at 1 where flames rise behind people
-TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
-LEAN = 0.95  # see Flames.lean, at the highest speed
 VEHICLE_ASPECT = 2.8
+VEHICLE_OCCLUSION = 0.12  # fraction of the heat that a vehicle hides, because it burns inside
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
 MIN_WORTH = 0.002  # of a site, below which nothing burns there
@@ -66,8 +61,9 @@ LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than
 FOLLOWED = 0.8  # fraction of the views that must show it at one position
 OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
 PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
+NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
-FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "oil": 0.3}  # how well it burns
+FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
 
 
 class FireSettings(Settings):
@@ -92,12 +88,14 @@ class FireSite:
         left: first column that burns.
         right: last column that burns.
         height: of the highest flames.
+        bare: whether no trees or bushes grow there, so that it needs wood.
     """
 
     row: float
     left: float
     right: float
     height: float
+    bare: bool = False
 
 
 def _place(shot: Shot) -> list[dict[str, Any]]:
@@ -110,28 +108,20 @@ def _place(shot: Shot) -> list[dict[str, Any]]:
     chosen = _choose_sites(shot) if outdoors and vehicle is None else []
     if vehicle is None and shot.coverage("water") > OUTDOORS:
         chosen = chosen or _choose_sites(shot, afloat=True)
+        # Dark water can be taken for a bank. The wood drifts there.
+        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
     paths = [_follow(shot, frame, site) for frame, site in chosen]
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
-        | ({"lean": lean} if vehicle else {})
-        for frame, lean in enumerate(_leans(shot))
+        for frame in range(len(shot))
     ]
-
-
-def _leans(shot: Shot) -> list[float]:
-    """Return how far flames trail behind what the camera follows, in each frame."""
-    frames, first = np.unique([view.frame for view in shot.views], return_index=True)
-    if len(frames) < 2:
-        return [0.0] * len(shot)
-    speeds = np.gradient([shot.views[number].camera[0] for number in first], frames)
-    return (LEAN * np.tanh(np.interp(range(len(shot)), frames, speeds) / TRAILING)).tolist()
 
 
 def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
     """Return a site in each frame of a shot, given the frame in which it was chosen."""
     half = (site.right - site.left) / 2
     return [
-        FireSite(row, column - scale * half, column + scale * half, scale * site.height)
+        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
         for row, column, scale in shot.track(frame, site.row, site.left + half)
     ]
 
@@ -151,59 +141,48 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     """Set fire to what burns best in the scene, from a few low flames to a blaze."""
     settings = scene.settings
     flames = _flames(scene)
-    blaze = blaze_of(scene, flames)
-    if blaze is None:
-        return
-    hidden = np.zeros(scene.size, np.float32) if _is_on_people(scene) else scene.layers.of(*LIVING)
-    _light_scene(scene, canvas, flames, scene.coarse(blaze.glow))
-    _char(scene, canvas.picture, flames, blaze)
-    draw_flames(canvas.picture, scene, blaze, hidden, settings.color)
+    heat = heat_of(scene, flames)
+    if not _is_on_people(scene):
+        heat *= 1 - scene.layers.of(*LIVING)
+    if _burning_vehicle(scene):
+        heat *= scene.enlarged(1 - VEHICLE_OCCLUSION * scene.coarse_parts("vehicle"))
+    _light_scene(scene, canvas, flames, scene.coarse(heat))
+    height = scene.size[0]
+    for number, site in enumerate(_sites(scene)):
+        if site.bare:
+            foot = height * site.row, height * (site.left + site.right) / 2
+            size = settings.size * height * site.height, height * (site.right - site.left)
+            draw_wood(canvas.picture, scene, foot, size, number)
+    draw_flames(canvas.picture, scene, heat, settings.color)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
 def _light_scene(
-    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray
+    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, heat: np.ndarray
 ) -> None:
-    """Draw the light of the fire, its smoke and its halo. All fields are coarse."""
-    color = recolor(LIGHT, FIRE, scene.settings.color) ** 1.6
+    """Draw the light of the fire and its smoke. All fields are coarse."""
+    color = recolor(LIGHT, FIRE, scene.settings.color)
     region = scene.coarse(scene.soft_matte)
-    small = scene.coarse(scene.picture)
-    mean = float(small.mean())
-    living = scene.coarse_parts(*LIVING) * (not _is_on_people(scene))
-    near = blur(glow, NEAR_GLOW * len(glow))
-    far = blur(glow, FAR_GLOW * len(glow))
-    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12, octaves=1)
-    # By day, a fire lights its surroundings less.
-    flicker *= region * min(2.0, BY_DAY / max(mean, 0.01))
-    light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.25 - grey(small))
-    scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
-
-    lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
-    smoke, daylight = rising_smoke(scene, glow, lean)
-    thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.65 * living), 1)
-    added = tint(smoke * flicker * (near + 2 * far), color)
-    added += tint(smoke * (0.04 + (0.15 + 0.4 * mean) * daylight), 0.8 + 0.25 * color)
-    # The halo lies over people too, so that the light wraps around them.
-    halo = BLOOM * region * bloom(glow * (1 - living)) + MIRRORED * _on_water(scene, flames, glow)
-    clear = 1 - tint(np.minimum(halo, 1), color)
-    kept = scale(lit_by(small, tint(light, color)), (1 - SCORCH * region * scorched) * (1 - smoke))
-    added = scene.enlarged(1 - clear * (1 - np.minimum(added, 1)))
-    canvas.picture = cv2.accumulateProduct(scene.picture, scene.enlarged(kept * clear), added)
-
-
-def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
-    """Return how much of a fire's light falls on each coarse cell, given its glow with a narrow and a wide blur."""
-    pool = _around_feet(scene, flames, POOL)
-    pool = cv2.GaussianBlur(pool, (0, 0), 0.12 * len(pool), sigmaY=0.05 * len(pool))
-    # The side of a figure that faces the fire is where its matte grows as the light falls.
+    mean = float(np.mean(cv2.mean(scene.picture)[:3]))
+    near = blur(heat, NEAR_GLOW * len(heat))
+    far = blur(heat, FAR_GLOW * len(heat))
+    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12)
+    # By day, a fire hardly lights its surroundings.
+    flicker *= min(1.0, BY_DAY / max(mean, 0.01))
+    light = region * flicker * (near + 1.5 * far)
     front = scene.coarse_parts(*FOREGROUND)
-    grows, brightens = (
-        cv2.Sobel(each, cv2.CV_32F, 1, 0) for each in (blur(front, 1), np.sqrt(far))
-    )
-    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky") - 0.65 * front)
-    light += 0.5 * pool * scene.coarse_parts("ground")
-    return np.maximum(light, 0) + RIM_LIGHT * len(far) * front * np.maximum(-grows * brightens, 0)
+    sky = scene.coarse_parts("sky")
+    shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
+    scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - scene.coarse_parts(*LIVING))
+    kept = 1 - region * (SCORCH * scorched + DIM * scene.amount)
+    factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * tint(shone, color))
+    factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
+    canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
+    thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
+    smoke = scene.enlarged(thickest * region * rising_smoke(scene, heat))
+    smoke *= 1 - 0.8 * scene.layers.of(*LIVING)
+    canvas.paint(smoke, 0.06 + 0.2 * mean + tint(0.5 * light, color))
+    canvas.light(0.22 * light + MIRRORED * _on_water(scene, flames, heat), color, amount=1)
 
 
 def _sites(scene: Scene) -> list[FireSite]:
@@ -211,37 +190,22 @@ def _sites(scene: Scene) -> list[FireSite]:
     return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
 
 
-def _around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.ndarray:
-    """Return a coarse field that is 1 in an ellipse at the foot of each flame. Its half axes are relative to the flame."""
-    field = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    step = scene.size[0] / len(field)
+def _charred(scene: Scene, flames: Flames) -> np.ndarray:
+    """Return how black the ground is at the feet of flames, in [0, 1] at each coarse cell."""
+    black = np.zeros(scene.coarse_grid[0].shape, np.float32)
+    step = scene.size[0] / len(black)
     for (row, column), high in zip(flames.feet.tolist(), flames.heights.tolist(), strict=True):
         # OpenCV takes eighths of a pixel here, so that the ground does not jump while the camera moves.
-        centre = round(8 * column / step - 4), round(8 * row / step - 4)
-        axes = round(8 * size[1] * high / step), round(8 * size[0] * high / step)
-        cv2.ellipse(field, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
-    return field
-
-
-def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> None:
-    """Blacken what burns, and add its embers to the blaze. Both change in place."""
-    black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
+        middle = row - 0.6 * CHAR[0] * high
+        centre = round(8 * column / step - 4), round(8 * middle / step - 4)
+        axes = round(8 * CHAR[1] * high / step), round(8 * CHAR[0] * high / step)
+        cv2.ellipse(black, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
     if _burning_vehicle(scene):
-        black *= scene.coarse_parts("vehicle")
-    black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
-    left, top, wide, high = cv2.boundingRect((black > 0.02).view(np.uint8))
-    if not wide:
-        return
-    box = np.s_[top : top + high, left : left + wide]
-    rows, columns = np.mgrid[box[0].start : box[0].stop : 2, left : left + wide : 2].astype(
-        np.float32
-    )
-    cell = 5 * scene.unit, 13 * scene.unit
-    burnt = cv2.resize(scene.noise("burnt", cell, (rows, columns)), (wide, high))
-    black = black[box]
-    picture[box] = scale(picture[box], 1 - CHAR_OPACITY * smoothstep(black * (2 * burnt), 0, 0.9))
-    embers = EMBERS * smoothstep(black * (1 - burnt), 0.5, 0.95)
-    np.maximum(blaze.glow[box], embers, out=blaze.glow[box])
+        return blur(black, 1) * scene.coarse_parts("vehicle")
+    cell = (14 * scene.unit, 30 * scene.unit)
+    burnt = scene.noise("burnt", cell, octaves=1)
+    black = smoothstep(blur(black, 1.5) * (0.4 + 1.2 * burnt), 0.2, 0.8)
+    return black * (1 - scene.coarse_parts("sky", "person", "animal", "water"))
 
 
 def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
@@ -274,8 +238,7 @@ def _flames(scene: Scene) -> Flames:
     burning = flames.heights > SMALLEST * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
     heights = scene.settings.size * flames.heights
-    lean = scene.sites.get("lean", 0.0) if _burning_vehicle(scene) else 0.0
-    return Flames(flames.feet[burning], heights[burning], flames.random[burning], lean)
+    return Flames(flames.feet[burning], heights[burning], flames.random[burning])
 
 
 def _on_ground(scene: Scene) -> Flames:
@@ -469,7 +432,7 @@ def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSi
     Each comes with the frame in which it is there.
 
     Args:
-        afloat: whether it burns on water, like oil. Otherwise fires keep away from that.
+        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
     """
     sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
     shifts = shot.shifts
@@ -499,19 +462,21 @@ class _Ratings:
 
     Args:
         fuel: how well it burns there.
+        plants: fraction of trees and bushes around it.
         worth: how good a fire there would look.
         seen: how well it would be in sight.
         heights: how high its flames would be at each row, frame heights.
     """
 
     fuel: np.ndarray
+    plants: np.ndarray
     worth: np.ndarray
     seen: np.ndarray
     heights: np.ndarray
 
     @classmethod
     def of(cls, view: View, *, afloat: bool) -> _Ratings:
-        fuel = FUEL["oil"] * view.parts("water") if afloat else _fuel_in(view)
+        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
@@ -529,9 +494,8 @@ class _Ratings:
         ground = cv2.blur(fuel, around)
         if not afloat:
             ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
-        free *= 0.5 + 0.5 * smoothstep(aside, 0.2, 0.7)  # a camera soon leaves the sides behind
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(fuel, worth, seen, heights[:, 0])
+        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
 
     def worth_at(self, cell: np.ndarray) -> float:
         return self._read(self.worth, cell)
@@ -553,6 +517,7 @@ class _Ratings:
             (left + 0.5) / GRID_ROWS,
             (right + 0.5) / GRID_ROWS,
             high,
+            bare=float(self.plants[row, column]) < NEEDS_WOOD,
         )
 
     @staticmethod

@@ -12,14 +12,13 @@ from soundini.kit import (
     Particles,
     Scene,
     Settings,
-    Shot,
     Wind,
     blur,
     effect,
     rgb,
     smoothstep,
 )
-from soundini.kit.light import flash_at, strike
+from soundini.kit.light import SMALL_SKY, flash_at, strike
 from soundini.kit.volumes import clouds, steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -30,12 +29,7 @@ DROPS = (
 )
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
-NO_SKY = 0.005  # fraction of sky below which no bolt is seen
-OUTDOORS = (
-    0.04,
-    0.12,
-)  # fraction of sky, plants, water, slopes and vehicles between which rain sets in
-WALLS = (0.15, 0.3)  # fraction of walls and furniture between which it stops
+LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
 UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
@@ -52,14 +46,6 @@ class StormSettings(Settings):
     """How hard each clap shakes the camera. Under a mask it does not."""
 
 
-def _place(shot: Shot) -> list[float]:
-    """Judge how surely a shot is outdoors, where rain falls."""
-    open_air = shot.coverage("sky", "plants", "water", "mountain", "vehicle")
-    walls = shot.coverage("building", "other")
-    indoors = smoothstep(walls, *WALLS) * (1 - smoothstep(open_air, *OUTDOORS))
-    return [1 - float(indoors)] * len(shot)
-
-
 @effect(
     "thunderstorm",
     words=("storm", "thunder", "lightning"),
@@ -67,7 +53,6 @@ def _place(shot: Shot) -> list[float]:
     color="#a78bfa",
     velocity=DriftConfig().thunderstorm,
     strikes=True,
-    place=_place,
     needs={"layout", "sky"},
     settings=StormSettings,
 )
@@ -78,8 +63,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
     amount = canvas.amount = steady(scene.amount) ** 1.25
     day = scene.brightness
     canvas.grade(gain=(0.26, 0.34, 0.42), saturation=0.42, contrast=1.22)
-    outdoors = scene.sites
-    canvas.wet_ground(outdoors)
+    canvas.wet_ground()
     canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
     sky = canvas.sky
     air = canvas.air(AIR)
@@ -93,20 +77,34 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
         edges = (1 - sky) * blur(sky, 1.5 * scene.unit)
         air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
         air.add(0.5 * flash * glow * edges)
-        air.cover(amount * sky, _storm_clouds(scene, sky, amount, flash, glow))
-    if flash > 0 and scene.layout.sky > NO_SKY:
+    ceiling = _ceiling(scene, sky)
+    if float(ceiling.max()) > 0.1:
+        air.cover(amount * ceiling, _storm_clouds(scene, ceiling, amount, flash, glow))
+    if flash > 0:
         # The eye keeps the bolt brighter than the light on the scene.
         canvas.air(rgb(settings.color) * AIR).add(flash**0.5 * bolt)
     canvas.particles(
         DROPS,
         AIR,
         brightness=(0.5 + 0.5 * flash) * day,
-        density=outdoors * settings.density,
+        density=settings.density,
         wind=settings.wind,
         fall=2.4,
         sheets=True,
     )
     canvas.shake(6 * settings.shake, fade=0.5)
+
+
+def _ceiling(scene: Scene, sky: np.ndarray) -> np.ndarray:
+    """Return where storm clouds are seen: in the sky, or low in front of far things if there is hardly any sky."""
+    missing = 1 - scene.close_up
+    if scene.layout.sky > SMALL_SKY or missing < 0.01:
+        return sky
+    rows, _ = scene.coarse_grid
+    torn = scene.noise("torn", (60 * scene.unit, 160 * scene.unit), speed=0.2)
+    low = smoothstep(LOW_CLOUDS * (0.5 + torn) - rows / scene.size[0], 0, 0.8 * LOW_CLOUDS)
+    hanging = scene.enlarged(missing * low) * (1 - scene.layers.front)
+    return np.maximum(sky, hanging)
 
 
 def _storm_clouds(

@@ -29,7 +29,7 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
             *(read_sealed(folder / f"places-{number}.safetensors") or ({}, {}))
         )
         if len(layouts) == len(cues):
-            cues = replace(cues, layouts=layouts)
+            cues = replace(cues, layouts=layouts, strikes=cues.onsets)
     arrays, facts = pack_layouts([cues.layouts[i] for i in range(len(cues.layouts))])
     arrays |= {name: getattr(cues, name) for name in _ARRAYS}
     write_sealed(path, arrays, {**facts, "names": cues.names, "has_layouts": bool(cues.layouts)})

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import math
 from functools import lru_cache
 
 import cv2
 import numpy as np
 
 from soundini.kit.flames import FIRE, heat_color
-from soundini.kit.pixels import scale, smoothstep, tint
+from soundini.kit.pixels import smoothstep, tint
 from soundini.kit.settings import recolor
 
 ROWS = 144
 COLUMNS = 168
-DEPTH = 18  # voxels along the line of sight
+DEPTH = 24  # voxels along the line of sight
 CLOUD_TOP = -1.85  # ends of the cloud's space, from the burst, in sizes of the cloud
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
@@ -22,17 +21,15 @@ CLOUD_SIDE = 1.35
 GLOW = (1.0, 0.4, 0.11)  # light inside the smoke
 SOOT = (1.04, 1.0, 0.94)
 COOLS = 1.3  # seconds in which the fire falls to a third of its heat
-THICK = 0.73  # extinction of the smoke at first
+THICK = 0.55  # extinction of the smoke at first
 CLEARS = 1.6  # seconds in which it gets thin
-FINER = 2  # pixels of the cloud's picture along a voxel
-CURLS = 0.11  # heat that the finest billows take or bring
 ROUGH = 0.22  # depth of the creases between billows, in sizes of the cloud
 
 
 def draw_billows(
     rng: np.random.Generator, age: float, daylight: np.ndarray, color: str
 ) -> np.ndarray:
-    """Draw a burst ``age`` seconds after it: colours times cover, and cover, ``[FINER * ROWS, FINER * COLUMNS, 4]``."""
+    """Draw a burst ``age`` seconds after it: colours times cover, and cover, ``[ROWS, COLUMNS, 4]``."""
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
     first, second = _moved_noise(*shifts)
@@ -75,37 +72,8 @@ def draw_billows(
     hot = _sum_along(seen, squared) / np.maximum(_sum_along(seen, heat), 1e-3)
     colors = tint(smoke, daylight * SOOT) + tint(within, recolor(GLOW, FIRE, color))
     colors *= (1 - burning / np.maximum(cover, 1e-3))[..., None]
-
-    # Space is coarse, so the finest billows are added to what is seen of it.
-    fields = cv2.merge([hot, burning, cover])
-    hot, burning, cover = cv2.split(
-        cv2.resize(fields, None, fx=FINER, fy=FINER, interpolation=cv2.INTER_CUBIC)
-    )
-    curls = _curls(shifts[0][:2], age)
-    edge = np.clip(cover + 0.55 * curls * cover * (1 - cover), 0, 1) / np.maximum(cover, 1e-3)
-    hot = np.tanh(1.15 * hot * hot + 0.25 * hot) + CURLS * curls * (1.25 - 0.6 * hot)
-    colors = scale(cv2.resize(colors, hot.shape[::-1]), edge * (1 + 0.12 * curls))
-    colors += scale(heat_color(hot, color), edge * np.maximum(burning, 0))
-    return cv2.merge([*cv2.split(colors), edge * cover])
-
-
-def _curls(shift: tuple[int, ...], age: float) -> np.ndarray:
-    """Return fine billows around 0 that roll upwards, at the size of the cloud's picture."""
-    first, second = _fine_noise()
-    rolled = math.cos(1.5 * age) * first + math.sin(1.5 * age) * second
-    curls = np.abs(rolled[0]) + 0.55 * np.abs(rolled[1]) - 1.24
-    way = np.array([[1, 0, shift[1]], [0, 1, shift[0] - 0.12 * len(curls) * age]], np.float32)
-    return cv2.warpAffine(curls, way, curls.shape[::-1], borderMode=cv2.BORDER_WRAP)
-
-
-@lru_cache(maxsize=1)
-def _fine_noise() -> np.ndarray:
-    """Return two pairs of a coarser and a finer tile of noise with a deviation of 1."""
-    shape = FINER * ROWS, FINER * COLUMNS
-    noise = np.fft.rfft2(np.random.default_rng(1).standard_normal((2, 2, *shape)))
-    waves = np.hypot(np.fft.fftfreq(shape[0])[:, None], np.fft.rfftfreq(shape[1]))
-    tiles = np.fft.irfft2(noise * np.exp(-((waves * np.array([22, 8])[:, None, None]) ** 2)))
-    return (tiles / tiles.std((2, 3), keepdims=True)).astype(np.float32)
+    colors += heat_color(hot, color) * burning[..., None]
+    return np.dstack([colors, cover])
 
 
 def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:

@@ -10,7 +10,6 @@ import numpy as np
 
 from soundini.config.section import Section
 from soundini.kit.effect import Effect
-from soundini.kit.footage import Footage
 from soundini.kit.layout import ShotLayout
 from soundini.kit.pixels import blend
 from soundini.kit.scene import Moment, Scene, matte_of
@@ -48,7 +47,7 @@ def draw_effects(
     layout: ShotLayout | None,
     is_cut_out: bool = False,
 ) -> np.ndarray:
-    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other, and match them to its :class:`Footage`.
+    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
     Args:
         parts: the picture's :attr:`soundini.parsing.layers.Layers.shares`.
@@ -57,7 +56,7 @@ def draw_effects(
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
     """
-    source = np.multiply(picture, np.float32(1 / 255))
+    source = np.divide(picture, 255, dtype=np.float32)
     is_masked = FULL_MASK * mask.min() < 1
     whole = is_cut_out or not is_masked
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
@@ -77,5 +76,4 @@ def draw_effects(
             cv2.accumulateWeighted(exposure, result, 1 / count)
         unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
-    time = takes[0].moments[0].time if takes else 0.0
-    return Footage.of(picture).filmed(picture, cv2.convertScaleAbs(drawn, alpha=255), time)
+    return cv2.convertScaleAbs(drawn, alpha=255)

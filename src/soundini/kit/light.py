@@ -12,7 +12,7 @@ from soundini.kit.waves import TILE, caustics, project_tile
 
 STRIKE_PLACES = 15  # columns that a bolt can strike
 FADES = ((0.6, 0.1), (0.4, 0.5))  # fractions of its light, and seconds until a third is left
-SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for what flies in it
+SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for a bolt
 BOLT_FADE = (0.35, 0.7)  # seconds after a strike between which its bolt vanishes
 BOLT_WIDTH = 2.8  # units
 BOLT_REACH = 0.12  # of its branches on either side, picture heights
@@ -66,9 +66,9 @@ def _column(scene: Scene, rng: np.random.Generator) -> float:
 
 
 def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
-    """Return where a bolt can be seen: in the sky, or behind figures in a region without any."""
+    """Return where a bolt can be seen: in the sky, or behind figures if there is too little of it."""
     behind = sky * scene.matte
-    if not scene.has_region or float(behind[::8, ::8].mean()) >= 0.01:
+    if scene.layout.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
         return behind
     return scene.matte * (1 - scene.layers.front)
 
@@ -165,7 +165,7 @@ def caustic_light(scene: Scene) -> np.ndarray:
 
 
 def far_backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
-    """Return where far things are seen: in the sky, or behind figures in a region without any."""
+    """Return where far things are seen: in the sky, or behind figures if there is too little of it."""
     return sky if scene.layout.sky >= SMALL_SKY else scene.behind(0)
 
 

@@ -1,4 +1,4 @@
-"""Measure how fast each effect is made, beside x264 and beside a busy program, and write it to docs/bench.md.
+"""Measure how fast each effect is made, beside x264, and write it to docs/bench.md.
 
     python bench/speed.py [--frames 96] [--clip clip.mp4] [--output docs/bench.md]
 
@@ -8,12 +8,8 @@ Processor time is compared with what x264 takes for the same frames in the same 
 from __future__ import annotations
 
 import argparse
-import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from fractions import Fraction
 from itertools import cycle, islice
 from pathlib import Path
@@ -21,12 +17,9 @@ from pathlib import Path
 import av
 from measuring import machine, run_measured, write_section
 
-from soundini.config.recipe import Recipe
 from soundini.demo import demo_clip
 from soundini.demo.sounds import write_wav
 from soundini.demo.synthetic import SYNTHETIC
-from soundini.media.video import Video
-from soundini.media.writer import VideoWriter
 
 SIZE = (960, 540)
 FRAME_RATE = 24
@@ -60,35 +53,12 @@ def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] =
         out.mux(stream.encode(None))
 
 
-def time_encoding(path: Path) -> float:
-    """Encode a video again, and return the processor seconds without decoding."""
-    preset = Recipe().output.x264_preset
-    with Video(path) as video:
-        frames = list(video.frames())
-        began = time.process_time()
-        with VideoWriter(path.with_stem("again"), video.info, preset=preset) as writer:
-            for frame in frames:
-                writer.write(frame.rgb, frame.time, frame.duration)
-    return time.process_time() - began
-
-
-@contextmanager
-def busy_program() -> Iterator[None]:
-    """Keep one core busy with another program."""
-    program = subprocess.Popen([sys.executable, "-c", "while True: pass"])
-    try:
-        yield
-    finally:
-        program.kill()
-        program.wait()
-
-
 def time_preview(clip: Path, folder: Path) -> float:
-    """Return the mean processor seconds of a preview of a longer clip."""
+    """Return the mean processor seconds of a preview of a longer clip, over every fourth effect."""
     longer, sound = folder / "longer.mp4", folder / "longer.wav"
     write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
     seconds = []
-    for name, make in SYNTHETIC.items():
+    for name, make in list(SYNTHETIC.items())[::4]:
         write_wav(sound, make(PREVIEWED_SECONDS))
         command = [*SOUNDINI, "preview", str(longer), "--sound", str(sound), "--heard-as", name]
         seconds.append(run_measured([*command, "-o", str(folder / f"{name}.png")]).cpu_seconds)
@@ -105,8 +75,6 @@ def main() -> None:
     count = arguments.frames
     rows = []
     processor_seconds = []
-    encoding_seconds = []
-    start_seconds = []
     x264_seconds = []
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -122,33 +90,15 @@ def main() -> None:
             # The speed of a shared machine varies, so each edit has its own reference.
             x264_seconds.append(run_measured(x264).cpu_seconds)
             alone = run_measured(command)
-            encoding_seconds.append(time_encoding(folder / f"{kind}.mp4"))
-            one_frame = [
-                *SOUNDINI,
-                "edit",
-                str(clip),
-                "--effect",
-                kind,
-                "--end",
-                "1",
-                *command[-2:],
-            ]
-            start_seconds.append(run_measured(one_frame).cpu_seconds)
-            with busy_program():
-                beside = run_measured(command)
             processor_seconds.append(alone.cpu_seconds)
             figures = (
                 f"{1000 * alone.cpu_seconds / count:.0f}",
                 f"{alone.cpu_seconds / x264_seconds[-1]:.1f}",
-                f"{alone.seconds:.1f}",
-                f"{beside.seconds / alone.seconds:.2f}",
                 f"{alone.peak_gb:.2f}",
             )
             rows.append(f"| {kind} | {' | '.join(figures)} |")
         preview = time_preview(clip, folder)
     mean = sum(processor_seconds) / len(processor_seconds)
-    encoding_ms = 1000 * sum(encoding_seconds) / len(rows) / count
-    start = sum(start_seconds) / len(rows)
     x264_ms = 1000 * sum(x264_seconds) / len(rows) / count
     table = "\n".join(rows)
     write_section(
@@ -158,15 +108,13 @@ def main() -> None:
 By `python bench/speed.py`: `soundini edit` as a whole process, {count} frames of {SIZE[0]}x{SIZE[1]}. "Times x264" compares
 the processor time with what x264 takes to decode and encode the same frames just before each edit:
 {x264_ms:.0f} ms a frame on average.
-"Beside a busy program" compares the seconds with one core kept busy to those without. {machine()}.
+{machine()}.
 
-| effect | processor ms a frame | times x264 | seconds | beside a busy program | peak memory, GiB |
-|---|---:|---:|---:|---:|---:|
+| effect | processor ms a frame | times x264 | peak memory, GiB |
+|---|---:|---:|---:|
 {table}
 
 The mean is {1000 * mean / count:.0f} ms of processor time a frame, or {1000 * mean / count / x264_ms:.1f} times x264.
-Encoding takes {encoding_ms:.0f} ms of it.
-An edit of one frame takes {start:.1f} s, mostly to start, and each further frame {1000 * (mean - start) / (count - 1):.0f} ms.
 A preview of a clip of {PREVIEWED_SECONDS} seconds takes {preview:.1f} s,
 as long as x264 takes for {1000 * preview / x264_ms:.0f} frames.
 """,

@@ -61,7 +61,9 @@ def loaded_once():
 def media(tmp_path_factory):
     """The files that the pages name: a street, a fire, a rain and masks."""
     folder = tmp_path_factory.mktemp("media")
-    street = make.write_video(folder / "street.mp4", 50, size=SIZE, audio=make.tone(2.1))
+    street = make.write_video(
+        folder / "street.mp4", 50, size=SIZE, audio=crackle(2.1, make.RATE).samples
+    )
     shutil.copy(street, folder / "long.mp4")
     write_wav(folder / "fire.wav", crackle(3))
     write_wav(folder / "rain.wav", shower(3))

@@ -7,6 +7,7 @@ import os
 import platform
 import re
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -31,15 +32,24 @@ class Usage:
     peak_gb: float
 
 
+_LAUNCHER = """
+import os, subprocess, sys
+_, status, usage = os.wait4(subprocess.Popen(sys.argv[1:], stdout=subprocess.DEVNULL).pid, 0)
+print([status, usage.ru_utime + usage.ru_stime, usage.ru_maxrss])
+"""
+"""Starts a command from a small process, because its peak memory begins at that of its parent."""
+
+
 def run_measured(command: Sequence[str], environment: dict[str, str] | None = None) -> Usage:
     """Run a command without showing its output. It must succeed."""
     began = time.perf_counter()
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL, env=environment)
-    _, status, usage = os.wait4(process.pid, 0)
+    launched = [sys.executable, "-c", _LAUNCHER, *command]
+    done = subprocess.run(launched, stdout=subprocess.PIPE, env=environment, check=True)
     seconds = time.perf_counter() - began
+    status, processor_seconds, peak_kib = json.loads(done.stdout)
     if status != 0:
         raise SystemExit(f"{' '.join(command)} ended with status {status}")
-    return Usage(seconds, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 2**20)
+    return Usage(seconds, processor_seconds, peak_kib / 2**20)
 
 
 def write_clip(path: Path, frames: int, width: int = 426, height: int = 240) -> None:

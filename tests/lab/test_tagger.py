@@ -10,6 +10,7 @@ import pytest
 import soundfile
 import torch
 
+from soundini.demo.synthetic import SYNTHETIC
 from soundini.errors import ConfigError, MediaError, ModelError
 from soundini.hearing.mel import log_mel
 from soundini.hearing.table import read_table
@@ -78,7 +79,10 @@ def clips(tmp_path_factory: pytest.TempPathFactory) -> list[Clip]:
         repository(top, "a/game", "train", game | {"copy.wav": noise(4, 5.0, skipped=0.51)}),
         repository(top, "b/app", "test", held_out),
     ]
-    list(prepare(sources, top, top, ImitatedTeacher(), top / "cache"))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("soundini.lab.tagger_sources.SYNTHETIC", {"gust": SYNTHETIC["gust"]})
+        patch.setattr("soundini.lab.tagger_sources.SYNTHETIC_SEEDS", [100])
+        list(prepare(sources, top, top, ImitatedTeacher(), top / "cache"))
     return load_clips(top / "cache", sources, top, CLASSES)
 
 
@@ -88,6 +92,7 @@ def test_copies_and_sets_for_measuring_are_kept_out_of_the_training(clips: list[
         ("knock.wav", "train", ("Knock",)),
         ("unknown.wav", "train", ()),
         ("rain.wav", "test", ("Rain",)),
+        ("100.wav", "train", ("Wind",)),
     }
 
 
@@ -185,4 +190,4 @@ def test_a_run_writes_a_small_listener_for_sounds_of_any_length(clips: list[Clip
         shares = tagger(np.zeros(int(seconds * RATE), np.float32), np.array([-1.0, 0.3, 99.0]))
         assert shares.shape == (3, len(tagger.classes))
         np.testing.assert_allclose(shares.sum(1), 1, rtol=1e-4)
-    assert len(tagger.tag(np.ones((96, 430), np.float32)).scores) == 20
+    assert len(tagger.tag(np.ones((96, 430), np.float32)).logits) == 20

@@ -67,8 +67,10 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     other = visit().bring(media).open("?lang=ko")
     other.choose("recipe", tmp_path / "edit.recipe.json")
     other.page.get_by_text("꽃가루 설정").wait_for()
+    other.page.wait_for_function(f"() => 'side' in {DRAFT}.effectSettings")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == chosen
     other.click("비", within=".tiles")
+    other.page.wait_for_function(f"() => {DRAFT}.heardAs === 'rain'")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == {}
     assert other.trouble == []
 

@@ -15,12 +15,13 @@ import numpy as np
 from soundini.config.section import Section
 from soundini.errors import ConfigError, SoundiniError
 from soundini.kit.canvas import Canvas
-from soundini.kit.layout import Shot
+from soundini.kit.layout import Shot, Spot
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 
 Draw = Callable[[Scene[Any], Canvas], None]
 Place = Callable[[Shot], Sequence[Any]]
+Locate = Callable[[Scene[Any]], Spot | None]
 
 
 class NoSettings(Section):
@@ -45,6 +46,7 @@ class Effect:
     velocity: tuple[float, float]
     sway: tuple[float, float] | None
     strikes: bool
+    strike_gap: float = 0.0
     spreads: bool
     flows_along: bool
     moves_picture: bool = False
@@ -53,6 +55,7 @@ class Effect:
     lingers: float = 0.0
     settings: type[Section]
     place: Place | None
+    spot: Locate | None = None
     package: str
     version: str = ""
 
@@ -104,6 +107,7 @@ def effect(
     velocity: tuple[float, float] = (0.0, 0.0),
     sway: tuple[float, float] | None = None,
     strikes: bool = False,
+    strike_gap: float = 0.0,
     spreads: bool = False,
     flows_along: bool = False,
     moves_picture: bool = False,
@@ -112,6 +116,7 @@ def effect(
     lingers: float = 0.0,
     settings: type[Section] = NoSettings,
     place: Place | None = None,
+    spot: Locate | None = None,
 ) -> Callable[[Draw], Effect]:
     """Declare a function as an effect. The first line of its docstring describes it to users.
 
@@ -123,6 +128,7 @@ def effect(
         velocity: its own motion (right, down), in region heights per second.
         sway: amplitude of its sideways swing in region heights, and the period in seconds.
         strikes: whether it starts again with every onset of the sound.
+        strike_gap: seconds between two strikes at least, if each flashes more than once. Flashes are limited in any case.
         spreads: whether ``region.spread`` lets it rise above its region.
         flows_along: whether it moves along the longer side of its region.
         moves_picture: whether it shakes, zooms or displaces much of the picture. A transparent layer cannot hold that as a
@@ -135,6 +141,8 @@ def effect(
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.
+        spot: returns where the effect stands in a scene, or None if it has no one place there. Users can then point at a place,
+            which ``place`` finds in ``shot.pointed`` and must follow.
     """
     if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
         raise ValueError(f"the name {name!r} must be lower-case letters, digits and underscores")
@@ -144,6 +152,8 @@ def effect(
         raise ValueError(f"the edge {edge!r} must be one of {[*EDGES]}")
     if isinstance(words, str) or isinstance(needs, str):
         raise TypeError("words and needs must be collections of strings")
+    if spot and not place:
+        raise ValueError("an effect with a spot needs a place, which follows shot.pointed")
     settings()  # fails if a default is missing
 
     def declare(draw: Draw) -> Effect:
@@ -158,6 +168,7 @@ def effect(
             velocity=(float(velocity[0]), float(velocity[1])),
             sway=sway,
             strikes=strikes,
+            strike_gap=strike_gap,
             spreads=spreads,
             flows_along=flows_along,
             moves_picture=moves_picture,
@@ -166,6 +177,7 @@ def effect(
             lingers=lingers,
             settings=settings,
             place=place,
+            spot=spot,
             package="" if module.startswith("soundini.effects.") else module.partition(".")[0],
         )
 

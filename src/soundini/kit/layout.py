@@ -135,17 +135,36 @@ class ShotLayout:
 
 
 @dataclass(frozen=True)
+class Spot:
+    """Where an effect stands in a frame, and how large it is at its full amount. Lengths are frame heights.
+
+    Args:
+        row: with ``column``, the point that the user can choose.
+        is_foot: whether the effect rises from that point. Otherwise it lies around it.
+    """
+
+    row: float
+    column: float
+    height: float
+    width: float
+    is_foot: bool = False
+
+
+@dataclass(frozen=True)
 class Shot:
     """The frames between two cuts, as an effect's ``place`` sees them. Rows and columns are in frame heights.
 
     Args:
         views: up to eight parsed frames, spread evenly.
         length: number of frames, which ``len`` gives too.
+        pointed: row, column and scale in each frame of the point that the user chose, as :meth:`track` returns them. It is
+            empty if there is none, and for an effect that declares no ``spot``.
     """
 
     views: Sequence[View]
     length: int = 1
     ground_motion: GroundMotion = lambda frame, row, column: (0.0, 0.0, 0.0)
+    pointed: Sequence[tuple[float, float, float]] = ()
 
     def __len__(self) -> int:
         return self.length
@@ -193,6 +212,11 @@ class Shot:
             open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
             low=SceneMap.mean(grounds, self.shifts),
         )
+
+
+def where_pointed(shot: Shot) -> Sequence[tuple[float, float, float] | None]:
+    """Return :attr:`Shot.pointed`, or None for each frame: the ``place`` of an effect that otherwise chooses while it draws."""
+    return shot.pointed or [None] * len(shot)
 
 
 def _horizon(view: View) -> float:

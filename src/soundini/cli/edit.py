@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
 _FLASH = 0.2
 """Seconds after a burst of sound begins in which its flash hides the rest of the effect."""
+_WITHOUT_HIT = 2**-4
+"""Weight of frames far from the times that the user gave."""
 
 
 @dataclass(frozen=True)
@@ -211,10 +213,15 @@ def _warn_of_places(edit: FileEdit) -> None:
 
 def choose(edit: FileEdit, wanted: int) -> list[int]:
     """Choose frames with a mask: spread over the part, or the one where the sound's loudest moment is best seen."""
+    from soundini.cues.strikes import least_strength
+
     covered = [i for i, b in enumerate(edit.passes[0].region.bounds) if b is not None]
     if wanted > 1:
         return [covered[i] for i in spread(len(covered), wanted)]
-    loudest = max(covered, key=lambda i: float(edit.track.strength[i]))
+    one = edit.passes[0]
+    # Where the user has deleted a hit, the sound is loud and nothing is seen.
+    strength = edit.track.strength * (least_strength(one.driver) + _WITHOUT_HIT)
+    loudest = max(covered, key=lambda i: float(strength[i]))
     # A burst begins with a flash that hides it.
     seen = edit.times[loudest] + _FLASH
     later = [i for i in covered if i >= loudest and edit.times[i] <= seen]
@@ -249,13 +256,15 @@ class MaskPreview:
         region = override(load_preset("fast"), assignments(self.mask_flags)).region
         from soundini.masks.requested import make_masks
         from soundini.masks.shapes import overlay
+        from soundini.media.photograph import Photograph, is_photograph
         from soundini.media.video import Video
         from soundini.request.part import part_bounds
         from soundini.request.paths import keyed_path
 
         masks = (keyed_path(text)[1] for text in asked.paths)
         output = check_picture(self.output, [self.clip.video, *masks], force=self.force)
-        with Video(self.clip.video) as reader:
+        path = self.clip.video
+        with Photograph(path) if is_photograph(path) else Video(path) as reader:
             first, stop = part_bounds(reader, self.clip.start, self.clip.end)
             count = sum(1 for _ in islice(reader.times(), first, stop))
             chosen = set(spread(count, self.frames))
@@ -268,7 +277,9 @@ class MaskPreview:
                     yield frame.rgb
 
             notes: list[Message] = []
-            masks = make_masks(asked, region, reader, frames(), first, stop, notes)
+            size = reader.info.height, reader.info.width
+            taken = reader.as_taken() if isinstance(reader, Photograph) else reader
+            masks = make_masks(asked, region, taken, frames(), first, stop, notes, size)
             drawn = [overlay(held.pop(i), m) for i, m in enumerate(masks) if i in chosen]
         write_png(output, strip([[*map(reader.info.as_shown, drawn)]]))
         numbers = ", ".join(str(first + i) for i in sorted(chosen))

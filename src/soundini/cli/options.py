@@ -18,7 +18,7 @@ from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 from soundini.config.help import describe, values_of
 from soundini.config.presets import override, preset_of
 from soundini.config.recipe import Recipe
-from soundini.config.section import walk_settings
+from soundini.config.section import Section, walk_settings
 from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
@@ -34,9 +34,16 @@ _OF_ALL = ("compute.", "output.", "joint.")
 _FLAG_OF = {setting: flag for flag, setting in (MASK_FLAGS | EDIT_FLAGS).items()}
 
 
+class _OfEffects(Section):
+    """Settings that effects declare themselves, and that have a flag."""
+
+    size: float = 1.0
+    """Factor on the size of the effect, from 0.25 to 3."""
+
+
 def _flags(name: str, flags: dict[str, str]) -> type:
     """Make a dataclass of optional flags, with the help of the settings, which also parse and check the values."""
-    settings = dict(walk_settings(Recipe))
+    settings = dict(walk_settings(Recipe)) | dict(walk_settings(_OfEffects, "effect.settings."))
     fields: list[tuple[str, Any, Any]] = []
     for flag, key in flags.items():
         field = settings[key]
@@ -95,7 +102,7 @@ class ClipOptions:
     """The video, and the part of it to edit."""
 
     video: Positional[Annotated[Path | None, option("VIDEO")]] = None
-    """Any video that FFmpeg reads."""
+    """Any video that FFmpeg reads, or a photograph, which becomes a film as long as the sound."""
     start: Annotated[str | None, option("48|2.0s")] = None
     """First frame of the part to edit, as a number or in seconds."""
     end: Annotated[str | None, option("96|4.0s")] = None

@@ -8,6 +8,13 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
+from soundini.config.pointing import (
+    DETECTED,
+    parse_place,
+    parse_times,
+    place_as_text,
+    times_as_text,
+)
 from soundini.config.section import Section, Share
 from soundini.config.written import (
     Followed,
@@ -31,6 +38,7 @@ _PARSERS = {
     "envelope": parse_envelope,
     "band": parse_band,
     "envelope_points": parse_points,
+    "times": parse_times,
 }
 """Parsers of the sound settings that people write as text."""
 Written = Annotated[str, Field(max_length=100, coerce_numbers_to_str=True)]
@@ -232,6 +240,9 @@ class SoundConfig(Section):
     ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""
     every: int = Field(default=1, ge=1, le=64)
     """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first of a bar of four."""
+    times: str = Field(default=DETECTED, max_length=200_000, coerce_numbers_to_str=True)
+    """Seconds of the video at which the effect hits, in place of the hits or beats that are heard: ``1.5,3,1:10``; ``none`` for
+    no hit, ``auto`` for those that are heard."""
     band: str = Field(default="", max_length=100)
     """Frequencies that the strength follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
     attack: float = Field(default=0.05, ge=0, le=10)
@@ -253,6 +264,11 @@ class SoundConfig(Section):
     def _read_seconds(cls, value: object) -> object:
         """Read seconds with or without a unit."""
         return parse_shift(value) if isinstance(value, str) else value
+
+    @field_validator("times", mode="before")
+    @classmethod
+    def _read_list(cls, value: object) -> object:
+        return times_as_text(value)
 
     @field_validator(*_PARSERS)
     @classmethod
@@ -289,6 +305,9 @@ class EffectConfig(Section):
     """Effect to draw whatever the sound is, which is then optional; ``soundini effects`` lists them."""
     settings: dict[str, bool | int | float | str] = Field(default={}, max_length=100)
     """The effects' own settings, such as ``effect.settings.size=2``; ``soundini effects`` lists them."""
+    place: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
+    """Where a fire, an explosion or a bolt stands: x,y in fractions of the frame. ``0.3,0.8@2s`` is that point at a time or a
+    frame, and stays with the scene through that shot; semicolons join those of several shots. By default the effect chooses."""
     amount: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect: 0.5 is half the flames, and 2 twice as many for a quiet sound. A loud sound has the full effect at
     1 already."""
@@ -299,6 +318,16 @@ class EffectConfig(Section):
 
     wind: Literal["auto", "gust", "snow_wind"] = "auto"
     """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
+
+    @field_validator("place", mode="before")
+    @classmethod
+    def _read_point(cls, value: object) -> object:
+        return place_as_text(value)
+
+    @field_validator("place")
+    @classmethod
+    def _is_a_place(cls, value: str) -> str:
+        return value.strip() if parse_place(value) else ""
 
     def __hash__(self) -> int:
         return hash((self.name, self.amount, self.exposures, *sorted(self.settings.items())))

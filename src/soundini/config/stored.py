@@ -31,6 +31,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "sound.table", ""),
     (3, "effect.wind", "snow_wind"),
     (3, "effect.name", ""),
+    (3, "effect.place", ""),
+    (3, "sound.times", "auto"),
     (3, "effect.settings", {}),
     (3, "effect.limit_flashes", False),
     (3, "sound.every", 1),

@@ -120,6 +120,12 @@ class CameraPath:
         if not number or may_begin or number - next(reversed(self._copies)) >= VIEW_STEP:
             self._copies[number] = _small_copy(frame)
 
+    def repeat(self) -> None:
+        """Add the last frame once more, without comparing it."""
+        self._steps.append(_Step(Match.assumed(Motion(), 1.0), self._steps[-1].is_blank))
+        self._light.append(self._light[-1])
+        self._shots = []
+
     @property
     def shots(self) -> list[ShotFootage]:
         """The shots of the frames so far."""

@@ -8,10 +8,12 @@ from dataclasses import replace
 from functools import cache, cached_property
 from threading import Lock
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import cv2
 import numpy as np
 
+from soundini.config.pointing import Point
 from soundini.cues.camera import CameraPath
 from soundini.cues.matching import agreement
 from soundini.cues.shot import ShotFootage
@@ -48,10 +50,22 @@ NEARER = 4.0
 MOST_RISE = 0.15
 """How far a zoom moves the horizon at most, frame heights."""
 
+_SURVEYS: WeakKeyDictionary[ShotFootage, _Survey] = WeakKeyDictionary()
+"""What was found in each shot, for as long as the shot is kept."""
 
-def shot_layouts(camera: CameraPath, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
-    """Return the layout of each frame, with the sites of some effects. A shot is parsed when one of its frames is needed."""
-    return _Layouts(camera, [each for each in effects if each.place])
+
+def shot_layouts(
+    camera: CameraPath, effects: Sequence[Effect], points: Sequence[tuple[int | None, Point]] = ()
+) -> Sequence[ShotLayout]:
+    """Return the layout of each frame, with the sites of some effects.
+
+    A shot is parsed when one of its frames is first needed, and not again for other effects or points.
+
+    Args:
+        points: that the user chose, each with its frame, counted from the first that was read. The last one in a shot counts.
+            One without a frame is for the beginning of all other shots.
+    """
+    return _Layouts(camera, [each for each in effects if each.place], points)
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
@@ -112,11 +126,16 @@ def _old_fire_sites(frame: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class _Layouts(Sequence[ShotLayout]):
-    def __init__(self, camera: CameraPath, effects: Sequence[Effect]) -> None:
+    def __init__(
+        self,
+        camera: CameraPath,
+        effects: Sequence[Effect],
+        points: Sequence[tuple[int | None, Point]],
+    ) -> None:
         self._camera = camera
         self._effects = effects
+        self._points = points
         self._chosen: dict[int, list[ShotLayout]] = {}
-        self._lock = Lock()
 
     def __len__(self) -> int:
         return len(self._camera)
@@ -128,14 +147,57 @@ class _Layouts(Sequence[ShotLayout]):
         shots = self._camera.shots
         footage = shots[bisect_right(shots, frame, key=lambda shot: shot.first) - 1]
         first = footage.first
-        with self._lock:
-            if first not in self._chosen:
-                self._chosen[first] = _layouts_of(footage.level, self._effects)
+        if first not in self._chosen:
+            survey = _SURVEYS.setdefault(footage, _Survey(footage.level))
+            self._chosen[first] = survey.layouts(self._effects, self._point_in(footage))
         return self._chosen[first][frame - first]
 
+    def _point_in(self, shot: ShotFootage) -> tuple[int, Point] | None:
+        everywhere = [(0, point) for frame, point in self._points if frame is None]
+        timed = [(frame - shot.first, point) for frame, point in self._points if frame is not None]
+        own = [(frame, point) for frame, point in timed if 0 <= frame < len(shot)]
+        return next(reversed([*everywhere, *own]), None)
 
-def _layouts_of(footage: ShotFootage, effects: Sequence[Effect]) -> list[ShotLayout]:
-    """Return the layout in each frame of one shot."""
+
+class _Survey:
+    """What is found in a shot, for all edits of it."""
+
+    def __init__(self, footage: ShotFootage) -> None:
+        self._footage = footage
+        self._own_sites: dict[Effect, list[Any]] = {}
+        self._lock = Lock()
+
+    def layouts(
+        self, effects: Sequence[Effect], pointed: tuple[int, Point] | None
+    ) -> list[ShotLayout]:
+        """Return the layout in each frame. ``pointed`` is a frame of the shot, and the point that the user chose in it."""
+        with self._lock:
+            shot, plain = self._found
+            moved = [each for each in effects if each.spot and pointed]
+            aimed = replace(shot, pointed=self._track(*pointed)) if pointed and moved else shot
+            sites = {each.name: each.sites_in(aimed) for each in moved}
+            for each in effects:
+                if each not in moved and each not in self._own_sites:
+                    self._own_sites[each] = each.sites_in(shot)
+            sites |= {each.name: self._own_sites[each] for each in effects if each not in moved}
+        return [
+            replace(layout, sites={name: sites[name][frame] for name in sites})
+            for frame, layout in enumerate(plain)
+        ]
+
+    @cached_property
+    def _found(self) -> tuple[Shot, list[ShotLayout]]:
+        return _surveyed(self._footage)
+
+    def _track(self, frame: int, point: Point) -> list[tuple[float, float, float]]:
+        footage = self._footage
+        seen = complex((point.x - 0.5) * footage.frame_aspect, point.y - 0.5)
+        staged = complex(footage.to_stage(frame, np.array(seen)))
+        return self._found[0].track(frame, staged.imag + 0.5, staged.real + footage.aspect / 2)
+
+
+def _surveyed(footage: ShotFootage) -> tuple[Shot, list[ShotLayout]]:
+    """Return a shot as effects see it, and the layout in each of its frames, without sites."""
     ground = _Ground(footage)
     shot = Shot([*ground.views.values()], len(footage), ground.motion)
     layout = shot.layout
@@ -147,16 +209,9 @@ def _layouts_of(footage: ShotFootage, effects: Sequence[Effect]) -> list[ShotLay
     if layout.ground > HAS_GROUND and layout.water <= HAS_WATER:
         drifts, travel = _straightened(_drifts(shot, footage, layout.horizon - rises), moved)
         layout = replace(layout, travel=travel)
-    sites = {each.name: each.sites_in(shot) for each in effects}
-    return [
-        replace(
-            layout,
-            horizon=layout.horizon - rise,
-            rise=rise,
-            drift=tuple(drift),
-            sites={name: sites[name][frame] for name in sites},
-        )
-        for frame, (drift, rise) in enumerate(zip(drifts.tolist(), rises.tolist(), strict=True))
+    return shot, [
+        replace(layout, horizon=layout.horizon - rise, rise=rise, drift=tuple(drift))
+        for drift, rise in zip(drifts.tolist(), rises.tolist(), strict=True)
     ]
 
 

@@ -1,12 +1,13 @@
 """What the music does at each frame."""
 
 from collections.abc import Sequence
-from dataclasses import fields
+from dataclasses import fields, replace
 
 import numpy as np
 
+from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
-from soundini.cues.strikes import FLASH_GAP
+from soundini.cues.strikes import FLASH_GAP, least_strength
 from soundini.kit.effect import Effect
 from soundini.kit.music import LONG_AGO, Music
 from soundini.media.loudness import Level, full_level
@@ -36,6 +37,8 @@ def music_along(
     if not any("music" in effect.needs for effect in effects):
         return np.zeros((len(times), 0))
     piece = driver.piece
+    if driver.given_times is not None:
+        piece = _only_at(piece, driver.given_times - driver.config.offset)
     # An event shows first in the frame whose start is nearest to it.
     middles = driver.times - driver.config.offset
     starts = times - times[0] - driver.config.offset
@@ -47,12 +50,12 @@ def music_along(
         last = np.searchsorted(events, middles, "right")
         return last, np.minimum(starts - shown[last], LONG_AGO)
 
-    hits, forces = _hits(piece, driver.config.every, FLASH_GAP * recipe.effect.limit_flashes)
+    hits, forces = music_hits(driver, recipe)
     hit, age = last_of(hits)
     bars = _bars(piece, middles[0], middles[-1])
     bar = np.searchsorted(bars, middles, "right") - 1
     phase = (middles - bars[bar]) / np.diff(bars)[bar]
-    clarity = np.interp(middles, piece.beats, piece.clarity)
+    clarity = np.interp(middles, piece.beats, driver.piece.clarity)
     drop, since_drop = last_of(piece.drops)
     loudness = piece.decibels(middles - ENERGY_SECONDS / 2, middles + ENERGY_SECONDS / 2)
     level = Level(1.0, 1.0) if driver.sound is None else full_level(driver.sound)
@@ -64,7 +67,7 @@ def music_along(
         "bar_before": _numbers(bars)[bar - 1],
         "phase": phase,
         "clarity": clarity,
-        "energy": np.interp(loudness, ENERGY_DB, (0, 1)),
+        "energy": np.maximum(np.interp(loudness, ENERGY_DB, (0, 1)), least_strength(driver)),
         "build": np.clip(
             1 - (np.array([*piece.drops, np.inf])[drop] - middles) / BUILD_SECONDS, 0, 1
         ),
@@ -74,6 +77,29 @@ def music_along(
         "depth": level.depth,
     }
     return np.column_stack(np.broadcast_arrays(*(columns[field.name] for field in fields(Music))))
+
+
+def music_hits(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.ndarray]:
+    """Return the seconds of the sound at which music hits, and the forces. A given hit is as hard as one that is heard there."""
+    gap = FLASH_GAP * recipe.effect.limit_flashes
+    heard, forces = _hits(driver.piece, driver.config.every, gap)
+    if driver.given_times is None:
+        return heard, forces
+    given = driver.given_times - driver.config.offset
+    given = given[strongest(given, np.ones(len(given)), max(0.0, gap - 2 * SAME_TIME))]
+    return given, np.array([*forces, 1.0])[_nearest(heard, given)]
+
+
+def _only_at(piece: Piece, hits: np.ndarray) -> Piece:
+    """Return a piece in which bars and drops begin only with some hits."""
+    clarity = piece.clarity * (_nearest(hits, piece.beats) >= 0)
+    return replace(piece, clarity=clarity, drops=piece.drops[_nearest(hits, piece.drops) >= 0])
+
+
+def _nearest(events: np.ndarray, seconds: np.ndarray) -> np.ndarray:
+    """Return the index of the event that is on the beat with each of some seconds, or -1."""
+    first = np.searchsorted(events, seconds - ON_BEAT)
+    return np.where(first < np.searchsorted(events, seconds + ON_BEAT), first, -1)
 
 
 def _numbers(seconds: np.ndarray) -> np.ndarray:

@@ -6,12 +6,13 @@ Nothing in it is accumulated while frames are edited, so a frame is the same in 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, fields, replace
 from fractions import Fraction
 from typing import Generic, Protocol, TypeVar
 
 import numpy as np
 
+from soundini.config.pointing import parse_place
 from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import shot_layouts
@@ -52,15 +53,23 @@ class Footage:
     frames: range
     times: Sequence[Fraction | float]
     camera: CameraPath
-    _layouts: dict[tuple[str, ...], Sequence[ShotLayout]] = field(default_factory=dict, repr=False)
 
-    def layouts(self, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
-        """Return the layout of each frame, or none if no effect needs it. A shot is looked at once, when it is needed."""
-        placed = [effect for effect in effects if "layout" in effect.needs]
-        names = tuple(effect.name for effect in placed)
-        if placed and names not in self._layouts:
-            self._layouts[names] = shot_layouts(self.camera, placed)
-        return self._layouts.get(names, ())
+    def layouts(self, effects: Sequence[Effect], place: str = "") -> Sequence[ShotLayout]:
+        """Return the layout of each frame, or none if no effect needs it. A shot is looked at once, when it is needed.
+
+        Args:
+            place: see ``effect.place``. A point outside these frames is taken for the nearest one, unless that shot has its own.
+        """
+        if not any("layout" in effect.needs for effect in effects):
+            return ()
+        edges = np.array(self.times, float)
+        count = len(self.frames)
+        points = parse_place(place)
+        timed = [(p.frame_in(self.frames, edges), p) for p in points if p.moment is not None]
+        timed.sort(key=lambda item: 0 <= item[0] < count)
+        nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
+        everywhere = [(None, point) for point in points if point.moment is None]
+        return shot_layouts(self.camera, effects, [*everywhere, *nearest])
 
 
 @dataclass(frozen=True, eq=False)
@@ -192,7 +201,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     effects = [all_effects()[name] for name in names if name in all_effects()]
     edges = np.array(footage.times, float)
     times = edges[:-1]
-    strength, onsets = strikes_along(driver, times, effects, recipe)
+    strength, onsets, struck = strikes_along(driver, times, effects, recipe)
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
     strength = lingering(strength, times, shares @ np.array(lingers))
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
@@ -223,7 +232,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         positions=positions,
         onsets=frames[onsets],
         strikes=numbers[onsets],
-        ages=times - times[onsets],
+        ages=times - struck,
         decay=strength / np.maximum(highest, 1e-3),
         music=music_along(driver, times, effects, recipe),
         camera=moved,
@@ -231,8 +240,8 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         stages=np.array([stage.row for stage in stages]),
         tones=np.repeat(np.array(tones, np.float32), lengths, 0),
         hidden=np.concatenate([shot.is_hidden for shot in shots]),
-        earlier=earlier_strikes(onsets, numbers, times, moved, begins),
-        layouts=footage.layouts(effects),
+        earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins),
+        layouts=footage.layouts(effects, recipe.effect.place),
     )
 
 

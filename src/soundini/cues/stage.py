@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cmath
 from dataclasses import dataclass
 
 import cv2
@@ -87,6 +88,17 @@ class Stage:
         frame = frame.copy()
         self.inside(frame)[:] = picture
         return frame
+
+    def in_frame(self, row: float, column: float, aspect: float) -> tuple[float, float]:
+        """Return where a point of the stage, in its heights, is in the frame: x and y in fractions of the frame's sides.
+
+        Args:
+            aspect: width of the stage divided by its height.
+        """
+        point = complex(column - aspect / 2, row - 0.5) * cmath.rect(self.room, self.roll)
+        left, top, right, bottom = self.edges
+        x = left + (right - left) * (0.5 + point.real / aspect)
+        return x, top + (bottom - top) * (0.5 + point.imag)
 
     def _warped(self, picture: np.ndarray, flags: int = 0) -> np.ndarray:
         """Turn a picture from the stage to the frame."""

@@ -4,12 +4,11 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
+from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
-from soundini.config.written import parse_envelope
 from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
-from soundini.media.sound import Sound
-from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
 from soundini.soundtrack.piece import strongest
 
 FLASH_GAP = 0.385
@@ -26,25 +25,65 @@ STRIKE_GAPS = {"explosion": 0.9, "impact": 0.9}
 """Seconds between the strikes of effects that flash more than once each time: a fireball or a wave follows the flash."""
 FULL_AFTER = 0.15
 """Seconds after an onset at which the strength tells how loud it is."""
+GIVEN_HOLD = 0.6
+GIVEN_FADE = 0.4
+"""Seconds for which a hit that the user gave keeps its least strength, and in which that then falls to a third."""
+NOT_YET = 60.0
+"""Age of the strike before the first one that the user gave, in seconds. Nothing is left of it."""
+ROUNDING = 0.05
+"""Seconds by which strikes that are a gap apart may come closer when they are rounded to frames."""
+
+
+def has_hits(effect: Effect) -> bool:
+    """Return whether an effect strikes, or flashes with music."""
+    return effect.strikes or "music" in effect.needs
 
 
 def strikes_along(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
-) -> tuple[np.ndarray, np.ndarray]:
-    """Return the strength of each frame, and the frame that holds the last onset before it, or 0."""
-    sound, envelope = driver.strength()
+) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that strike."""
+    starts = times - times[0]
+    envelope = driver.strength()[1]
+    pulses = any(has_hits(effect) for effect in effects)
+    if pulses and not driver.follows_beat:
+        envelope = np.maximum(envelope, least_strength(driver))
     strength = scaled_strength(envelope, recipe)
-    times = times - times[0]
-    is_limited = recipe.effect.limit_flashes
-    onsets = np.zeros(0)
-    if gaps := [STRIKE_GAPS.get(effect.name, FLASH_GAP) for effect in effects if effect.strikes]:
-        onsets = _onsets(driver, sound, envelope, times, max(gaps) * is_limited)
-    holding = np.searchsorted(times, onsets, "right") - 1
-    last = np.array([0, *holding])[np.searchsorted(onsets, times, "right")].clip(0)
-    if is_limited:
-        pulses = any(effect.strikes or "music" in effect.needs for effect in effects)
-        strength = without_flicker(strength, times, PAUSE * pulses)
-    return strength, last
+    if recipe.effect.limit_flashes:
+        strength = without_flicker(strength, starts, PAUSE * pulses)
+    onsets = strike_times(driver, starts, effects, recipe)
+    holding = np.searchsorted(starts, onsets, "right") - 1
+    last = np.array([0, *holding])[np.searchsorted(onsets, starts, "right")].clip(0)
+    waits = driver.given_times is not None and 0 not in holding
+    return strength, last, times[last] - NOT_YET * (waits and pulses) * (last == 0)
+
+
+def strike_times(
+    driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
+) -> np.ndarray:
+    """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
+    gaps = [
+        max(effect.strike_gap, STRIKE_GAPS.get(effect.name, FLASH_GAP))
+        for effect in effects
+        if effect.strikes
+    ]
+    if not gaps:
+        return np.zeros(0)
+    gap = max(gaps) * recipe.effect.limit_flashes
+    if (given := driver.given_times) is None:
+        return _onsets(driver, times, gap)
+    given = given[(given > -SAME_TIME) & (given < driver.duration)]
+    holding = times[np.searchsorted(times, given + SAME_TIME, "right") - 1]
+    given = np.where(given - holding < SAME_TIME, holding, given)
+    return given[strongest(holding, np.ones(len(given)), max(0.0, gap - ROUNDING))]
+
+
+def least_strength(driver: AlignedSound) -> np.ndarray:
+    """Return the strength that shows the hits of ``sound.times`` in each frame, however quiet the sound is."""
+    hits = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
+    ages = driver.times - hits[np.searchsorted(hits, driver.times, "right") - 1]
+    left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
+    return (GIVEN_STRENGTH * left).astype(np.float32)
 
 
 def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:
@@ -62,6 +101,7 @@ def earlier_strikes(
     onsets: np.ndarray,
     numbers: np.ndarray,
     times: np.ndarray,
+    struck: np.ndarray,
     moved: np.ndarray,
     begins: np.ndarray,
 ) -> np.ndarray:
@@ -71,15 +111,17 @@ def earlier_strikes(
 
     Args:
         numbers: of a strike in each frame.
+        struck: second of the last strike at each frame.
         moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
-    starts, latest = np.unique(onsets, return_inverse=True)
+    starts, shown, latest = np.unique(onsets, return_index=True, return_inverse=True)
     strikes = []
     for back in range(EARLIER_STRIKES, 0, -1):
-        rows = starts[np.maximum(latest - back, 0)]
+        earlier = np.maximum(latest - back, 0)
+        rows = starts[earlier]
         number = np.where(latest >= back, numbers[rows], -1)
         shift = moved - moved[np.maximum(begins, rows)]
-        strikes.append(np.column_stack([number, times - times[rows], shift]))
+        strikes.append(np.column_stack([number, times - struck[shown[earlier]], shift]))
     return np.stack(strikes, 1)
 
 
@@ -131,14 +173,13 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
     yield top, bottom, bottom if next_top is None else next_top
 
 
-def _onsets(
-    driver: AlignedSound, sound: Sound | None, envelope: np.ndarray, times: np.ndarray, gap: float
-) -> np.ndarray:
+def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
 
     Within a gap, the loudest onset remains, or the beat that counts most in its bar.
     """
-    if parse_envelope(driver.config.envelope)[0] != "beat" or not len(beats := driver.beats()):
+    if not driver.follows_beat or not len(beats := driver.beats()):
+        sound, envelope = driver.strength()
         onsets = np.array(onset_times(sound) if sound else [])
         return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
     piece = driver.piece

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 
 import cv2
@@ -19,10 +19,10 @@ from soundini.cues.stage import FAINTEST, Stage
 from soundini.drawing.film import in_tones, keeps_tones
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.kit.compose import Take, draw_effects
-from soundini.kit.layout import ShotLayout
+from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
 from soundini.kit.pixels import grey
-from soundini.kit.scene import Moment
+from soundini.kit.scene import Moment, Scene
 from soundini.parsing.parser import KEYFRAME_STEP, parse_along
 from soundini.threads import one_thread, thread_count
 
@@ -58,6 +58,7 @@ class Drawing:
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
         is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
+        is_still: whether all frames show the same picture, which is then parsed once.
     """
 
     recipe: Recipe
@@ -65,6 +66,8 @@ class Drawing:
     frame_size: tuple[int, int]
     region_size: tuple[int, int]
     is_cut_out: bool = False
+    is_still: bool = False
+    _still_parts: list[np.ndarray] = field(default_factory=list, init=False, repr=False)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -142,7 +145,7 @@ class Drawing:
         lead = len(seen)
         for i in numbers:  # behind a flash, things are where they were
             seen.append(seen[-1] if seen and cues.hidden[i] else staged[i])
-        parsed = islice(parse_along(seen, first + numbers.start - lead), lead, None)
+        parsed = islice(self._parsed(seen, first + numbers.start - lead), lead, None)
         cues = cues.turned(self.region_size)
         layouts = {i: cues.layouts[i] if cues.layouts else None for i in visible}
         with one_thread(), ThreadPoolExecutor(self.threads) as pool:
@@ -155,6 +158,50 @@ class Drawing:
             }
         drawn = [drawings[i].result() if i in drawings else frame for i, frame in enumerate(frames)]
         return drawn, seen[-1] if numbers.stop == len(frames) else None
+
+    def _parsed(self, pictures: Sequence[np.ndarray], first: int) -> Iterable[np.ndarray]:
+        if not self.is_still:
+            return parse_along(pictures, first)
+        if not self._still_parts:
+            self._still_parts.extend(parse_along(pictures[:1], 0))
+        return self._still_parts[:1] * len(pictures)
+
+    def spot(
+        self, frame: np.ndarray, cue: Cues
+    ) -> tuple[str, tuple[float, float], tuple[float, float, float, float]] | None:
+        """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
+
+        Returns:
+            Its name, its point and its box (left, top, right, bottom), in fractions of the frame's sides.
+        """
+        columns = [column for column, effect in cue.effects.items() if effect.spot]
+        column = max(columns, key=lambda column: cue.shares[0, column])
+        effect = cue.effects[column]
+        spots: list[Spot | None] = []
+
+        def locate(scene: Scene, _: object) -> None:
+            spots.append(effect.spot(scene) if effect.spot else None)
+
+        stage = cue.stage(0)
+        size, _ = self._sizes(stage)
+        staged = stage.unfaded(stage.levelled(stage.fitted(frame, size)))
+        (parts,) = self._parsed([staged], 0)
+        moment = replace(self._moments(cue, column, effect.strikes)[0], decay=1.0)
+        take = Take(replace(effect, draw=locate), self.settings[effect.name], 1.0, [moment])
+        whole = np.ones(size, np.float32)
+        layout = cue.layouts[0]
+        draw_effects(
+            staged, parts, whole, [take], seed=self.recipe.seed, spread=False, layout=layout
+        )
+        if (spot := spots[0]) is None:
+            return None
+        aspect = size[1] / size[0]
+        x, y = stage.in_frame(spot.row, spot.column, aspect)
+        left, top, right, bottom = stage.edges
+        aside = spot.width / 2 * stage.room * (right - left) / aspect
+        height = spot.height * stage.room * (bottom - top)
+        below = 0.0 if spot.is_foot else height / 2
+        return effect.name, (x, y), (x - aside, y + below - height, x + aside, y + below)
 
     def _draw_frame(
         self,

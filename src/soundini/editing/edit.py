@@ -14,7 +14,8 @@ from soundini.editing.passes import Pass
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
 from soundini.masks.requested import MaskSpool
-from soundini.media.video import Video, VideoFrame
+from soundini.media.photograph import open_again
+from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.packs.files import Pack
 from soundini.request.edit import EditRequest
@@ -134,7 +135,7 @@ class FileEdit:
         """Read the frames of the video, with their samples in the pixel format ``planes``."""
         numbers = self.frames
         wanted = set(numbers)
-        with Video(self.request.video, planes=planes, side=self.side) as reader:
+        with open_again(self.info, planes=planes, side=self.side) as reader:
             for frame in reader.frames(numbers[0], numbers[-1] + 1):
                 if frame.index in wanted:
                     yield frame

@@ -14,7 +14,8 @@ import numpy as np
 from pydantic import ValidationError, validate_call
 
 from soundini.config.recipe import Recipe, SoundConfig
-from soundini.config.section import settings_from
+from soundini.config.section import settings_from, with_values
+from soundini.config.short_names import OF_EDIT
 from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage
 from soundini.editing.edit import run_passes
@@ -51,6 +52,9 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 R = TypeVar("R")
+Place = str | Sequence[int | float | str]
+Times = str | Sequence[float]
+_OF_ONE_SOUND = ("effect", "amount", "strength", "heard_as", "place", "size", "times")
 
 
 @dataclass(frozen=True, eq=False)
@@ -160,6 +164,9 @@ class SoundEditor:
         seed: int | None = None,
         heard_as: str | None = None,
         effect: str | None = None,
+        place: Place | None = None,
+        size: float | None = None,
+        times: Times | None = None,
     ) -> EditResult:
         """Edit a clip; see :meth:`stream` for the arguments.
 
@@ -179,6 +186,9 @@ class SoundEditor:
             seed=seed,
             heard_as=heard_as,
             effect=effect,
+            place=place,
+            size=size,
+            times=times,
         ):
             if isinstance(event, FrameDone):
                 out[event.index] = event.rgb
@@ -200,6 +210,9 @@ class SoundEditor:
         seed: int | None = None,
         heard_as: str | None = None,
         effect: str | None = None,
+        place: Place | None = None,
+        size: float | None = None,
+        times: Times | None = None,
     ) -> Iterator[EditEvent]:
         """Edit a clip and yield typed events. Stop iterating to cancel.
 
@@ -216,6 +229,7 @@ class SoundEditor:
             heard_as: what the sound is (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`; overrides the
                 recipe's.
             effect: name of the effect to draw, whatever the sound is. Then the sound may be left out.
+            place: where the effect stands; with ``size`` and ``times``, as in :func:`soundini.edit_file`.
 
         Shape:
             ``frames``: ``[T, H, W, 3]``; ``sound`` array: ``[N]`` or ``[channels, N]``; ``mask``: ``[H, W]`` or ``[T, H, W]``.
@@ -226,14 +240,24 @@ class SoundEditor:
             ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
         """
         models = self._pack.models
-        settings = _settings(models, None, recipe, seed=seed, heard_as=heard_as, effect=effect)
+        settings = _settings(
+            models,
+            None,
+            recipe,
+            seed=seed,
+            heard_as=heard_as,
+            effect=effect,
+            place=place,
+            size=size,
+            times=times,
+        )
         _check_frames(frames)
         heard = None if sound is None else _as_sound(sound, sample_rate)
         placed = _placed(heard, settings, frame_rate)
         pack = self.pack if self.terms or is_sampled(settings, models) else self._pack
-        times = [i / frame_rate for i in range(len(frames) + 1)]
+        edges = [i / frame_rate for i in range(len(frames) + 1)]
         if mask is None and region is None:
-            region = suited_region(pack, settings, placed, (0, times[-1]), iter(frames)) or None
+            region = suited_region(pack, settings, placed, (0, edges[-1]), iter(frames)) or None
         if region is not None:
             if mask is not None:
                 raise MaskError("give either a mask or a region, not both")
@@ -246,9 +270,9 @@ class SoundEditor:
         camera = CameraPath()
         for frame in frames:
             camera.add(frame)
-        footage = Footage(range(len(frames)), times, camera)
-        place = Region(masks, list(map(bounds, masks)), (frames.shape[1], frames.shape[2]))
-        planned = plan_pass(pack, settings, footage, place, placed, terms=self.terms)
+        footage = Footage(range(len(frames)), edges, camera)
+        where = Region(masks, list(map(bounds, masks)), (frames.shape[1], frames.shape[2]))
+        planned = plan_pass(pack, settings, footage, where, placed, terms=self.terms)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
             if warp_error is not None and isinstance(event, FrameDone):
@@ -418,6 +442,9 @@ def edit_file(
     strength: float | None = None,
     heard_as: str | None = None,
     effect: str | None = None,
+    place: Place | None = None,
+    size: float | None = None,
+    times: Times | None = None,
     driven_by: str | Path | None = None,
     models: str | Path | None = None,
     paths: Sequence[str | Path] = (),
@@ -429,7 +456,7 @@ def edit_file(
     belongs in the scene.
 
     Args:
-        video: any video that FFmpeg reads.
+        video: any video that FFmpeg reads, or a photograph, which becomes a film as long as the sound.
         sound: an audio file, a video with an audio track, or ``"self"`` for the video's own.
         output: the MP4 to write; None where only ``layer`` is wanted.
         layer: where the effect is written by itself, on a transparent ground; laid over the source it gives the edit: a ``.mov``
@@ -451,12 +478,18 @@ def edit_file(
         strength: overrides ``guidance.strength``, by which the sound steers the diffusion model.
         heard_as: what the sound is (``"rain"``), overrides ``sound.heard_as``.
         effect: name of the effect to draw, whatever the sound is; ``soundini effects`` lists them. Then ``sound`` is optional.
+        place: where a fire, an explosion or a bolt stands: ``(x, y)`` in fractions of the frame, or ``(x, y, moment)`` with a
+            moment like ``start``. It stays with the scene. Overrides ``effect.place``, whose text it takes too.
+        size: factor on the size of the effect; overrides ``effect.settings.size``.
+        times: seconds of the video at which the effect hits, in place of the hits or beats that are heard; ``[]`` for no hit.
+            Overrides ``sound.times``.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
         models: the name or the folder of a pack. By default, the embedded one draws, and ``"paper-cpu"`` samples sounds that
             no effect draws.
         paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
-            this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect`` and one way to say where.
+            this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``place``, ``size``,
+            ``times`` and one way to say where.
 
     Returns:
         The path of the recipe, which is written next to the output.
@@ -485,6 +518,9 @@ def edit_file(
         strength=strength,
         heard_as=heard_as,
         effect=effect,
+        place=place,
+        size=size,
+        times=times,
     )
     first = _effect(
         settings,
@@ -517,55 +553,36 @@ def edit_file(
 
 
 def _settings(
-    models: str | Path,
-    preset: str | None,
-    recipe: Recipe | str | None,
-    *,
-    seed: int | None = None,
-    amount: float | None = None,
-    strength: float | None = None,
-    heard_as: str | None = None,
-    effect: str | None = None,
+    models: str | Path, preset: str | None, recipe: Recipe | str | None, **given: object
 ) -> Recipe:
+    """Return a recipe with the settings that are given by their short names."""
     if preset is not None and recipe is not None:
         raise ConfigError("give either a preset or a recipe, not both")
     named = recipe if isinstance(recipe, str) else preset or "fast"
     settings = recipe if isinstance(recipe, Recipe) else preset_for(models, named)
-    given = {
-        "seed": seed,
-        "effect__amount": amount,
-        "guidance__strength": strength,
-        "effect__name": effect,
-        "sound__heard_as": heard_as,
-    }
-    return settings.replace(**{name: v for name, v in given.items() if v is not None})
+    return with_values(settings, {OF_EDIT[name]: v for name, v in given.items() if v is not None})
 
 
 def _effect(
     recipe: Recipe,
     *,
     sound: str | Path = NO_SOUND,
-    effect: str | None = None,
     driven_by: str | Path | None = None,
-    amount: float | None = None,
-    strength: float | None = None,
-    heard_as: str | None = None,
     mask: str | Path | Mapping[int, str | Path] | None = None,
     paths: Sequence[str | Path] = (),
-    **place: Any,
+    **others: Any,
 ) -> Effect:
     """Return a sound and its place from the arguments of :func:`edit_file`."""
     if isinstance(mask, Mapping):
         paths = (*(f"{frame}={path}" for frame, path in mask.items()), *paths)
     elif mask is not None:
         paths = (mask, *paths)
+    own = {name: others.pop(name, None) for name in _OF_ONE_SOUND}
     return Effect(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
-        mask=settings_from({"paths": tuple(map(str, paths)), **place}, MaskRequest),
-        recipe=_settings(
-            "", None, recipe, amount=amount, strength=strength, heard_as=heard_as, effect=effect
-        ),
+        mask=settings_from({"paths": tuple(map(str, paths)), **others}, MaskRequest),
+        recipe=_settings("", None, recipe, **own),
     )
 
 

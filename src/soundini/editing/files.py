@@ -170,7 +170,7 @@ def _writer(edit: FileEdit, pixel_format: str | None, token: str) -> VideoWriter
         preset=recipe.output.x264_preset,
         audio=audio,
         sound=sound,
-        audio_source=request.video,
+        audio_source=None if edit.info.is_photograph else request.video,
         track=track,
         start=edit.began,
         end=edit.began + edit.times[-1],

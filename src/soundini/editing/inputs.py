@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache
 from itertools import islice, repeat
@@ -19,6 +19,7 @@ from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
 from soundini.editing.sounds import load_sounds, sound_notes
+from soundini.editing.source import open_source
 from soundini.errors import MediaError, Message, Option, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.requested import MaskSpool, make_masks
@@ -26,6 +27,7 @@ from soundini.masks.tracking import FLOW_SIDE
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
+from soundini.media.photograph import Photograph, open_again
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.packs.files import Pack
@@ -74,15 +76,19 @@ def reading_edit(
     load = cache(load)
     passes = []
     spools = []
-    with ExitStack() as unless_done, Video(request.video) as reader:
+    with ExitStack() as unless_done, open_source(request) as reader:
         part = _Part.of(request, reader, reading)
-        notes = list(_video_notes(request, reader.info))
+        is_still = isinstance(reader, Photograph)
+        notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         for alone in request.each:
             spools.append(MaskSpool())
             unless_done.callback(spools[-1].close)
             reading_pass = _read_pass(alone, part, load, spools[-1], notes, bool(request.also))
             passes.append((yield from reading_pass))
+            notes += passes[-1].misses() if reading.excerpt is None else ()
         unless_done.pop_all()
+    if is_still and (drawing := passes[0].drawing) is not None:
+        passes[0] = replace(passes[0], drawing=replace(drawing, is_still=True))
     times = [Fraction(time) for time in reading.known[part.key].times]
     return FileEdit(
         request=request,
@@ -117,6 +123,8 @@ class _Part:
     @classmethod
     def of(cls, request: EditRequest, reader: Video, reading: Reading) -> _Part:
         first, stop = part_bounds(reader, request.start, request.end)
+        if reader.info.is_photograph:  # its length depends on the sound, and belongs in the key
+            stop = len(reader)
         span = _span(request, reader, first, stop)
         if (excerpt := reading.excerpt) is None:
             return cls(reader, reading, first, stop, span, span[0])
@@ -139,9 +147,11 @@ class _Part:
         camera = CameraPath(float(self.reader.info.sample_aspect_ratio))
         times: list[Fraction] = []
         end = Fraction(0)
-        with Video(self.reader.info.path, side=side) as reader:
+        with open_again(self.reader.info, side=side) as reader:
             for frame in reader.frames(self.first, self.stop):
-                if is_new:
+                if is_new and times and reader.info.is_photograph:
+                    camera.repeat()
+                elif is_new:
                     camera.add(frame.rgb)
                 times.append(frame.time)
                 end = frame.time + frame.duration
@@ -201,9 +211,16 @@ def _spool_masks(
     ends = [end for end in (part.reader.info.frame_count, part.stop) if end is not None]
     total = max(1, min(ends) - part.first) if ends else None
     bounds = part.first, part.stop
-    for made in make_masks(
-        mask, recipe.region, part.reader, frames, *bounds, notes, part.frame_size
-    ):
+    reader = part.reader
+    if isinstance(reader, Photograph) and mask.has_region:
+        reader = reader.as_taken()
+    if reader.info.is_photograph and mask.region:  # its parts are found once
+        first, *others = frames
+        (one,) = make_masks(mask, recipe.region, reader, [first], *bounds, notes, part.frame_size)
+        masks = repeat(one, 1 + len(others))
+    else:
+        masks = make_masks(mask, recipe.region, reader, frames, *bounds, notes, part.frame_size)
+    for made in masks:
         spool.add(made)
         yield MaskMade(len(spool), total)
 

@@ -43,6 +43,8 @@ def written_sound(edit: FileEdit) -> tuple[AudioMode, Sound | None, int]:
         audio = "source" if edit.info.has_audio else "none"
     elif audio == "guide" and in_place:
         audio = "mix"
+    if edit.info.is_photograph:
+        audio = "guide" if guides and audio in ("guide", "mix") else "none"
     return audio, mixed(guides) if guides else None, track
 
 

@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.boxes import Box
+from soundini.config.pointing import SAME_TIME, parse_place
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
+from soundini.cues.hits import hits_along
 from soundini.cues.sheet import Cues, Footage, Indexed, Picked, shown_classes, write_cues
+from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
 from soundini.drawing.draw import Drawing, only_leaves_out, region_size
 from soundini.drawing.film import like_the_film
@@ -70,7 +73,8 @@ class Pass:
     """Everything that one sound does to the frames. It draws, samples, or does both in this order.
 
     Args:
-        is_driven: whether another sound sets its strength.
+        driver: the sound that sets its strength and its hits, along all frames that were read.
+        is_driven: whether that is another sound.
     """
 
     recipe: Recipe
@@ -79,6 +83,7 @@ class Pass:
     region: Region
     drawing: Drawing | None
     sampler: Sampler | None
+    driver: AlignedSound
     is_driven: bool = False
 
     @property
@@ -97,6 +102,22 @@ class Pass:
         return int(np.count_nonzero(self.cues.strength[masked]))
 
     @property
+    def has_place(self) -> bool:
+        """Whether an effect is drawn that can be put at a place."""
+        return self.drawing is not None and any(each.spot for each in self.cues.effects.values())
+
+    @property
+    def has_region(self) -> bool:
+        """Whether effects are drawn for a part of the picture, which then is their place."""
+        is_cut_out = self.drawing is not None and self.drawing.is_cut_out
+        return not is_cut_out and float(self.region.masks[0].min()) < 1
+
+    @property
+    def follows_times(self) -> bool:
+        """Whether it follows hits or beats, which ``sound.times`` replaces."""
+        return self.driver.follows_beat or any(map(has_hits, self.cues.effects.values()))
+
+    @property
     def heard_until(self) -> float | None:
         """The second after which the part is silent; None if the sound lasts or repeats."""
         sound = self.track.sound
@@ -108,6 +129,7 @@ class Pass:
     @property
     def doubts(self) -> Iterator[Message]:
         """Why the pass may show something other than the sound."""
+        yield from self._unused()
         track = self.track
         meant = track.mean_meant
         name = next(iter(meant), NO_EFFECT)
@@ -128,8 +150,7 @@ class Pass:
                 "choose it yourself with {option}",
                 {"option": Option("sound.heard_as", next(iter(meant)))},
             )
-        effects = self.cues.effects.values()
-        flashes = any(effect.strikes or "music" in effect.needs for effect in effects)
+        flashes = any(map(has_hits, self.cues.effects.values()))
         if flashes and not self.recipe.effect.limit_flashes:
             yield Message(
                 "the effect may flash more than three times a second, which can cause seizures; "
@@ -144,12 +165,63 @@ class Pass:
                     {"setting": f"effect.settings.{name}"},
                 )
 
+    def _unused(self) -> Iterator[Message]:
+        """Say why the place or the times that the user gave change nothing."""
+        place = {"option": Option("effect.place")}
+        if self.recipe.effect.place and not self.has_place:
+            names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
+            yield Message(
+                "{option} changes nothing: this effect has no place; these have one: {names}",
+                {**place, "names": names},
+            )
+        elif self.recipe.effect.place and self.has_region:
+            yield Message(
+                "{option} changes nothing: the effect goes into the chosen region; give one of the two",
+                place,
+            )
+        if self.driver.given_times is not None and not self.follows_times:
+            yield Message(
+                "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
+                {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
+            )
+
+    def misses(self) -> Iterator[Message]:
+        """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
+        cues = self.cues
+        edges = np.append(cues.times, cues.times[-1] + cues.durations[-1])
+        frames = range(cues.frames[0], cues.frames[-1] + 1)
+        part = {"begin": float(edges[0]), "end": float(edges[-1])}
+        points = [each for each in parse_place(self.recipe.effect.place) if each.moment is not None]
+        if any(not 0 <= point.frame_in(frames, edges) < len(frames) for point in points):
+            yield Message(
+                "{option} names a moment outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
+                "the nearest frame is taken",
+                {"option": Option("effect.place"), **part},
+            )
+        given = self.driver.given_times
+        if given is None or not self.follows_times:
+            return
+        inside = np.count_nonzero((given > -SAME_TIME) & (given < self.driver.duration))
+        if inside < len(given):
+            yield Message(
+                "{option}: times outside the edited part, {begin:.1f} to {end:.1f} s of the video, are left out",
+                {"option": Option("sound.times"), **part},
+            )
+        used = hits_along(self.driver, cues.times, list(cues.effects.values()), self.recipe)
+        if used is not None and len(used) < inside and self.recipe.effect.limit_flashes:
+            yield Message(
+                "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "
+                "move them apart, or use {limit}",
+                {"option": Option("sound.times"), "limit": Option("effect.limit_flashes", "false")},
+            )
+
     @property
     def silences(self) -> Iterator[Message]:
         """When the sound ends early, or why no frame is edited."""
         frames = self.cues.frames
         covered = frames[[box is not None for box in self.region.bounds]].tolist()
         audible = frames[np.flatnonzero(self.cues.strength)].tolist()
+        follows_sound = not self.is_driven and self.driver.given_times is None
         yield from self.cues.standstills([box is not None for box in self.region.bounds])
         if not audible:
             yield Message(
@@ -163,7 +235,7 @@ class Pass:
                 "move the mask, or see sound.offset and sound.loop",
                 {"first": covered[0], "last": covered[-1], "begin": audible[0], "end": audible[-1]},
             )
-        elif not self.is_driven and (until := self.heard_until) is not None:
+        elif follows_sound and (until := self.heard_until) is not None:
             yield Message(
                 "nothing is heard after {until:.1f} s of {total:.1f} s, and the rest is unchanged; "
                 "sound.loop=true repeats a short sound",
@@ -279,6 +351,7 @@ def plan_pass(
         region=region,
         drawing=drawing,
         sampler=sampler,
+        driver=driving,
         is_driven=driver is not None,
     )
 

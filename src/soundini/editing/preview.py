@@ -7,14 +7,15 @@ from itertools import islice
 
 import numpy as np
 
-from soundini.cues.strikes import scaled_strength
+from soundini.config.pointing import parse_place
+from soundini.cues.strikes import least_strength, scaled_strength
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import load_sounds
-from soundini.media.video import Video
+from soundini.editing.source import open_source
 from soundini.packs.config import read_config
 from soundini.packs.files import find_pack
 from soundini.request.edit import EditRequest
-from soundini.request.part import is_quick_to_read, part_bounds
+from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
 from soundini.weights.store import PACKS
 
@@ -56,27 +57,28 @@ class Overview:
 
     @classmethod
     def of(cls, request: EditRequest) -> Overview:
-        with Video(request.video) as reader:
+        with open_source(request) as reader:
             info = reader.info
             first, stop = part_bounds(reader, request.start, request.end)
             times = [float(time) for time in islice(reader.times(), first, stop)]
         end = (times[-1] if times else 0) + float(1 / info.frame_rate)
-        is_quick = is_quick_to_read(len(times), info.width, info.height)
+        is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
         return cls(request, range(first, first + len(times)), np.array([*times, end]), is_quick)
 
     def strengths(self) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""
         span = float(self.edges[0]), float(self.edges[-1])
         middles = (self.edges[:-1] + self.edges[1:]) / 2
-        with Video(self.request.video) as reader:
+        with open_source(self.request) as reader:
             loaded = [load_sounds(alone, reader, span[0], span) for alone in self.request.each]
-        return [(driver or sound).along(middles, span).strength()[1] for sound, driver in loaded]
+        drivers = [(driver or sound).along(middles, span) for sound, driver in loaded]
+        return [np.maximum(each.strength()[1], least_strength(each)) for each in drivers]
 
     def around(self, shown: range) -> range | None:
         """Return the frames to read for a preview of some, or None for all.
 
         A part that is quick to read is read whole, because the places of effects depend on their whole shot. Tracked masks
-        depend on the frames back to their keyframes.
+        depend on the frames back to their keyframes, and a place on those back to its moment, unless that is far away.
         """
         requests = self.request.each
         tracked = [alone.mask.paths for alone in requests if alone.recipe.region.track]
@@ -95,6 +97,10 @@ class Overview:
                 return None  # reading the whole part says what is wrong
             start = min(start, max((f for f in keyframes if f <= shown.start), default=start))
             stop = max(stop, min((f + 1 for f in keyframes if f >= shown[-1]), default=stop))
+        points = [point for alone in requests for point in parse_place(alone.recipe.effect.place)]
+        for frame in (first + point.frame_in(self.frames, self.edges) for point in points):
+            if frame in self.frames and abs(frame - shown.start) <= QUICK_FRAMES:
+                start, stop = min(start, frame), max(stop, frame + 1)
         return None if range(start, stop) == self.frames else range(start, stop)
 
     def around_loudest(self, count: int) -> list[range | None]:

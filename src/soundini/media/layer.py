@@ -233,7 +233,7 @@ def _png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
 
 
 def _even_rate(like: PictureFormat) -> Fraction | None:
-    if not isinstance(like, VideoInfo):
+    if not isinstance(like, VideoInfo) or like.is_photograph:
         return None
     with Video(like.path) as reader:
         return reader.even_rate

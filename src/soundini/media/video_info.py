@@ -141,6 +141,7 @@ class VideoInfo(PictureFormat):
             those of the converted frames.
         fields: None if frames are not interlaced.
         is_spherical: Whether it is a 360-degree video, which players let the viewer turn.
+        is_photograph: Whether every frame shows the same photograph, see :mod:`soundini.media.photograph`.
     """
 
     path: Path
@@ -156,6 +157,7 @@ class VideoInfo(PictureFormat):
     fields: FieldOrder | None = None
     hidden: Margins | None = None
     is_spherical: bool = False
+    is_photograph: bool = False
 
     def as_shown(self, frame: np.ndarray) -> np.ndarray:
         """Give a frame square pixels, as a player does."""
@@ -199,7 +201,7 @@ def _check_stream(container: InputContainer, stream: VideoStream, path: Path, he
             "{file:shell} -c:v libx264 -pix_fmt yuv420p out.mp4",
             file=path,
         )
-    _check_size(path, context.width, context.height)
+    check_size(path, context.width, context.height)
     _check_colors(path, stream, head)
 
 
@@ -215,7 +217,7 @@ def _is_film(path: Path) -> bool:
             return False
 
 
-def _check_size(path: Path, width: int, height: int) -> None:
+def check_size(path: Path, width: int, height: int) -> None:
     if width < MIN_SIDE or height < MIN_SIDE:
         raise MediaError(
             "{file}: is {width}x{height} pixels; the smallest size is {least}x{least}, so enlarge it first",

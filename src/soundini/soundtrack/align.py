@@ -11,6 +11,7 @@ from typing import Protocol
 
 import numpy as np
 
+from soundini.config.pointing import parse_times
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_moment, parse_points
 from soundini.errors import UnheardError
@@ -39,6 +40,8 @@ MUSIC_BLOCK = 60
 """Music is analysed in whole blocks of so many seconds, so that a short edit and its previews hear exactly the same."""
 CLEAR_BEAT = 0.5
 """Clarity from which a beat counts."""
+GIVEN_STRENGTH = 0.7
+"""Strength that a hit has at least if the user puts it somewhere, so that it shows in silence."""
 
 
 class Loader(Protocol):
@@ -104,7 +107,7 @@ class PlacedSound:
             loops = False  # its end would be heard before its start
         config = self.config.model_copy(update={"offset": offset, "loop": loops})
         times = np.asarray(times, float) - begin
-        return AlignedSound(self.sound, config, times, end - begin, self.load)
+        return AlignedSound(self.sound, config, times, end - begin, self.load, begin)
 
 
 @dataclass(frozen=True, eq=False)
@@ -114,6 +117,7 @@ class AlignedSound:
     Args:
         config: its settings. The offset, like ``times``, counts from the start of the first frame.
         duration: seconds until the end of the last frame.
+        began: second of the video at which the first frame begins.
     """
 
     sound: Sound | None
@@ -121,6 +125,17 @@ class AlignedSound:
     times: np.ndarray
     duration: float
     load: Loader | None = None
+    began: float = 0.0
+
+    @cached_property
+    def given_times(self) -> np.ndarray | None:
+        """``sound.times`` in seconds like ``times``, or None if hits are detected."""
+        given = parse_times(self.config.times)
+        return None if given is None else np.array(given) - self.began
+
+    @property
+    def follows_beat(self) -> bool:
+        return parse_envelope(self.config.envelope)[0] == "beat"
 
     @property
     def moments(self) -> np.ndarray:
@@ -152,6 +167,8 @@ class AlignedSound:
 
     def beats(self) -> np.ndarray:
         """Return the beats that are followed, in seconds like ``times``."""
+        if self.given_times is not None:
+            return self.given_times
         piece = self.piece
         followed = piece.every(self.config.every) & (piece.clarity >= CLEAR_BEAT)
         return piece.beats[followed] + self.config.offset
@@ -165,6 +182,10 @@ class AlignedSound:
             MediaError: the sound is silent.
             UnheardError: the sound is silent along the frames.
         """
+        return self._strength
+
+    @cached_property
+    def _strength(self) -> tuple[Sound | None, np.ndarray]:
         heard = None
         strength = np.ones(len(self.times), np.float32)
         if self.sound is not None:
@@ -212,10 +233,12 @@ class AlignedSound:
     def _pulsed(self, loudness: np.ndarray) -> np.ndarray:
         """Let a strength leap up at each beat, and fall until the next. Where the music has no beat, it stays as it is."""
         config = self.config
-        piece = self.piece
         beats = np.array([-np.inf, *self.beats()])
         ages = self.times - beats[np.searchsorted(beats, self.times, "right") - 1]
         pulse = np.maximum(np.exp(-ages / max(config.release, 1e-3)), config.envelope_floor)
+        if self.given_times is not None:
+            return (np.maximum(loudness, GIVEN_STRENGTH) * pulse).astype(np.float32)
+        piece = self.piece
         clarity = np.interp(self.times - config.offset, piece.beats, piece.clarity)
         share = np.minimum(clarity / CLEAR_BEAT, 1)
         return (loudness * (1 - share * (1 - pulse))).astype(np.float32)

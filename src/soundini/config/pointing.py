@@ -1,0 +1,90 @@
+"""Parse where and when the user wants an effect: its place, and the times of its hits.
+
+Every parser raises a ``ValueError`` with one sentence if it cannot read the text.
+"""
+
+from dataclasses import dataclass
+from fractions import Fraction
+
+import numpy as np
+
+from soundini.config.written import parse_moment, parse_time
+from soundini.errors import Message
+from soundini.settings_files import parse_number
+
+DETECTED = "auto"
+NO_TIMES = "none"
+SAME_TIME = 0.0006
+"""Seconds by which the start of a frame is missed when it is written in milliseconds."""
+
+
+@dataclass(frozen=True)
+class Point:
+    """A point in fractions of the frame's width and height, from its upper left corner.
+
+    Args:
+        moment: the frame or the second of the video at which it was pointed at; None for the beginning of each shot.
+    """
+
+    x: float
+    y: float
+    moment: Fraction | int | None = None
+
+    def frame_in(self, frames: range, edges: np.ndarray) -> int:
+        """Return which of some frames shows the moment, counted from 0. It is -1 before them, and their number after them.
+
+        Args:
+            edges: second at which each begins, and the end of the last.
+        """
+        if isinstance(self.moment, Fraction):
+            return int(np.searchsorted(edges, float(self.moment) + SAME_TIME, "right")) - 1
+        return min(max((self.moment or 0) - frames.start, -1), len(frames))
+
+
+def parse_place(text: str) -> tuple[Point, ...]:
+    """Parse ``0.3,0.8``, ``0.3,0.8@2s``, or several of them joined by semicolons."""
+    return tuple(_point(item) for item in text.split(";") if item.strip())
+
+
+def _point(text: str) -> Point:
+    numbers, at, moment = text.partition("@")
+    try:
+        x, y = map(parse_number, numbers.split(","))
+    except ValueError:
+        x = y = -1.0
+    if not (0 <= x <= 1 and 0 <= y <= 1):
+        raise ValueError(
+            Message(
+                "write a place as x,y in fractions of the frame from 0 to 1, such as 0.3,0.8 or 0.3,0.8@2s"
+            )
+        )
+    return Point(x, y, parse_moment(moment) if at else None)
+
+
+def parse_times(text: str) -> tuple[float, ...] | None:
+    """Parse ``1.5,3s,1:10`` to rising seconds. ``auto`` gives None, and ``none`` or an empty text no times."""
+    word = text.strip().lower()
+    if word == DETECTED:
+        return None
+    items = [] if word == NO_TIMES else filter(str.strip, word.split(","))
+    try:
+        return tuple(sorted({float(parse_time(item.strip())) for item in items}))
+    except ValueError:
+        raise ValueError(
+            Message("write times as seconds from 0 on, such as 1.5,3,1:10, or choose auto or none")
+        ) from None
+
+
+def place_as_text(place: object) -> object:
+    """Write ``(x, y)`` or ``(x, y, moment)`` as text. The moment is a frame as an ``int``, and seconds as a ``float``."""
+    if not isinstance(place, list | tuple | np.ndarray):
+        return "" if place is None else place
+    moments = (f"{each:f}s" if isinstance(each, float) else str(each) for each in place[2:])
+    return "@".join([",".join(map(str, place[:2])), *moments])
+
+
+def times_as_text(times: object) -> object:
+    """Write a list of seconds as text. None stands for the detected times."""
+    if isinstance(times, list | tuple | np.ndarray):
+        return ",".join(map(str, times)) or NO_TIMES
+    return DETECTED if times is None else times

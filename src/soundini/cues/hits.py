@@ -1,0 +1,36 @@
+"""The moments that an edit follows, of whichever kind: strikes, the hits of music, or beats."""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from soundini.config.pointing import SAME_TIME
+from soundini.config.recipe import Recipe
+from soundini.cues.music import music_hits
+from soundini.cues.strikes import FULL_AFTER, strike_times
+from soundini.kit.effect import Effect
+from soundini.soundtrack.align import UNSEEN, AlignedSound
+
+
+def hits_along(
+    driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
+) -> np.ndarray | None:
+    """Return the seconds of the video at which effects hit within some frames, or None if they follow no hits.
+
+    Args:
+        times: second of the video at which each frame begins.
+    """
+    starts = times - times[0]
+    if any(effect.strikes for effect in effects):
+        hits = strike_times(driver, starts, effects, recipe).clip(0)
+        # Until the first onset, effects show a strike in the first frame.
+        is_early = starts < min([FULL_AFTER, *hits[:1] - FULL_AFTER])
+        if driver.given_times is None and (driver.strength()[1][is_early] >= UNSEEN).any():
+            hits = np.array([0.0, *hits])
+    elif any("music" in effect.needs for effect in effects):
+        hits = music_hits(driver, recipe)[0] + driver.config.offset
+    elif driver.follows_beat:
+        hits = driver.beats()
+    else:
+        return None
+    return times[0] + np.unique(hits[(hits > -SAME_TIME) & (hits < driver.duration)].clip(0))

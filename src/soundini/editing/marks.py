@@ -1,0 +1,123 @@
+"""Where and when the effects of a prepared edit are, for a program that lets its user move them."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from soundini.config.pointing import DETECTED, parse_place
+from soundini.cues.hits import hits_along
+from soundini.editing.edit import FileEdit
+from soundini.errors import ConfigError
+from soundini.soundtrack.align import AlignedSound
+
+DIGITS = 3
+"""Times are rounded to milliseconds."""
+
+
+@dataclass(frozen=True)
+class Markers:
+    """The hits or beats of a sound within the edited part, in seconds of the video.
+
+    Args:
+        detected: those that the edit follows if ``sound.times`` is ``auto``.
+        used: those that it follows now. Times that would flash too fast are left out.
+    """
+
+    detected: tuple[float, ...]
+    used: tuple[float, ...]
+
+
+@dataclass(frozen=True)
+class Handle:
+    """Where an effect stands in one frame, in fractions of its width and height. It may be outside the frame.
+
+    Args:
+        x: with ``y``, the point that ``effect.place`` moves.
+        box: left, top, right and bottom of the effect at its full amount, roughly.
+        size: its setting ``size``, with which the box grows around the point; None if it has no such setting.
+        shot: the frames between two cuts, for which a point holds.
+        other_places: ``effect.place`` without the points of this shot.
+    """
+
+    effect: str
+    x: float
+    y: float
+    box: tuple[float, float, float, float]
+    size: float | None
+    frame: int
+    shot: range
+    other_places: str
+
+    def place_at(self, x: float, y: float) -> str:
+        """Return the ``effect.place`` that puts the effect at a point of this frame, and leaves it as it is in other shots."""
+        x, y = (min(max(each, 0.0), 1.0) for each in (x, y))
+        return f"{self.other_places};{x:.4f},{y:.4f}@{self.frame}".lstrip(";")
+
+
+def markers_of(edit: FileEdit, sound: int = 0) -> Markers | None:
+    """Return the times that ``sound.times`` replaces, or None if the effect follows neither hits nor beats.
+
+    Args:
+        edit: as it was prepared, not a cut of it.
+        sound: its number in the edit, from 0.
+    """
+    one = edit.passes[sound]
+    effects = list(one.cues.effects.values())
+
+    def found(driver: AlignedSound) -> tuple[float, ...]:
+        hits = hits_along(driver, one.cues.times, effects, one.recipe)
+        return () if hits is None else tuple(hits.round(DIGITS).tolist())
+
+    if not one.follows_times:
+        return None
+    used = found(one.driver)
+    if one.driver.given_times is None:
+        return Markers(used, used)
+    config = one.driver.config.model_copy(update={"times": DETECTED})
+    return Markers(found(replace(one.driver, config=config)), used)
+
+
+def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
+    """Return where the effect stands in a frame of the video, or None if ``effect.place`` cannot move it.
+
+    The frame is decoded and parsed. Of several effects of a sound, the strongest one with a place counts.
+
+    Args:
+        edit: as it was prepared, not a cut of it.
+        sound: its number in the edit, from 0.
+
+    Raises:
+        ConfigError: the frame is not in the edited part.
+    """
+    one = edit.passes[sound]
+    frames = range(edit.frames[0], edit.frames[-1] + 1)
+    if frame not in frames:
+        raise ConfigError(
+            "frame {frame} is not in the edited part, which has frames {first} to {last}",
+            frame=frame,
+            first=frames[0],
+            last=frames[-1],
+        )
+    if one.drawing is None or not one.has_place or one.has_region:
+        return None
+    row = frames.index(frame)
+    with closing(edit.cut([row], neighbours=False).sources()) as sources:
+        found = one.drawing.spot(next(sources).rgb, one.cues[[row]])
+    if found is None:
+        return None
+    name, (x, y), box = found
+    rows = np.flatnonzero(one.cues.shots == one.cues.shots[row])
+    shot = frames[rows[0] : rows[-1] + 1]
+    edges = np.array([edit.began + time for time in edit.times], float)
+
+    def is_elsewhere(text: str) -> bool:
+        (point,) = parse_place(text)
+        nearest = min(max(point.frame_in(frames, edges), 0), len(frames) - 1)
+        return point.moment is None or frames[nearest] not in shot
+
+    others = filter(is_elsewhere, filter(str.strip, one.recipe.effect.place.split(";")))
+    size = getattr(one.drawing.settings[name], "size", None)
+    return Handle(name, x, y, box, size, frame, shot, ";".join(others))

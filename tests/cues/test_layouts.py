@@ -10,8 +10,9 @@ import media_factory as make
 from cue_factory import path_of
 from soundini.cues import layouts
 from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
-from soundini.effects.fire import FireSite, fire
+from soundini.effects.fire import fire
 from soundini.effects.river import river
+from soundini.kit.fuel import FireSite
 from soundini.kit.scene import Moment, Scene
 from soundini.parsing.layers import PARTS, Layers
 

@@ -69,9 +69,9 @@ def test_a_region_has_no_visible_edge(drawn_at):
 
 
 def test_the_best_fuel_burns():
-    """The hedge burns rather than the sky or a person. It lights the ground in front of it."""
+    """The hedge burns rather than the sky or a person. It lights the person, and the ground in front of it."""
     redder = np.maximum(blaze() - street()[0], 0)[..., 0]
-    assert redder[HEDGE].mean() > 5 * redder[PERSON].mean()
+    assert redder[HEDGE].mean() > 4 * redder[PERSON].mean() > 0.1
     assert redder[HEDGE].mean() > 5 * redder[:20].mean()
     red, _, blue = (blaze() - street()[0])[62:80, 120:].mean((0, 1))
     assert red > blue + 0.02
@@ -153,3 +153,17 @@ def test_the_middle_of_a_large_fire_is_no_flat_patch():
     flames = drawn[..., 0] > 0.9
     assert flames.mean() > 0.1
     assert (drawn[..., 2][flames] > 0.68).mean() < 0.1
+
+
+@pytest.mark.parametrize("way", [-1, 1])
+def test_flames_trail_behind_a_vehicle_that_the_camera_follows(way):
+    grey = np.full((*SIZE, 3), 0.2, np.float32)
+    parts = np.full(SIZE, PARTS.index("ground"))
+    parts[65:90, 70:122] = PARTS.index("vehicle")
+    shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
+    shot = Shot([View(grey, shares, (0.03 * way * frame, 0.0), frame) for frame in (0, 4)], 5)
+    layout = replace(shot.layout, sites={"fire": fire.sites_in(shot)[2]})
+    scene = Scene(grey, Layers(shares, grey), np.ones(SIZE, np.float32), 1.0, 1, shot_layout=layout)
+    rows, columns = np.nonzero(fire(scene)[..., 0] > 0.8)
+    high = rows < np.median(rows)
+    assert way * (columns[high].mean() - columns[~high].mean()) > 2

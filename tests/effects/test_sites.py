@@ -3,7 +3,8 @@
 import numpy as np
 import pytest
 
-from soundini.effects.fire import FireSite, fire
+from soundini.effects.fire import fire
+from soundini.kit.fuel import FireSite
 from soundini.kit.layout import Shot, View
 from soundini.parsing.layers import PARTS
 

@@ -188,13 +188,12 @@ def test_a_storm_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
     assert (thunderstorm(scene)[CAR].mean() > 0.45) == shines
 
 
-@pytest.mark.parametrize("strike", range(6))
-def test_in_a_room_a_whole_bolt_strikes_beside_a_person(strike):
+def test_indoors_a_storm_is_its_light():
     picture = np.full((HEIGHT, WIDTH, 3), 0.3, np.float32)
-    parts = np.full((HEIGHT, WIDTH), PARTS.index("other"))
-    parts[10:, 60:140] = PARTS.index("person")
-    shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
-    scene = street(layers=Layers(shares, picture), moment=Moment(strike=strike))
-    bolt = thunderstorm(replace(scene, picture=picture)).min(-1) > 0.9
-    assert bolt[: HEIGHT // 2].any(1).mean() > 0.7
-    assert not bolt[15:, 65:135].any()
+    shares = np.zeros((len(PARTS), HEIGHT, WIDTH), np.float32)
+    shares[PARTS.index("building")] = 1
+    room = replace(street(layers=Layers(shares, picture)), picture=picture)
+    lit, dark = (thunderstorm(replace(room, moment=Moment(age=age))) for age in (0, 3))
+    assert lit.mean() > 1.5 * dark.mean()
+    assert np.abs(np.diff(lit, axis=1)).max() < 0.02  # no bolt and no drops
+    assert dark.std((0, 1)).max() < 0.01  # no clouds

@@ -294,11 +294,18 @@ class EffectConfig(Section):
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
+    look: int = Field(default=2, ge=1, le=2)
+    """Version of the effects' look. Recipes and jobs of releases up to 0.4 have 1, so that they are drawn as they were."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
     wind: Literal["auto", "gust", "snow_wind"] = "auto"
     """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
+
+    @property
+    def is_legacy(self) -> bool:
+        """Whether effects look as they did up to release 0.4."""
+        return self.look == 1
 
     def __hash__(self) -> int:
         return hash((self.name, self.amount, self.exposures, *sorted(self.settings.items())))

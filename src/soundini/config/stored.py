@@ -23,6 +23,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "sound.loudest_at", ""),
     (3, "effect.amount", 1),
     (3, "effect.exposures", 1),
+    (3, "effect.look", 1),
     (3, "output.x264_preset", "medium"),
     (3, "region.tight", False),
     (3, "guidance.augment.local", False),

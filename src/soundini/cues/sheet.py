@@ -210,7 +210,8 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     begins = np.repeat([shot.first for shot in shots], lengths)
     stages = [shot.stage(n, camera.pixel_aspect) for shot in shots for n in range(len(shot))]
     tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
-    numbers = frames + MARK_STEP * np.concatenate([shot.marks for shot in shots])
+    marks = np.concatenate([shot.marks for shot in shots])
+    numbers = frames if recipe.effect.is_legacy else frames + MARK_STEP * marks
     return Cues(
         names=names,
         velocities=velocities,

@@ -18,6 +18,7 @@ from soundini.cues.sheet import Cues
 from soundini.cues.stage import FAINTEST, Stage
 from soundini.drawing.film import in_tones, keeps_tones
 from soundini.drawing.stream import Frame, Stream, take
+from soundini.effects.legacy import in_legacy_look
 from soundini.kit.compose import Take, draw_effects
 from soundini.kit.layout import ShotLayout
 from soundini.kit.music import Music
@@ -169,7 +170,7 @@ class Drawing:
         strength = float(cue.strength[0])
         takes = [
             Take(
-                effect,
+                in_legacy_look(effect) if recipe.effect.is_legacy else effect,
                 self.settings[effect.name],
                 amount,
                 self._moments(cue, column, effect.strikes),
@@ -190,6 +191,7 @@ class Drawing:
             spread=recipe.region.spread,
             layout=layout,
             is_cut_out=self.is_cut_out,
+            matches_footage=not recipe.effect.is_legacy,
         )
         drawn = stage.put_back(drawn, staged, fitted)
         if keeps_tones(cue, recipe):

@@ -8,19 +8,33 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, blend, effect, lerp, recolor
-from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, draw_billows
-from soundini.kit.flames import FIRE
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Scene,
+    Settings,
+    Size,
+    effect,
+    lerp,
+    recolor,
+    smoothstep,
+)
+from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, billows
+from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.flames import FIRE, heat_color
 from soundini.kit.particles import debris
-from soundini.kit.pixels import grey, scale, tint
+from soundini.kit.pixels import scale, tint
 from soundini.parsing.layers import FOREGROUND, LIVING
 
-LIGHT = (1.0, 0.56, 0.2)  # that it throws
+LIGHT = (1.0, 0.6, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)
 FLASH = 0.05  # seconds in which the first flash falls to a third
 BURNS = 0.9  # seconds after which the cloud stops burning
-DIM = 0.45  # fraction of the daylight that is lost while it burns
-PIECES = (20, 110)  # that are thrown at the smallest and at the full amount
+DIM = 0.3  # fraction of the daylight that is lost while it burns
+SHINE = 1.6  # its light on the scene, in multiples of the scene's own
+BLOOM = 0.75  # brightness of the halo around the fireball
+PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
 class ExplosionSettings(Settings):
@@ -61,7 +75,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     settings = scene.settings
     age = scene.moment.age
     strength = canvas.amount = scene.amount**0.5
-    burst = _place(scene)
+    burst = burst_of(scene)
     row = burst.row if burst.row < scene.size[0] else 0
     behind = scene.behind(row)
     burns = float(np.exp(-((age / BURNS) ** 1.5)))
@@ -71,17 +85,18 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     high = np.where(y > burst.row, np.float32(0.5 * burst.size), np.float32(1.6 * burst.size))
     away = np.hypot((x - burst.column) / burst.size, (y - burst.row) / high)
     faces = 0.7 + 0.6 * scene.coarse_parts("ground", "water") - 0.4 * scene.coarse_parts("sky")
-    light = strength * (3 * flash + 2.2 * burns) * faces / (0.6 + away**2)
+    light = strength * (3 * flash + 2.2 * burns) * faces / (0.45 + 1.6 * away**2)
     kept = 1 - scene.amount * (DIM * burns + 0.25 * np.exp(-age / 2 - away**2))
 
-    # Light on what is behind the burst is paler than the things themselves.
-    pale = blend(scene.picture, cv2.cvtColor(grey(scene.picture), cv2.COLOR_GRAY2RGB), 0.5 * behind)
-    pale *= scene.enlarged(1.2 - 1.2 * np.exp(-0.5 * tint(light, color)))
-    lit = scale(scene.picture, scene.enlarged(kept))
-    lit += scale(pale, 0.7 + 0.3 * behind)
-    np.clip(lit, 0, 1, out=lit)
+    # What stands in front of the burst turns its dark side to the camera.
+    light *= 0.4 + 0.6 * scene.coarse(behind)
+    factor = lit_by(scale(scene.coarse(scene.picture), kept), tint(SHINE * light, color**1.2))
+    lit = cv2.multiply(scene.picture, scene.enlarged(scale(factor, kept)))
+    before = scene.coarse(lit)
     _draw_cloud(lit, scene, burst, behind)
     canvas.picture = lit
+    after = scene.coarse(lit)
+    fireball = np.minimum(4 * np.abs(after - before).max(-1), 1) * smoothstep(after.max(-1), 0.7, 1)
 
     foot = np.hypot((x - burst.column) / (0.7 + 0.4 * min(age, 2)), (y - burst.row) / 0.13)
     dust = (1 - burns) * float(np.exp(-age / 1.3)) * np.exp(-((foot / burst.size) ** 3))
@@ -91,14 +106,20 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
         canvas.paint(np.minimum(dust, 0.85 / strength), dusty, row=row)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     canvas.light(
-        debris(scene, burst.row, burst.column, burst.size, count), color, row=row, amount=1
+        debris(scene, burst.row, burst.column, burst.size, count),
+        recolor(GLARE, FIRE, settings.color),
+        row=row,
+        amount=1,
     )
-    glare = (1.3 * flash + 0.16 * burns) * np.exp(-away / 0.9)
-    canvas.light(glare, recolor(GLARE, FIRE, settings.color))
+    glare = 1.3 * flash * np.exp(-away / 0.9) + BLOOM * burns * bloom(fireball)
+    canvas.light(
+        glare,
+        recolor(lerp(np.square(LIGHT), np.array(GLARE), 0.15 + 0.85 * flash), FIRE, settings.color),
+    )
     canvas.shake(10 * settings.shake, fade=0.3)
 
 
-def _place(scene: Scene) -> Burst:
+def burst_of(scene: Scene) -> Burst:
     """Choose where it bursts: on the ground, near a random point. It stays there when the camera moves.
 
     Where no ground is seen it bursts below the picture, and fills what is seen behind people.
@@ -144,10 +165,13 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     column = burst.column + 0.15 * size * age * draws.between(-1, 1)
     usual = scene.picture[::8, ::8].mean((0, 1))
     daylight = 0.5 * usual + 0.5 * float(usual.mean()) + 0.25
-    cloud = draw_billows(draws.rng, age, daylight, scene.settings.color)
+    seen = billows(draws.rng, age)
+    color = scene.settings.color
+    colors = tint(seen.smoke, daylight) + tint(seen.within, recolor(np.square(LIGHT), FIRE, color))
+    colors = scale(colors, 1 - seen.burning / np.maximum(seen.cover, 1e-3))
+    colors += scale(heat_color(seen.hot, color), seen.burning)
+    cloud = np.dstack([colors, seen.cover])
     cloud *= 1 - min(1, age) * max(0, 1 - 5 * scene.amount)
-    # Enlarging twice, smoothly and then linearly, is much faster than warping smoothly.
-    cloud = cv2.resize(cloud, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
     down = (CLOUD_BOTTOM - CLOUD_TOP) * size / len(cloud)
     right = 2 * CLOUD_SIDE * size / cloud.shape[1]
     corner = np.array([column - CLOUD_SIDE * size, burst.row + CLOUD_TOP * size])

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import Any
-
 import cv2
 import numpy as np
 
@@ -15,7 +12,6 @@ from soundini.kit import (
     Factor,
     Scene,
     Settings,
-    Shot,
     Size,
     blur,
     effect,
@@ -23,28 +19,32 @@ from soundini.kit import (
     recolor,
     smoothstep,
 )
-from soundini.kit.flames import FIRE, Flames, draw_flames, heat_of, sparks_of
-from soundini.kit.layout import GRID_ROWS, View
-from soundini.kit.pixels import distance_inside, read, scale, tint
-from soundini.kit.props import draw_wood
+from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
+from soundini.kit.fuel import FireSite, what_burns
+from soundini.kit.pixels import distance_inside, grey, read, scale, tint
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.parsing.layers import FOREGROUND, LIVING
 
-LIGHT = (1.0, 0.52, 0.18)  # that flames throw
+LIGHT = (1.0, 0.6, 0.2)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)
 NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
-BY_DAY = 0.25  # brightness of a picture from which the light of a fire looks weaker
-DIM = 0.22  # fraction of the daylight that is lost at the full amount
-SCORCH = 0.6  # fraction of the light that is lost near the flames
-CHAR = (0.08, 0.35)  # height and width of the black ground at a flame's foot, relative to it
-CHAR_OPACITY = 0.8
+BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
+SHINE = 15.0  # light on what is close to the flames, in multiples of its own
+RIM_LIGHT = 0.03  # on the side of people that faces them
+BLOOM = 1.0  # brightness of the halo around them
+SCORCH = 0.55  # fraction of the light that is lost behind the flames
+CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
+POOL = (0.3, 0.8)  # the same for the ground that it lights
+CHAR_OPACITY = 0.82
+EMBERS = 0.45  # glow of the brightest embers there
 MIRRORED = 0.9  # brightness of flames that water mirrors
-SMOKE = 0.35  # its opacity
-SOOT = 0.8  # the same for a burning vehicle
+SMOKE = 0.62  # its opacity
+SOOT = 0.9  # the same for a burning vehicle
 
-FLAMES = 9  # of one fire
+FLAMES = 12  # of one fire
 DEPTH = 0.16  # of the burning ground, relative to the flames' height
 SMALLEST = 0.06  # height below which a flame is not drawn, picture heights
 SPACING = (20.0, 30.0)  # rows and columns from one possible flame in a region to the next, units
@@ -52,18 +52,6 @@ COVER = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVER = 1.2  # the same at 1
 CROWDED = 1.3  # the same at 1 where flames rise behind people
 VEHICLE_ASPECT = 2.8
-VEHICLE_OCCLUSION = 0.12  # fraction of the heat that a vehicle hides, because it burns inside
-
-MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
-MIN_WORTH = 0.002  # of a site, below which nothing burns there
-SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no gate or trough
-LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
-FOLLOWED = 0.8  # fraction of the views that must show it at one position
-OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
-PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
-NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
-ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
-FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
 
 
 class FireSettings(Settings):
@@ -79,53 +67,6 @@ class FireSettings(Settings):
     """Factor on the brightness of the sparks."""
 
 
-@dataclass(frozen=True)
-class FireSite:
-    """A site that burns. Lengths are frame heights.
-
-    Args:
-        row: of the fire's foot.
-        left: first column that burns.
-        right: last column that burns.
-        height: of the highest flames.
-        bare: whether no trees or bushes grow there, so that it needs wood.
-    """
-
-    row: float
-    left: float
-    right: float
-    height: float
-    bare: bool = False
-
-
-def _place(shot: Shot) -> list[dict[str, Any]]:
-    """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
-    vehicle = _followed_vehicle(shot)
-    # The trees behind a portrait show nothing that a fire could stand on.
-    portrait = shot.coverage(*LIVING) > PORTRAIT
-    bases = ("ground",) if portrait else ("ground", "plants", "mountain")
-    outdoors = shot.coverage(*bases) >= OUTDOORS
-    chosen = _choose_sites(shot) if outdoors and vehicle is None else []
-    if vehicle is None and shot.coverage("water") > OUTDOORS:
-        chosen = chosen or _choose_sites(shot, afloat=True)
-        # Dark water can be taken for a bank. The wood drifts there.
-        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
-    paths = [_follow(shot, frame, site) for frame, site in chosen]
-    return [
-        {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
-        for frame in range(len(shot))
-    ]
-
-
-def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
-    """Return a site in each frame of a shot, given the frame in which it was chosen."""
-    half = (site.right - site.left) / 2
-    return [
-        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
-        for row, column, scale in shot.track(frame, site.row, site.left + half)
-    ]
-
-
 @effect(
     "fire",
     words=("flame", "flames", "burning", "bonfire", "campfire", "fireplace", "crackling"),
@@ -133,82 +74,110 @@ def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
     color="#fb923c",
     velocity=DriftConfig().fire,
     spreads=True,
-    place=_place,
+    place=what_burns,
     edge="narrow",
     settings=FireSettings,
 )
 def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     """Set fire to what burns best in the scene, from a few low flames to a blaze."""
     settings = scene.settings
-    flames = _flames(scene)
-    heat = heat_of(scene, flames)
-    if not _is_on_people(scene):
-        heat *= 1 - scene.layers.of(*LIVING)
-    if _burning_vehicle(scene):
-        heat *= scene.enlarged(1 - VEHICLE_OCCLUSION * scene.coarse_parts("vehicle"))
-    _light_scene(scene, canvas, flames, scene.coarse(heat))
-    height = scene.size[0]
-    for number, site in enumerate(_sites(scene)):
-        if site.bare:
-            foot = height * site.row, height * (site.left + site.right) / 2
-            size = settings.size * height * site.height, height * (site.right - site.left)
-            draw_wood(canvas.picture, scene, foot, size, number)
-    draw_flames(canvas.picture, scene, heat, settings.color)
+    flames = flames_of(scene, FLAMES)
+    blaze = blaze_of(scene, flames)
+    if blaze is None:
+        return
+    hidden = np.zeros(scene.size, np.float32) if is_on_people(scene) else scene.layers.of(*LIVING)
+    _light_scene(scene, canvas, flames, scene.coarse(blaze.glow))
+    _char(scene, canvas.picture, flames, blaze)
+    draw_flames(canvas.picture, scene, blaze, hidden, settings.color)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
 def _light_scene(
-    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, heat: np.ndarray
+    scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray
 ) -> None:
-    """Draw the light of the fire and its smoke. All fields are coarse."""
-    color = recolor(LIGHT, FIRE, scene.settings.color)
+    """Draw the light of the fire, its smoke and its halo. All fields are coarse."""
+    color = recolor(LIGHT, FIRE, scene.settings.color) ** 1.6
     region = scene.coarse(scene.soft_matte)
-    mean = float(np.mean(cv2.mean(scene.picture)[:3]))
-    near = blur(heat, NEAR_GLOW * len(heat))
-    far = blur(heat, FAR_GLOW * len(heat))
-    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12)
-    # By day, a fire hardly lights its surroundings.
-    flicker *= min(1.0, BY_DAY / max(mean, 0.01))
-    light = region * flicker * (near + 1.5 * far)
+    small = scene.coarse(scene.picture)
+    mean = float(small.mean())
+    living = scene.coarse_parts(*LIVING) * (not is_on_people(scene))
+    near = blur(glow, NEAR_GLOW * len(glow))
+    far = blur(glow, FAR_GLOW * len(glow))
+    flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12, octaves=1)
+    # By day, a fire lights its surroundings less.
+    flicker *= region * min(2.0, BY_DAY / max(mean, 0.01))
+    light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.25 - grey(small))
+    scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
+
+    lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
+    smoke, daylight = rising_smoke(scene, glow, lean)
+    thickest = scene.settings.smoke * (SOOT if is_on_vehicle(scene) else SMOKE)
+    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.65 * living), 1)
+    added = tint(smoke * flicker * (near + 2 * far), color)
+    added += tint(smoke * (0.04 + (0.15 + 0.4 * mean) * daylight), 0.8 + 0.25 * color)
+    # The halo lies over people too, so that the light wraps around them.
+    halo = BLOOM * region * bloom(glow * (1 - living)) + MIRRORED * mirrored_heat(
+        scene, flames, glow
+    )
+    clear = 1 - tint(np.minimum(halo, 1), color)
+    kept = scale(lit_by(small, tint(light, color)), (1 - SCORCH * region * scorched) * (1 - smoke))
+    added = scene.enlarged(1 - clear * (1 - np.minimum(added, 1)))
+    canvas.picture = cv2.accumulateProduct(scene.picture, scene.enlarged(kept * clear), added)
+
+
+def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
+    """Return how much of a fire's light falls on each coarse cell, given its glow with a narrow and a wide blur."""
+    pool = _around_feet(scene, flames, POOL)
+    pool = cv2.GaussianBlur(pool, (0, 0), 0.12 * len(pool), sigmaY=0.05 * len(pool))
+    # The side of a figure that faces the fire is where its matte grows as the light falls.
     front = scene.coarse_parts(*FOREGROUND)
-    sky = scene.coarse_parts("sky")
-    shone = light * (0.6 + 0.6 * scene.coarse_parts("ground") - 0.2 * front - 0.4 * sky)
-    scorched = np.clip(2.5 * near, 0, 1) * (1 - sky - scene.coarse_parts(*LIVING))
-    kept = 1 - region * (SCORCH * scorched + DIM * scene.amount)
-    factor = kept[..., None] + 1.6 - 1.6 * np.exp(-1.6 * tint(shone, color))
-    factor = scale(factor, 1 - CHAR_OPACITY * region * _charred(scene, flames))
-    canvas.picture = cv2.multiply(scene.picture, scene.enlarged(factor))
-    thickest = scene.settings.smoke * (SOOT if _burning_vehicle(scene) else SMOKE)
-    smoke = scene.enlarged(thickest * region * rising_smoke(scene, heat))
-    smoke *= 1 - 0.8 * scene.layers.of(*LIVING)
-    canvas.paint(smoke, 0.06 + 0.2 * mean + tint(0.5 * light, color))
-    canvas.light(0.22 * light + MIRRORED * _on_water(scene, flames, heat), color, amount=1)
+    grows, brightens = (
+        cv2.Sobel(each, cv2.CV_32F, 1, 0) for each in (blur(front, 1), np.sqrt(far))
+    )
+    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky") - 0.65 * front)
+    light += 0.5 * pool * scene.coarse_parts("ground")
+    return np.maximum(light, 0) + RIM_LIGHT * len(far) * front * np.maximum(-grows * brightens, 0)
 
 
-def _sites(scene: Scene) -> list[FireSite]:
+def ground_sites(scene: Scene) -> list[FireSite]:
     """Return the sites on the ground. A chosen region has none."""
     return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
 
 
-def _charred(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return how black the ground is at the feet of flames, in [0, 1] at each coarse cell."""
-    black = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    step = scene.size[0] / len(black)
+def _around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.ndarray:
+    """Return a coarse field that is 1 in an ellipse at the foot of each flame. Its half axes are relative to the flame."""
+    field = np.zeros(scene.coarse_grid[0].shape, np.float32)
+    step = scene.size[0] / len(field)
     for (row, column), high in zip(flames.feet.tolist(), flames.heights.tolist(), strict=True):
         # OpenCV takes eighths of a pixel here, so that the ground does not jump while the camera moves.
-        middle = row - 0.6 * CHAR[0] * high
-        centre = round(8 * column / step - 4), round(8 * middle / step - 4)
-        axes = round(8 * CHAR[1] * high / step), round(8 * CHAR[0] * high / step)
-        cv2.ellipse(black, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
-    if _burning_vehicle(scene):
-        return blur(black, 1) * scene.coarse_parts("vehicle")
-    cell = (14 * scene.unit, 30 * scene.unit)
-    burnt = scene.noise("burnt", cell, octaves=1)
-    black = smoothstep(blur(black, 1.5) * (0.4 + 1.2 * burnt), 0.2, 0.8)
-    return black * (1 - scene.coarse_parts("sky", "person", "animal", "water"))
+        centre = round(8 * column / step - 4), round(8 * row / step - 4)
+        axes = round(8 * size[1] * high / step), round(8 * size[0] * high / step)
+        cv2.ellipse(field, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
+    return field
 
 
-def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
+def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> None:
+    """Blacken what burns, and add its embers to the blaze. Both change in place."""
+    black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
+    if is_on_vehicle(scene):
+        black *= scene.coarse_parts("vehicle")
+    black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
+    left, top, wide, high = cv2.boundingRect((black > 0.02).view(np.uint8))
+    if not wide:
+        return
+    box = np.s_[top : top + high, left : left + wide]
+    rows, columns = np.mgrid[box[0].start : box[0].stop : 2, left : left + wide : 2].astype(
+        np.float32
+    )
+    cell = 5 * scene.unit, 13 * scene.unit
+    burnt = cv2.resize(scene.noise("burnt", cell, (rows, columns)), (wide, high))
+    black = black[box]
+    picture[box] = scale(picture[box], 1 - CHAR_OPACITY * smoothstep(black * (2 * burnt), 0, 0.9))
+    embers = EMBERS * smoothstep(black * (1 - burnt), 0.5, 0.95)
+    np.maximum(blaze.glow[box], embers, out=blaze.glow[box])
+
+
+def mirrored_heat(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
     """Return the heat that water mirrors below the flames. Both fields are coarse."""
     water = scene.coarse_parts("water")
     if not len(flames.feet) or water.max() < 0.1:
@@ -221,32 +190,33 @@ def _on_water(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
     return water * cv2.blur(seen, (3, 5)) * smoothstep(glints, 0.3, 0.7)
 
 
-def _burning_vehicle(scene: Scene) -> bool:
+def is_on_vehicle(scene: Scene) -> bool:
     """Return whether a vehicle burns."""
     return not scene.has_region and scene.sites["vehicle"] is not None
 
 
-def _flames(scene: Scene) -> Flames:
-    """Choose the flames: in the region if there is one, otherwise at the sites of the shot."""
-    if _burning_vehicle(scene):
-        flames = _on_vehicle(scene, scene.sites["vehicle"])
-    elif _sites(scene):
-        flames = _on_ground(scene)
+def flames_of(scene: Scene, count: int) -> Flames:
+    """Choose the flames: in the region if there is one, otherwise a number of them at each site of the shot."""
+    if is_on_vehicle(scene):
+        flames = _on_vehicle(scene, scene.sites["vehicle"], count)
+    elif ground_sites(scene):
+        flames = _on_ground(scene, count)
     else:
         flames = _in_region(scene)
     height, width = scene.size
     burning = flames.heights > SMALLEST * height
     burning &= np.abs(flames.feet[:, 1] - width / 2) < width / 2 + 0.6 * flames.heights
     heights = scene.settings.size * flames.heights
-    return Flames(flames.feet[burning], heights[burning], flames.random[burning])
+    lean = scene.sites.get("lean", 0.0) if is_on_vehicle(scene) else 0.0
+    return Flames(flames.feet[burning], heights[burning], flames.random[burning], lean)
 
 
-def _on_ground(scene: Scene) -> Flames:
+def _on_ground(scene: Scene, least: int) -> Flames:
     """Return the flames of the sites on the ground."""
     height = scene.size[0]
     fires: list[Flames] = []
-    for number, site in enumerate(_sites(scene)):
-        count = round(FLAMES * max(1, (site.right - site.left) / (1.5 * site.height)))
+    for number, site in enumerate(ground_sites(scene)):
+        count = round(least * max(1, (site.right - site.left) / (1.5 * site.height)))
         random, along = _row_of_flames(scene, f"hearth{number}", count)
         column = (site.left + site.right + (site.right - site.left) * along) / 2
         depth = DEPTH * site.height * (random[:, 1] - 0.5) * (1 - along**2)
@@ -260,7 +230,7 @@ def _on_ground(scene: Scene) -> Flames:
     )
 
 
-def _on_vehicle(scene: Scene, point: tuple[float, float]) -> Flames:
+def _on_vehicle(scene: Scene, point: tuple[float, float], count: int) -> Flames:
     """Return flames inside the vehicle at a point, and on the ground below it."""
     shares = scene.coarse_parts("vehicle")
     rows, columns = scene.coarse_grid
@@ -281,9 +251,9 @@ def _on_vehicle(scene: Scene, point: tuple[float, float]) -> Flames:
     aside = max(0.0, wide - VEHICLE_ASPECT * high)
     column = min(max(point[1] * height, column - aside), column + aside)
     wide -= aside
-    random, along = _row_of_flames(scene, "vehicle", FLAMES)
+    random, along = _row_of_flames(scene, "vehicle", count)
     side = 1 if scene.draws("engine").between(-1, 1) > 0 else -1
-    below = np.arange(FLAMES) % 3 != 1
+    below = np.arange(count) % 3 != 1
     aside = 0.2 * side + np.where(below, 0.8, 0.6) * along
     feet = np.where(below, 0.8 + 0.3 * random[:, 1], 0.5 * random[:, 0])
     heights = np.where(below, 1.4 + 0.6 * side * along, 3.1 - 1.2 * along**2) * (high + 0.15 * wide)
@@ -334,7 +304,7 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
     horizon = scene.layers.horizon
     spacing = np.array(SPACING) * scene.unit
     camera = np.array(scene.moment.camera[::-1])
-    people = blur(scene.coarse_parts(*LIVING), 1) * (not _is_on_people(scene))
+    people = blur(scene.coarse_parts(*LIVING), 1) * (not is_on_people(scene))
     # Flames reach into the picture from beyond its sides.
     first_end = np.array((0, -0.1 * width))
     last_end = np.array((1.15 * height, 1.1 * width))
@@ -365,7 +335,7 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
     return feet, heights, random, burns * (3 * patches**2 + 0.2 * alive)
 
 
-def _is_on_people(scene: Scene) -> bool:
+def is_on_people(scene: Scene) -> bool:
     """Return whether the chosen region is mostly people and animals, so that they burn themselves."""
     matte = scene.coarse(scene.matte)
     fraction = (matte * scene.coarse_parts(*LIVING)).sum()
@@ -415,130 +385,3 @@ def _read_coarse(scene: Scene, field: np.ndarray, points: np.ndarray) -> np.ndar
     at = (points * np.array(field.shape) / scene.size - 0.5).astype(np.float32)
     rows, columns = at.T[:, None]
     return read(field, rows, columns)[0]
-
-
-def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
-    """Return the row and column of a large vehicle that most frames show there, or None."""
-    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FOLLOWED
-    if float(always.mean()) < LARGE_VEHICLE:
-        return None
-    rows, columns = np.nonzero(always)
-    return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
-
-
-def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSite]]:
-    """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
-
-    Each comes with the frame in which it is there.
-
-    Args:
-        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
-    """
-    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
-    shifts = shot.shifts
-    first = -shifts.max(0)
-    size = np.array(sites[0].worth.shape) - shifts.min(0) - first
-    open_views = list(range(len(sites)))
-    chosen: list[tuple[int, FireSite]] = []
-    while open_views and len(chosen) < MAX_FIRES:
-        total = np.zeros(size, np.float32)
-        for number in open_views:
-            top, left = -shifts[number] - first
-            worth = sites[number].worth
-            total[top : top + worth.shape[0], left : left + worth.shape[1]] += worth
-        if float(total.max()) < MIN_WORTH * len(open_views):
-            break
-        cell = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
-        best = max(open_views, key=lambda n: sites[n].worth_at(cell + shifts[n]))
-        chosen.append((shot.views[best].frame, sites[best].site(cell + shifts[best])))
-        left_over = [n for n in open_views if sites[n].seen_at(cell + shifts[n]) < 0.3]
-        open_views = [n for n in left_over if n != best]
-    return chosen
-
-
-@dataclass(frozen=True)
-class _Ratings:
-    """Rate the cells of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
-
-    Args:
-        fuel: how well it burns there.
-        plants: fraction of trees and bushes around it.
-        worth: how good a fire there would look.
-        seen: how well it would be in sight.
-        heights: how high its flames would be at each row, frame heights.
-    """
-
-    fuel: np.ndarray
-    plants: np.ndarray
-    worth: np.ndarray
-    seen: np.ndarray
-    heights: np.ndarray
-
-    @classmethod
-    def of(cls, view: View, *, afloat: bool) -> _Ratings:
-        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
-        horizon = view.horizon
-        rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
-        columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
-        near = np.clip((rows - horizon) / max(1 - horizon, 0.1), 0, 1)
-        heights = 0.3 + 0.42 * near
-        seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
-        aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
-        seen = seen * smoothstep(aside, 0.05, 0.35)
-        # Flames would hide behind whoever stands where they rise.
-        living = view.parts(*LIVING)
-        body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
-        hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
-        free = np.clip(1 - 4 * hidden, 0, 1)
-        around = (GRID_ROWS // 4 | 1, 3)
-        ground = cv2.blur(fuel, around)
-        if not afloat:
-            ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
-        worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
-        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
-
-    def worth_at(self, cell: np.ndarray) -> float:
-        return self._read(self.worth, cell)
-
-    def seen_at(self, cell: np.ndarray) -> float:
-        return self._read(self.seen, cell)
-
-    def site(self, cell: np.ndarray) -> FireSite:
-        """Return the fire at a cell. It spreads as far as what burns there, the farther the better it burns."""
-        row, column = cell.tolist()
-        high = float(self.heights[row])
-        burns = cv2.blur(self.fuel, (3, 3))[row]
-        poor = np.flatnonzero(burns < 0.6 * burns[column])
-        reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
-        left = max([column - reach, *poor[poor < column]])
-        right = min([column + reach, *poor[poor > column]])
-        return FireSite(
-            (row + 0.5) / GRID_ROWS,
-            (left + 0.5) / GRID_ROWS,
-            (right + 0.5) / GRID_ROWS,
-            high,
-            bare=float(self.plants[row, column]) < NEEDS_WOOD,
-        )
-
-    @staticmethod
-    def _read(field: np.ndarray, cell: np.ndarray) -> float:
-        inside = (cell >= 0).all() and (cell < field.shape).all()
-        return float(field[tuple(cell)]) if inside else 0.0
-
-
-def _fuel_in(view: View) -> np.ndarray:
-    """Return how well each cell burns, in [0, 1]. People, animals, water and the sky do not."""
-    red, green, blue = cv2.split(view.colors)
-    # Dry grass is rougher than sand.
-    light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)
-    rough = np.sqrt(np.maximum(view.on_grid(light * light) - green * green, 0))
-    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *ROUGH)
-    grass = smoothstep(green - np.maximum(red, blue), 0, 0.05)
-    grown = FUEL["grown"] * np.maximum(dry, grass)
-    ground = view.parts("ground")
-    near_ground = cv2.blur(ground, (1, 7), anchor=(0, 0))
-    fuel = view.parts("plants") * (0.5 + 0.5 * np.clip(2 * near_ground, 0, 1))
-    fuel += ground * (FUEL["bare"] + grown)
-    fuel += view.parts("mountain", "other") * (FUEL["wall"] + grown)
-    fuel += view.parts("building") * FUEL["wall"] * np.clip(2 * near_ground, 0, 1)
-    return fuel

@@ -1,4 +1,4 @@
-"""A river: it crosses the low ground, wets its banks and runs between stones."""
+"""A river: it crosses the low ground, wets its banks and falls over ledges."""
 
 from __future__ import annotations
 
@@ -24,17 +24,19 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
-from soundini.kit.pixels import scale, tint
-from soundini.kit.props import SHAPES, Stone, wakes
+from soundini.kit.pixels import grey, scale, tint
 from soundini.kit.scene import lattice, read_lattice
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
 from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
-DEEP = (0.25, 0.24, 0.15)  # deep water, relative to daylight
-CLEAR = 14.0  # depth at which a third of the ground's light is left, units
-WET = 0.35  # fraction of the light that wet banks absorb
+DEEP = (0.17, 0.18, 0.13)  # deep water, relative to daylight
+CLEAR = 13.0  # depth at which a third of the ground's light is left, units
+WET = 0.42  # fraction of the light that wet banks absorb
+DAMP = 36.0  # how far above the water they are wet at most, units
+HOLLOWS = 70.0  # depth of black specks in white ground, units
+LAPPING = 3.0  # how far waves run up the banks, units
 SPEED = 4.0  # of the water, relative to the effect's movement
 NARROWEST = 0.22  # width at a small amount, relative to that at 1
 STEEP = 0.3  # slope of the banks
@@ -42,8 +44,6 @@ BANK_STEP = 4  # pixels between the points at which their shape is computed
 TURNS = (1.6, 0.1)  # Course.turn of a river that runs towards the camera, and aside
 STEEPEST = 50.0  # and of one that runs straight ahead
 DRAWN_OUT = 3.0  # how much wider than deep running ripples and foam are, to look like streaks
-STONES = 1024  # after which they repeat
-IN_WATER = 0.1  # fraction of them
 
 # Lengths are picture heights, as seen at its foot.
 WIDTH = 0.8  # half the width at 1
@@ -53,13 +53,10 @@ UNEVEN = (0.14, 0.22)  # the same for its banks
 WAVE_HEIGHT = 0.012
 STANDING = (1.3, 0.35)  # length and strength of waves that stand in the stream
 RUNNING = (0.42, 0.42)  # and of ripples that run with it
-FOAM = 0.7  # length of its pattern
+FOAM = 0.5  # length of its pattern
 RAPIDS = 7.0  # length of their pattern
-LEDGES = (0.6, 0.12)  # their distance and height
+LEDGES = (0.6, 0.07)  # their distance and height
 FALL = 0.6  # how far the water on a ledge falls in a second
-STONE_SPACING = 0.025
-STONE_RADIUS = (0.035, 0.16)
-SMALLEST_STONE = 0.011  # radius in the picture below which one is left out
 
 
 class RiverSettings(Settings):
@@ -72,7 +69,7 @@ class RiverSettings(Settings):
     foam: Factor = 1.0
     """Factor on the foam."""
     stones: bool = True
-    """Whether stones lie in the water and along its banks."""
+    """Whether the water falls over ledges of stone."""
 
 
 @dataclass(frozen=True)
@@ -123,8 +120,8 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
         return
     light = water.daylight(scene)
     plane = Plane(scene, basin.near[:count], scene.layers.step)
-    course = _course(scene, basin)
-    depth = _channel(scene, basin, course, plane)
+    course = course_of(scene, basin)
+    depth = channel(scene, basin, course, plane)
     right, down = scene.moment.heading or (0.0, 1.0)
     downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
     lift, surface = _running(scene, plane, course, downstream)
@@ -132,74 +129,32 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     surface = water.as_seen(surface, seen)
     _add_falls(scene, surface, seen)
     depth = water.as_seen(depth, seen) / scene.unit
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4))
+    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
+    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
+    depth += HOLLOWS * (cv2.blur(bed, (9, 9)) - bed) + LAPPING * surface[..., 0]
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 6))
 
     size = cover.shape[::-1]
-    stones = _stones(scene, basin, course, plane) if scene.settings.stones else []
-    broken = cv2.resize(wakes(scene, stones, downstream), (depth.shape[1], scene.size[0]))
-    surface[..., 2] += 0.4 * scene.amount * broken[first:]
-    damp = WET * scene.amount * smoothstep(depth, -40, 0)
+    stains = scene.noise("stains", (20 * scene.unit, 60 * scene.unit))
+    soaked = depth + DAMP * cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
+    damp = WET * scene.amount * (0.6 * smoothstep(soaked, -4, 2) + 0.4 * smoothstep(depth, -20, 4))
     ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
     look = _shaded(scene, ground, depth, surface, light, cover)
-    filled = canvas.picture
-    filled[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
-    standing = _standing(scene, basin, cover)
-    standing[scene.matte < 0.05] = np.inf  # no stones outside the region
-    color = 0.8 * water.sunlight(light) + 0.75 * scene.picture[first::8, ::8].mean((0, 1))
-    for stone in stones:
-        stone.draw(filled, color, opacity, standing)
+    canvas.picture[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
 
 
 def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
     """Return the row of the surface that each pixel shows when waves lift it. All fields are ``[r, w]``."""
     count = len(lift)
-    lift = lift * smoothstep(depth / scene.unit, -10, 30)
+    lift = lift * smoothstep(depth / scene.unit, 0, 45)
     if not basin.own and not basin.in_front:
-        lift += 0.3 * np.maximum(depth, 0)
+        lift += 0.12 * np.maximum(depth, 0)
     rows = np.arange(count, dtype=np.float32)[:, None]
     lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
     return water.nearest_points(rows - lift * basin.near[:count, None])
 
 
-def _standing(scene: Scene, basin: Basin, cover: np.ndarray) -> np.ndarray:
-    """Return the row on which each thing stands, and 0 for the ground and the water: ``[H, W]``."""
-    if basin.in_front:
-        return (scene.layers.front > 0.5) * np.float32(basin.level)
-    rows = cv2.resize(scene.contact, scene.size[::-1], interpolation=cv2.INTER_NEAREST)
-    rows *= scene.ground < 0.5
-    rows[basin.first :] *= cover < 0.5
-    return rows
-
-
-def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[Stone]:
-    """Return the stones in sight, the farthest first. Most are along the banks of the full river."""
-    height, width = scene.size
-    stretch = float(np.hypot(1, course.turn))
-    spacing = STONE_SPACING * height / (1.0 if basin.in_front else stretch)
-    passed = (course.turn * plane.advanced - plane.slid) / stretch**2
-    numbers = np.arange(-STONES, STONES) + round(passed / spacing)
-    random = scene.draws("stones").rng.random((4, STONES))[:, numbers % STONES]
-    on_bank = random[0] > IN_WATER
-    aside = np.where(
-        on_bank, np.sign(random[0] - 0.5) * (0.85 + 0.4 * random[1]), 2 * random[1] - 1
-    )
-    aside *= scene.settings.size * WIDTH * height
-    across = numbers * spacing - aside * course.turn / stretch
-    away = course.away(across) + aside * stretch
-    if basin.in_front:
-        end = plane.away[min(int(basin.end), len(plane.away) - 1)]
-        away = end * np.where(on_bank, 0.8 + 0.3 * random[1], random[1])
-    rows, columns, near = plane.project(away, across)
-    rows += basin.first
-    radii = height * near * lerp(*STONE_RADIUS, np.where(on_bank, random[2] ** 4, random[2]))
-    shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
-    shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
-    shown &= ~(on_bank & basin.own)
-    stones = np.stack([rows, columns, radii, SHAPES * random[3]], 1)[shown].tolist()
-    return [Stone(row, column, radius, int(shape)) for row, column, radius, shape in sorted(stones)]
-
-
-def _channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
+def channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
     """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
     height = scene.size[0]
     if basin.own:
@@ -264,14 +219,14 @@ def _ledges(
     """
     height = scene.size[0]
     apart, high = LEDGES
-    behind = plane.away[:, None] / np.float32(apart * height) + 0.2 * bed + 0.55
+    behind = plane.away[:, None] / np.float32(apart * height) + 0.3 * bed + 0.55
     behind -= np.floor(behind)
     # Far ledges are finer than a pixel.
     size = scene.amount * min(1.0, abs(course.turn)) * smoothstep(plane.near, 0.15, 0.3)[:, None]
-    size = size * smoothstep(bed, -1.6, 0.2)
-    raised = smoothstep(behind, 0, 0.06) * (1 - behind)
-    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.08, 0.02))
-    return high * height * size * raised, 0.8 * size * boiling
+    size = scene.settings.stones * size * smoothstep(bed, -1.0, 0.6)
+    raised = smoothstep(behind, 0, 0.16) * (1 - behind)
+    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.2, 0.02))
+    return high * height * size * raised, 0.75 * size * boiling
 
 
 def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
@@ -280,8 +235,8 @@ def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
     points = np.indices(seen.shape, np.float32)
     rows = points[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
     columns = scene.layers.step * points[1] - scene.moment.camera[0]
-    threads = upright_foam(scene, 0.2 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
-    surface[..., 3] += steep * (threads - surface[..., 3])
+    threads = upright_foam(scene, 0.4 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
+    surface[..., 3] += 0.7 * steep * (threads - surface[..., 3])
 
 
 @lru_cache(maxsize=8)
@@ -315,8 +270,14 @@ def _shaded(
     )
     look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
     mirrored = water.reflection(scene, cover, surface[..., :2], light)
-    mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))
-    gloss = 0.1 + 0.7 * smoothstep(down - 0.4 * near, -1.0, 0.7)
+    mirrored = blend(
+        mirrored,
+        light * light / max(float(light.max()), 0.01),
+        0.4 + 0.55 * smoothstep(down, -0.2, 0.6),
+    )
+    gloss = 0.1 + 0.8 * smoothstep(down - 0.4 * near, -0.9, 0.55)
+    gloss *= 0.5 + 0.5 * murk
+    white += 0.5 * scene.amount * water.wash(scene, cover, white.shape) - 0.5 * (1 - murk)
     return water.with_foam(
         blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light
     )
@@ -334,7 +295,7 @@ def _uneven(scene: Scene, plane: Plane) -> np.ndarray:
     return far * (cv2.resize(noise, plane.across.shape[::-1]) - 0.75)
 
 
-def _course(scene: Scene, basin: Basin) -> Course:
+def course_of(scene: Scene, basin: Basin) -> Course:
     """Return the way of a river through the region, or over the lowest ground of the clip."""
     height, width = scene.size
     draws = scene.draws("stream")

@@ -34,13 +34,14 @@ WATER = "#29b0f0"  # its natural colour
 DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
 CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
 WET = 0.35  # fraction of the light that wet ground absorbs
-SHORE = 0.9  # its row at 1, as a fraction of the way from the horizon to the picture's foot
+SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 SLANT = 0.25  # how much nearer a wave is for each step to the right
 PERIOD = 3.4  # seconds from one wave to the next
 
 # Lengths are picture heights, as seen at its foot. Pairs are away from the camera and to the right.
 FLOOD = 0.16  # the greatest depth
+EBB = 0.4  # distance from the foot over which it falls to the ground
 WAVELENGTH = 1.5
 WAVE_HEIGHT = 0.2
 UNEVEN = (16.0, 13.0)  # length of the pattern by which waves differ
@@ -73,7 +74,7 @@ class SeaSettings(Settings):
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
-    """Let the sea come in from the horizon, with breakers that run up a shore."""
+    """Let the sea come in from the horizon, with breakers, until it covers the ground."""
     height, width = scene.size
     basin = water.find_basin(scene)
     first = basin.first
@@ -93,9 +94,12 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         still = _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
-    depth, *fields = _roll(scene, basin, still, plane, tile)
-    lift = depth - still if basin.own or basin.in_front else np.maximum(depth, 0)
-    rows = np.arange(len(lift), dtype=np.float32)[:, None]
+    depth, *fields = rolling(scene, basin, still, plane, tile)
+    rows = np.arange(len(depth), dtype=np.float32)[:, None]
+    if basin.own or basin.in_front:
+        lift = depth - still
+    else:  # nothing rises from below the picture
+        lift = np.maximum(depth, 0) * np.minimum((count - 1 - rows) / (EBB * height), 1)
     seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
     fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
 
@@ -122,15 +126,17 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     rows = scene.box[0]
     horizon = scene.layout.horizon * height + scene.moment.camera[1]
     begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
-    line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
-    shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
+    reach = scene.amount * lerp(*SHORE, scene.amount**2)
+    line = round(begin + (rows.stop - begin) * reach) - basin.first
+    beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])
+    shore = 1 / (basin.near[min(max(0, line), len(basin.near) - 1)] + beyond)
     beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
     depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
     depth -= water.rim_height(scene, basin)
     return water.with_rows_below(depth, basin)
 
 
-def _roll(
+def rolling(
     scene: Scene, basin: Basin, still: np.ndarray, plane: Plane, tile: np.ndarray
 ) -> tuple[np.ndarray, ...]:
     """Let waves roll over a plane. They have a steep face towards the camera, and are flat behind the crest.
@@ -199,7 +205,7 @@ def _shaded(
 
     Args:
         deep: colour of deep water, ``[3]`` or ``[r, w, 3]``.
-        fields: those of :func:`_roll` as each pixel shows them, ``[r, w, 4]``. The depth is relative to that of the flood.
+        fields: those of :func:`rolling` as each pixel shows them, ``[r, w, 4]``. The depth is relative to that of the flood.
         cover: how much of each pixel is water.
     """
     height = scene.size[0]
@@ -223,9 +229,9 @@ def _shaded(
         look = scale(deep, 1 - thin)
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
     look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
-    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
+    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (0.88 - 0.88 * gloss))
     mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
-    look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
+    look += scale(mirrored, 0.1 + 0.7 * gloss) + tint(gloss, 0.3 * light)
     # The foam of a breaker stands upright and tumbles down.
     rows, columns = np.indices(depth.shape, np.float32)
     rows -= TUMBLE * height * scene.moment.time + scene.moment.camera[1]
@@ -233,4 +239,5 @@ def _shaded(
     froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
     pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
     white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
+    white += 0.9 * water.wash(scene, cover, white.shape)
     return water.with_foam(look, scene.settings.foam * white, pattern, light)

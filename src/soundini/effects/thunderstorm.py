@@ -12,13 +12,14 @@ from soundini.kit import (
     Particles,
     Scene,
     Settings,
+    Shot,
     Wind,
     blur,
     effect,
     rgb,
     smoothstep,
 )
-from soundini.kit.light import SMALL_SKY, flash_at, strike
+from soundini.kit.light import flash_at, strike
 from soundini.kit.volumes import clouds, steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -29,7 +30,10 @@ DROPS = (
 )
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
-LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
+NO_SKY = 0.005  # fraction of sky below which no bolt is seen
+OPEN_AIR = (0.03, 0.1)  # fraction of sky, nature and vehicles between which rain sets in
+STREET = (0.1, 0.2)  # the same for the ground
+WALLS = (0.15, 0.3)  # fraction of walls and furniture between which it stops
 UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
@@ -46,6 +50,15 @@ class StormSettings(Settings):
     """How hard each clap shakes the camera. Under a mask it does not."""
 
 
+def _place(shot: Shot) -> list[dict[str, float]]:
+    """Judge how surely a shot is outdoors, where rain falls: it shows nature, vehicles, or more ground than a room has."""
+    open_air = shot.coverage("sky", "plants", "water", "mountain", "vehicle")
+    indoors = smoothstep(shot.coverage("building", "other"), *WALLS)
+    indoors *= 1 - smoothstep(open_air, *OPEN_AIR)
+    indoors *= 1 - smoothstep(shot.layout.ground, *STREET)
+    return [{"outdoors": 1 - float(indoors)}] * len(shot)
+
+
 @effect(
     "thunderstorm",
     words=("storm", "thunder", "lightning"),
@@ -53,6 +66,7 @@ class StormSettings(Settings):
     color="#a78bfa",
     velocity=DriftConfig().thunderstorm,
     strikes=True,
+    place=_place,
     needs={"layout", "sky"},
     settings=StormSettings,
 )
@@ -63,13 +77,14 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
     amount = canvas.amount = steady(scene.amount) ** 1.25
     day = scene.brightness
     canvas.grade(gain=(0.26, 0.34, 0.42), saturation=0.42, contrast=1.22)
-    canvas.wet_ground()
+    outdoors = (scene.sites or {}).get("outdoors", 1.0)  # earlier releases stored no sites
+    canvas.wet_ground(outdoors)
     canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
     sky = canvas.sky
     air = canvas.air(AIR)
     bolt = glow = np.zeros((1, 1), np.float32)
     if flash > 0:
-        bolt, glow, lit = strike(scene, sky)
+        bolt, glow, lit = strike(scene, _backdrop(scene, sky))
         air.brighten(1 + flash * lit)
     canvas.fog(AIR, 0.15, brightness=0.14 * day * (1 + 1.5 * flash))
     if float(sky.max()) > 0.1:
@@ -77,34 +92,20 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
         edges = (1 - sky) * blur(sky, 1.5 * scene.unit)
         air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
         air.add(0.5 * flash * glow * edges)
-    ceiling = _ceiling(scene, sky)
-    if float(ceiling.max()) > 0.1:
-        air.cover(amount * ceiling, _storm_clouds(scene, ceiling, amount, flash, glow))
-    if flash > 0:
+        air.cover(amount * sky, _storm_clouds(scene, sky, amount, flash, glow))
+    if flash > 0 and scene.layout.sky > NO_SKY:
         # The eye keeps the bolt brighter than the light on the scene.
         canvas.air(rgb(settings.color) * AIR).add(flash**0.5 * bolt)
     canvas.particles(
         DROPS,
         AIR,
         brightness=(0.5 + 0.5 * flash) * day,
-        density=settings.density,
+        density=outdoors * settings.density,
         wind=settings.wind,
         fall=2.4,
         sheets=True,
     )
     canvas.shake(6 * settings.shake, fade=0.5)
-
-
-def _ceiling(scene: Scene, sky: np.ndarray) -> np.ndarray:
-    """Return where storm clouds are seen: in the sky, or low in front of far things if there is hardly any sky."""
-    missing = 1 - scene.close_up
-    if scene.layout.sky > SMALL_SKY or missing < 0.01:
-        return sky
-    rows, _ = scene.coarse_grid
-    torn = scene.noise("torn", (60 * scene.unit, 160 * scene.unit), speed=0.2)
-    low = smoothstep(LOW_CLOUDS * (0.5 + torn) - rows / scene.size[0], 0, 0.8 * LOW_CLOUDS)
-    hanging = scene.enlarged(missing * low) * (1 - scene.layers.front)
-    return np.maximum(sky, hanging)
 
 
 def _storm_clouds(
@@ -125,3 +126,11 @@ def _storm_clouds(
         light *= 1 + flash * (0.25 + 0.7 * glow * (0.3 + thin))
         light += 0.05 * flash * glow**2
     return light
+
+
+def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
+    """Return where a bolt can be seen: in the sky, or behind figures in a region without any."""
+    behind = sky * scene.matte
+    if not scene.has_region or float(behind[::8, ::8].mean()) >= 0.01:
+        return behind
+    return scene.matte * (1 - scene.layers.front)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from functools import lru_cache
 
 import cv2
 import numpy as np
 
-from soundini.kit.flames import FIRE, heat_color
-from soundini.kit.pixels import smoothstep, tint
-from soundini.kit.settings import recolor
+from soundini.kit.pixels import smoothstep
 
 ROWS = 144
 COLUMNS = 168
@@ -18,18 +17,33 @@ CLOUD_TOP = -1.85  # ends of the cloud's space, from the burst, in sizes of the 
 CLOUD_BOTTOM = 0.2
 CLOUD_SIDE = 1.35
 
-GLOW = (1.0, 0.4, 0.11)  # light inside the smoke
-SOOT = (1.04, 1.0, 0.94)
 COOLS = 1.3  # seconds in which the fire falls to a third of its heat
 THICK = 0.55  # extinction of the smoke at first
 CLEARS = 1.6  # seconds in which it gets thin
 ROUGH = 0.22  # depth of the creases between billows, in sizes of the cloud
 
 
-def draw_billows(
-    rng: np.random.Generator, age: float, daylight: np.ndarray, color: str
-) -> np.ndarray:
-    """Draw a burst ``age`` seconds after it: colours times cover, and cover, ``[ROWS, COLUMNS, 4]``."""
+@dataclass(frozen=True)
+class Billows:
+    """What is seen of a burst. Each field is ``[ROWS, COLUMNS]``.
+
+    Args:
+        cover: how much it hides.
+        burning: the part of that which burns.
+        hot: how hot that is, up to about 1.
+        smoke: daylight on the smoke, times its cover.
+        within: light of the fire on the smoke, times its cover.
+    """
+
+    cover: np.ndarray
+    burning: np.ndarray
+    hot: np.ndarray
+    smoke: np.ndarray
+    within: np.ndarray
+
+
+def billows(rng: np.random.Generator, age: float) -> Billows:
+    """Look at a burst ``age`` seconds after it."""
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
     first, second = _moved_noise(*shifts)
@@ -38,14 +52,14 @@ def draw_billows(
     back = np.float32(np.sin(0.5 * age))
     patches = turned * second
     patches -= back * first
-    billows = turned * first
-    billows += back * second
-    np.abs(billows, out=billows)
+    creases = turned * first
+    creases += back * second
+    np.abs(creases, out=creases)
 
     rows = np.linspace(CLOUD_TOP, CLOUD_BOTTOM, ROWS, dtype=np.float32)[:, None, None]
     sides = np.abs(np.linspace(-CLOUD_SIDE, CLOUD_SIDE, COLUMNS, dtype=np.float32))[:, None]
     beyond = np.maximum(np.maximum(rows - 0.02, CLOUD_TOP + 0.4 - rows), sides - CLOUD_SIDE + 0.3)
-    solid += ROUGH * np.minimum(billows, 2)
+    solid += ROUGH * np.minimum(creases, 2)
     solid -= 0.165 + 4 * np.maximum(beyond, 0)
     density = solid * np.float32(1 / (0.14 + 0.25 * min(age, 2.5)))
     np.clip(density, 0, 1, out=density)
@@ -54,8 +68,8 @@ def draw_billows(
     np.clip(solid, 0, 0.5, out=solid)
     solid *= 0.5
     heat += solid
-    billows *= 0.32 * min(1, 4 * age)
-    heat -= billows
+    creases *= 0.32 * min(1, 4 * age)
+    heat -= creases
     patches *= 0.12 * min(1, 2 * age)
     heat += patches
     heat += 0.6 * 0.32 * min(1, 4 * age) + 0.3 * min(age, 1) * (rows + 0.6) - 0.28 * age**1.4
@@ -70,10 +84,7 @@ def draw_billows(
     within = 2 * _sum_along(seen, _glow_in(density * heat * squared))
     burning = _sum_along(seen, smoothstep(heat, 0.2, 0.55))
     hot = _sum_along(seen, squared) / np.maximum(_sum_along(seen, heat), 1e-3)
-    colors = tint(smoke, daylight * SOOT) + tint(within, recolor(GLOW, FIRE, color))
-    colors *= (1 - burning / np.maximum(cover, 1e-3))[..., None]
-    colors += heat_color(hot, color) * burning[..., None]
-    return np.dstack([colors, cover])
+    return Billows(cover, burning, hot, smoke, within)
 
 
 def _transmittance(density: np.ndarray, extinction: float) -> np.ndarray:

@@ -99,7 +99,9 @@ class Canvas:
         field = self._field(light, row)
         lit = field > UNSEEN
         if np.count_nonzero(lit) > SPARSE * lit.size:
-            screen(self.picture, tint(field, color))
+            left, top, wide, high = cv2.boundingRect(lit.view(np.uint8))
+            box = np.s_[top : top + high, left : left + wide]
+            screen(self.picture[box], tint(field[box], color))
             return
         pixels = np.flatnonzero(lit)
         colors = self.picture.reshape(-1, 3)

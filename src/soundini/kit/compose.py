@@ -10,6 +10,7 @@ import numpy as np
 
 from soundini.config.section import Section
 from soundini.kit.effect import Effect
+from soundini.kit.footage import Footage
 from soundini.kit.layout import ShotLayout
 from soundini.kit.pixels import blend
 from soundini.kit.scene import Moment, Scene, matte_of
@@ -46,6 +47,7 @@ def draw_effects(
     spread: bool,
     layout: ShotLayout | None,
     is_cut_out: bool = False,
+    matches_footage: bool = True,
 ) -> np.ndarray:
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
@@ -55,8 +57,9 @@ def draw_effects(
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
+        matches_footage: whether what is drawn takes on the properties of the picture's :class:`Footage`.
     """
-    source = np.divide(picture, 255, dtype=np.float32)
+    source = np.multiply(picture, np.float32(1 / 255))
     is_masked = FULL_MASK * mask.min() < 1
     whole = is_cut_out or not is_masked
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
@@ -76,4 +79,7 @@ def draw_effects(
             cv2.accumulateWeighted(exposure, result, 1 / count)
         unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
-    return cv2.convertScaleAbs(drawn, alpha=255)
+    drawn = cv2.convertScaleAbs(drawn, alpha=255)
+    if not takes or not matches_footage:
+        return drawn
+    return Footage.of(picture).filmed(picture, drawn, takes[0].moments[0].time)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
@@ -10,8 +9,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.kit.particles import dots
-from soundini.kit.pixels import blend, read, smoothstep
+from soundini.kit.exposure import expose, response
+from soundini.kit.particles import trails
+from soundini.kit.pixels import read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.parsing.resize import shrink
@@ -32,12 +32,36 @@ RAMP = (
 )
 """Its colours, from no heat to the most."""
 
-COOLEST = 0.08  # heat below which a flame is not seen
-BEND = 14.0  # how far the air bends flames, units
-STREAK = (48.0, 16.0)  # height and width of cooler streaks in the flames, units
-STREAK_STEP = 3.0  # units between the points at which they are computed
-COOLED = 0.27  # fraction of the heat that they lack
-RISE = 330.0  # their speed, units a second
+RADIANCE = {
+    0.0: (0.0, 0.0, 0.0),
+    0.1: (0.8, 0.055, 0.002),
+    0.25: (4.5, 0.3, 0.008),
+    0.45: (12.0, 0.95, 0.04),
+    0.68: (28.0, 3.6, 0.28),
+    0.85: (55.0, 10.0, 1.1),
+    1.0: (90.0, 26.0, 3.5),
+}
+"""Linear light of flames, by how much they glow."""
+
+LEVELS = np.linspace(0, 1, 256)
+SHEETS = 3  # layers of flames, which shine through each other
+FRONT = (0.1, 0.42)  # heat between which gas begins to glow
+FOLDS = (0.3, 0.55)  # heat at which a sheet is seen from its side, as a thin bright line
+FOLD = 0.085  # glow of those lines
+BODY = 0.68  # glow of the hottest gas of one sheet
+OPAQUE = 0.3  # glow from which flames hide what is behind them
+EDDY = (46.0, 20.0)  # height and width of the largest eddies, units
+EDDY_STEP = 3.0  # units between the points at which they are computed
+BEND = (36.0, 22.0)  # how far they carry flames up and aside, units
+TORN = 0.7  # heat that they take or bring
+UNEVEN = 1.3  # how much they change the glow
+RISE = 0.85  # their speed, relative to the effect's movement
+SMEAR = 2  # rows that their motion blur joins, of which only one is computed
+CRISP = 0.9  # contrast that is added to their fine structure
+CRISP_SIDE = 11.0  # size of that, units
+HOT_AIR = 0.3  # how far it reaches above the flames, relative to their height
+SHIMMER = 7.0  # how far it bends the light, units
+SPARK_SECONDS = 0.022  # of its way that the trail of a spark shows
 
 
 @dataclass(frozen=True)
@@ -48,11 +72,13 @@ class Flames:
         feet: row and column of each flame's foot, ``[N, 2]``.
         heights: pixels, ``[N]``.
         random: numbers of each flame in [0, 1], ``[N, 4]``.
+        lean: how far their tips trail to the right, relative to their height.
     """
 
     feet: np.ndarray
     heights: np.ndarray
     random: np.ndarray
+    lean: float = 0.0
 
 
 @cache
@@ -76,81 +102,178 @@ def _color_table(color: str) -> np.ndarray:
     return recolor(np.stack(channels, -1), FIRE, color)
 
 
-def heat_of(scene: Scene, flames: Flames) -> np.ndarray:
-    """Return the heat of all flames together, in [0, 1]."""
-    height, width = scene.size
+@lru_cache(maxsize=8)
+def _emitted(color: str) -> np.ndarray:
+    """Return what is recorded of :data:`RADIANCE` in a colour, for 256 levels of glow: ``[256, 3]``."""
+    known = np.sqrt(list(RADIANCE.values())).T
+    light = np.stack([np.interp(LEVELS, list(RADIANCE), channel) for channel in known], -1) ** 2
+    return np.square(recolor(np.sqrt(response(light)), FIRE, color).clip(0, 1), dtype=np.float32)
+
+
+@cache
+def _glow_table() -> np.ndarray:
+    """Return how much one sheet glows at 256 levels of heat."""
+    heat = LEVELS
+    folds = sum(
+        smoothstep(heat, fold - 0.05, fold) * np.exp(-np.maximum(heat - fold, 0) / 0.09)
+        for fold in FOLDS
+    )
+    return (smoothstep(heat, *FRONT) * (FOLD * folds + BODY * heat**1.7)).astype(np.float32)
+
+
+@dataclass(frozen=True)
+class Blaze:
+    """All flames of a frame together.
+
+    Args:
+        box: rows and columns of the flames and of the hot air above them.
+        glow: of the whole picture, ``[H, W]`` in [0, 1].
+        eddies: a field around 0 that rises through the box, with every :data:`SMEAR`-th row.
+    """
+
+    box: tuple[slice, slice]
+    glow: np.ndarray
+    eddies: np.ndarray
+
+
+def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
+    """Let eddies tear at flames, and add up their glow. Return None if none is in the picture."""
+    sheets = _sheets(scene, flames)
+    left, top, wide, high = cv2.boundingRect(sheets.max(0))
+    if not wide:
+        return None
     unit = scene.unit
-    total = np.zeros(scene.size, np.float32)
+    side = round(0.4 * BEND[1] * unit)
+    part = np.s_[
+        max(0, top - round(HOT_AIR * high)) : min(sheets.shape[1], top + high + side),
+        max(0, left - side) : min(sheets.shape[2], left + wide + side),
+    ]
+    first, second = _eddies(scene, part, flames.lean)
+    rows, columns = np.indices(first.shape, np.float32)
+    total = np.zeros(first.shape, np.float32)
+    turns = (first, second), (second, -first), (-second, first)
+    for sheet, (up, aside) in zip(sheets, turns, strict=True):
+        bent = rows + up * (BEND[0] * unit / SMEAR), columns + aside * (BEND[1] * unit)
+        heat = cv2.multiply(read(sheet[part], *bent), 1 + 2 * TORN * aside, dtype=cv2.CV_8U)
+        cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
+    around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
+    total += CRISP * (total - cv2.blur(total, around))
+    total = 1 - np.exp(-1.25 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.55), 0))
+    glow = np.zeros(scene.size, np.float32)
+    box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
+    glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]
+    return Blaze(box, glow, second)
+
+
+def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
+    """Return the heat of the flames, each in one of a few layers: ``uint8 [SHEETS, H / SMEAR, W]``."""
+    sheets = np.zeros((SHEETS, -(-scene.size[0] // SMEAR), scene.size[1]), np.uint8)
     film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
-        size = high / FLAME_ROWS
-        wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
-        step, fraction = divmod(
-            scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1
-        )
+        wide = high * FLAME_COLUMNS / FLAME_ROWS * (0.8 + 0.4 * random[3])
+        trail = flames.lean * high
+        high /= SMEAR * np.hypot(1, 0.6 * flames.lean)
+        tip = row / SMEAR - high * (1 - FLAME_FOOT / FLAME_ROWS)
+        top = max(0, int(tip))
+        left = max(0, int(column - wide / 2 + min(trail, 0)))
+        right = max(0, int(column + wide / 2 + max(trail, 0)))
+        sheet = sheets[int(1000 * random[1]) % SHEETS, top : max(0, int(tip + high)), left:right]
+        if not sheet.size:
+            continue
+        time = scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3]
+        step, fraction = divmod(time, 1)
         before = film[int(step) % FLAME_STEPS]
         after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - fraction) / 255, fraction / 255
-        flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
-        if random[0] >= 0.5:
-            flame = flame[:, ::-1]
-        how = cv2.INTER_AREA if size < 1 else cv2.INTER_LINEAR
-        flame = cv2.resize(flame, (wide, max(2, round(high))), interpolation=how)
-        top = round(row - high + FLAME_FOOT * size)
-        left = round(column - wide / 2)
-        flame = flame[max(0, -top) : max(0, height - top), max(0, -left) : max(0, width - left)]
-        top = max(0, top)
-        left = max(0, left)
-        # The fourth power lets the hottest flame win without an edge between flames.
-        flame = flame * flame
-        flame *= flame
-        total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    left, top, wide, high = cv2.boundingRect((total > 0).view(np.uint8))
-    if not wide:
-        return total
-    reach = math.ceil(BEND * unit) + 1
-    box = np.s_[
-        max(0, top - reach) : top + high + reach, max(0, left - reach) : left + wide + reach
-    ]
-    heat = np.minimum(np.sqrt(np.sqrt(total[box])), 1)
-
-    def bend(name: str) -> np.ndarray:
-        noise = scene.noise(name, 26 * unit, speed=0.7, period=0.7)
-        return scene.enlarged(BEND * unit * (noise - 0.5))[box]
-
-    rows = bend("drawn out") + np.arange(len(heat), dtype=np.float32)[:, None]
-    columns = bend("bent") + np.arange(heat.shape[1], dtype=np.float32)
-    total[box] = read(heat, rows, columns)
-    return total
+        flame = cv2.addWeighted(before, 1 - fraction, after, fraction, 0)
+        if wide < FLAME_COLUMNS / 2:
+            flame = cv2.pyrDown(flame)
+        across = wide if random[0] < 0.5 else -wide
+        way = [
+            [
+                across / flame.shape[1],
+                -trail / len(flame),
+                column - across / 2 + 0.9 * trail - left,
+            ],
+            [0, high / len(flame), tip - top],
+        ]
+        np.maximum(sheet, cv2.warpAffine(flame, np.array(way), sheet.shape[::-1]), out=sheet)
+    return sheets
 
 
-def draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:
-    """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
-    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
-    if not wide:
+def _eddies(scene: Scene, part: tuple[slice, slice], lean: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return two fields of noise around 0 that rise through a part of the sheets."""
+    step = max(1, round(EDDY_STEP * scene.unit))
+    # The points keep their places when the part changes, or the flames would tremble.
+    points = (slice(each.start // step, each.stop // step + 1) for each in part)
+    rows, columns = step * np.mgrid[*points].astype(np.float32)
+    rows *= SMEAR
+    columns += 0.5 * lean * rows
+    cell = EDDY[0] * scene.unit, EDDY[1] * scene.unit
+    down, right = (slice(each.start % step, each.stop - each.start // step * step) for each in part)
+
+    def field(name: str) -> np.ndarray:
+        noise = scene.noise(name, cell, (rows, columns), speed=RISE, period=0.35) - 0.5
+        return cv2.resize(noise, None, fx=step, fy=step)[down, right]
+
+    return field("drawn out"), field("bent")
+
+
+def draw_flames(
+    picture: np.ndarray, scene: Scene, blaze: Blaze, hidden: np.ndarray, color: str
+) -> None:
+    """Draw flames into a picture in place, and let it shimmer above them.
+
+    Args:
+        hidden: fraction of the flames that things in front of them hide, ``[H, W]``.
+    """
+    picture = picture[blaze.box]
+    glow = blaze.glow[blaze.box]
+    seen = np.clip(1.15 - 1.35 * hidden[blaze.box], 0, 1)
+    _shimmer(picture, scene, glow, seen, blaze.eddies)
+    levels = cv2.convertScaleAbs(glow * seen, alpha=255)
+    # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
+    kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE)) ** 2
+    for columns in _spans(levels):
+        picture[:, columns] = expose(picture[:, columns], levels[:, columns], _emitted(color), kept)
+
+
+def _spans(field: np.ndarray) -> list[slice]:
+    """Return the runs of columns in which a field is not 0."""
+    ends = np.flatnonzero(np.diff(field.any(0), prepend=False, append=False))
+    return [slice(*pair) for pair in ends.reshape(-1, 2).tolist()]
+
+
+def _shimmer(
+    picture: np.ndarray, scene: Scene, glow: np.ndarray, seen: np.ndarray, eddies: np.ndarray
+) -> None:
+    """Let the upper half of a blaze's box waver above flames, in place."""
+    high, wide = len(glow) // 2, glow.shape[1]
+    if high < 2:
         return
-    box = np.s_[top : top + high, left : left + wide]
-    step = max(1, round(STREAK_STEP * scene.unit))
-    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
-    rows += RISE * scene.unit * scene.moment.time
-    cell = STREAK[0] * scene.unit, STREAK[1] * scene.unit
-    streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)
-    cooled = cv2.resize(1 - COOLED * smoothstep(streaks, 0.75, 0.2), (wide, high))
-    cooled *= heat[box]
-    half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
-    colors = cv2.resize(heat_color(0.3 + 0.75 * half**1.4, color), (wide, high))
-    picture[box] = blend(picture[box], colors, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
+    small = shrink(glow, (max(2, wide // 8), max(2, high // 4)))
+    count = len(small) // 2
+    air = np.minimum(12 * cv2.blur(small, (1, count), anchor=(0, 0))[:count], 1)
+    air *= SHIMMER * scene.unit * np.sin(np.linspace(0, np.pi, count))[:, None]
+    air = cv2.resize(air, (wide, high)) * seen[:high]
+    air *= cv2.resize(eddies[: high // SMEAR], (wide, high))
+    for span in _spans(air):
+        rows, columns = np.indices(air[:, span].shape, np.float32)
+        picture[:high, span] = read(
+            picture[:high, span], rows + 0.5 * air[:, span], columns + air[:, span]
+        )
 
 
 def sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
     """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
     random = flames.random
-    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
-    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
-    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
-    points = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
-    light = 0.8 * (1 - age).ravel()
-    sparks = np.zeros(scene.size, np.float32)
-    dots(sparks, points, light, 0.8 * scene.unit)
-    dots(sparks, points, 0.1 * light, 2.6 * scene.unit)
-    return sparks
+    life = 0.7 + 0.9 * random
+    now = (scene.moment.time / life + 7 * random) % 1
+
+    def points(age: np.ndarray) -> np.ndarray:
+        up = 2.2 * (0.4 + random[:, ::-1]) * age**0.8
+        sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
+        way = np.stack([-up, sway + flames.lean * up], -1)
+        return (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
+
+    starts = points(np.maximum(now - SPARK_SECONDS / life, 0))
+    return trails(scene, starts, points(now), (1 - now).ravel())

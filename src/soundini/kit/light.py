@@ -12,7 +12,7 @@ from soundini.kit.waves import TILE, caustics, project_tile
 
 STRIKE_PLACES = 15  # columns that a bolt can strike
 FADES = ((0.6, 0.1), (0.4, 0.5))  # fractions of its light, and seconds until a third is left
-SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for a bolt
+SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for what flies in it
 BOLT_FADE = (0.35, 0.7)  # seconds after a strike between which its bolt vanishes
 BOLT_WIDTH = 2.8  # units
 BOLT_REACH = 0.12  # of its branches on either side, picture heights
@@ -29,8 +29,8 @@ def flash_at(age: float) -> float:
     return sum(weight * float(np.exp(-age / seconds)) for weight, seconds in FADES)
 
 
-def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Draw the current strike, from the clouds to the horizon.
+def strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Draw the current strike, from the clouds to the horizon. It is seen in front of a backdrop, ``[H, W]`` in [0, 1].
 
     Shape:
         the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
@@ -45,7 +45,7 @@ def strike(scene: Scene, sky: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.nd
         top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
         canvas = np.zeros(scene.size, np.uint8)
         _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
-        bolt = _with_halo(scene, canvas * np.float32(visible / 255), _backdrop(scene, sky))
+        bolt = _with_halo(scene, canvas * np.float32(visible / 255), backdrop)
     rows, columns = scene.coarse_grid
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
@@ -63,14 +63,6 @@ def _column(scene: Scene, rng: np.random.Generator) -> float:
     clear = scene.layout.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
     worth = clear**2 * (0.3 + np.sin(np.pi * positions))  # at the sides it is soon out of sight
     return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
-
-
-def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
-    """Return where a bolt can be seen: in the sky, or behind figures if there is too little of it."""
-    behind = sky * scene.matte
-    if scene.layout.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
-        return behind
-    return scene.matte * (1 - scene.layers.front)
 
 
 def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:

@@ -16,6 +16,8 @@ from soundini.kit.scene import Draws, Scene
 TILE_UNITS = 640  # after which falling particles repeat
 MAX_SLANT = 50.0  # columns for each row, of particles that fly level
 GRAVITY = 0.9  # on debris, in sizes of its burst
+TRAIL_SECONDS = 0.014  # of its way that the trail of a burning piece shows
+TRAIL_DOTS = 14
 
 RING_GROUPS = 5  # of rings that start one after the other
 RING_COUNT = 130  # in a group at the full amount
@@ -82,11 +84,11 @@ def falling(
         tile = _tile(scene.seed, layer.name, side, *lengths, round(slant, 1))
         right = round(layer.speed * moved[0] + camera[0])
         down = round(layer.speed * moved[1] + camera[1])
-        start = -right % side
-        repeated = np.tile(
-            tile[(np.arange(height) - down) % side], (1, -(-(start + width) // side))
+        shown = np.roll(tile, (down, right), (0, 1))[:height, :width]
+        shown = cv2.LUT(shown, layer.opacity * table)
+        alpha = cv2.copyMakeBorder(
+            shown, 0, height - len(shown), 0, width - shown.shape[1], cv2.BORDER_WRAP
         )
-        alpha = cv2.LUT(repeated[:, start : start + width], layer.opacity * table)
         if layer.hidden:
             alpha -= cv2.multiply(alpha, scene.layers.front, scale=hiding * layer.hidden)
         (np.add if sheets else np.maximum)(total, alpha, out=total)
@@ -201,32 +203,36 @@ def _stamp(field: np.ndarray, pixels: np.ndarray, stamps: np.ndarray) -> None:
     np.add.at(field.ravel(), index.ravel(), stamps.astype(np.float32).ravel())
 
 
+def trails(scene: Scene, starts: np.ndarray, ends: np.ndarray, light: np.ndarray) -> np.ndarray:
+    """Draw sparks as hairlines that are brightest at their ends, ``[H, W]``. Points are rows and columns, ``[N, 2]``."""
+    along = np.linspace(0, 1, TRAIL_DOTS)[:, None]
+    points = starts[:, None] + along * (ends - starts)[:, None]
+    # The dots of a short trail overlap.
+    apart = np.linalg.norm(ends - starts, axis=1) / (TRAIL_DOTS * scene.unit)
+    strengths = (light * np.clip(apart, 0.15, 1.5))[:, None] * (0.25 + along.T**2)
+    strengths *= min(1.0, 2 * scene.unit)  # a dot is never smaller than a pixel
+    field = np.zeros(scene.size, np.float32)
+    dots(field, points.reshape(-1, 2), strengths.ravel(), 0.55 * scene.unit)
+    return field
+
+
 def debris(scene: Scene, row: float, column: float, size: float, count: int) -> np.ndarray:
-    """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]`` in [0, 1]."""
+    """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]``."""
     age = scene.moment.age
     random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
     angle = np.pi * (0.06 + 0.88 * random[:, 0])
-    speed = size * (1.5 + 2.8 * random[:, 1])
+    speed = size * (1.8 + 3.2 * random[:, 1])
 
-    def points(time: float) -> np.ndarray:
+    def points(time: np.ndarray | float) -> np.ndarray:
         far = speed * (1 - np.exp(-1.4 * time)) / 1.4
         y = row - far * np.sin(angle) + GRAVITY * size * time**2
-        return np.stack([column + far * np.cos(angle), y], -1)
+        return np.stack([y, column + far * np.cos(angle)], -1)
 
     ends = points(age)
-    starts = points(max(age - 0.05, 0))
-    glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
-    glowing *= ends[:, 1] < row + 0.3 * size * random[:, 2]  # until it lands
-    if not (glowing >= 1).any():
-        return np.zeros(scene.size, np.float32)
-    field = np.zeros(scene.size, np.uint8)
-    for number in np.flatnonzero(glowing >= 1):
-        start, end = np.round(8 * np.array([starts[number], ends[number]])).astype(int).tolist()
-        thick = max(1, round(0.008 * size * random[number, 2] ** 2))
-        cv2.line(field, start, end, int(glowing[number]), thick, cv2.LINE_AA, 3)
-    sparks = field.astype(np.float32) / 255
-    sparks += 1.5 * blur(sparks, 2.5 * scene.unit)
-    return np.clip(sparks, 0, 1, out=sparks)
+    starts = points(np.maximum(age - TRAIL_SECONDS * (0.3 + random[:, 2]), 0))
+    glowing = (1 + 4 * random[:, 2] ** 3) * np.exp(-age / (0.3 + 0.7 * random[:, 3]))
+    flying = (ends[:, 0] < row + 0.3 * size * random[:, 2]) & (glowing > 0.01)
+    return trails(scene, starts[flying], ends[flying], glowing[flying])
 
 
 def rings(scene: Scene, amount: float) -> np.ndarray:

@@ -16,11 +16,12 @@ def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
     """Rise smoothly from 0 at ``low`` to 1 at ``high``."""
     t = np.asarray(np.subtract(x, low, dtype=np.float32))
     t *= 1 / (high - low)
-    np.clip(t, 0, 1, out=t)
-    curve = 3 - 2 * t
-    curve *= t
-    curve *= t
-    return curve
+    t.clip(0, 1, out=t)
+    square = t * t
+    t *= -2
+    t += 3
+    t *= square
+    return t
 
 
 def lerp(a: np.ndarray | float, b: np.ndarray | float, alpha: np.ndarray | float) -> np.ndarray:
@@ -39,6 +40,12 @@ def scale(picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
     return cv2.multiply(picture, factors, factors)
 
 
+def add_scaled(total: np.ndarray, picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
+    """Add a picture times a field to another picture in place, and return that."""
+    factors = cv2.cvtColor(factor.astype(np.float32, copy=False), cv2.COLOR_GRAY2RGB)
+    return cv2.accumulateProduct(picture, factors, total)
+
+
 def tint(light: np.ndarray, color: np.ndarray) -> np.ndarray:
     """Turn a field of light into a picture of one colour."""
     channels = cv2.cvtColor(light.astype(np.float32, copy=False), cv2.COLOR_GRAY2RGB)
@@ -48,18 +55,14 @@ def tint(light: np.ndarray, color: np.ndarray) -> np.ndarray:
 def blend(picture: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarray:
     """Mix two pictures, or a picture and one colour: all of ``other`` where the alpha is 1."""
     if other.ndim == 1:
-        mixed = scale(picture, 1 - alpha)
-        mixed += tint(alpha, other)
-        return mixed
+        return add_scaled(tint(alpha, other), picture, 1 - alpha)
     return cv2.blendLinear(picture, other, 1 - alpha, alpha)
 
 
 def screen(picture: np.ndarray, light: np.ndarray) -> None:
     """Add light to a picture in place, without leaving [0, 1]: 1 - (1 - picture)(1 - light). The light is overwritten too."""
     np.clip(light, 0, 1, out=light)
-    rest = cv2.multiply(picture, light)
-    light -= rest
-    picture += light
+    cv2.accumulateProduct(1 - picture, light, picture)
 
 
 def grey(picture: np.ndarray) -> np.ndarray:

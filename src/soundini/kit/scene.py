@@ -126,6 +126,7 @@ class Scene(Generic[SettingsT]):
     variety: float = 0.4
     effect: Effect | None = None
     _behind: dict[float, np.ndarray] = field(default_factory=dict, init=False, repr=False)
+    _coarse_parts: dict[str, np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     @property
     def layout(self) -> ShotLayout:
@@ -222,7 +223,10 @@ class Scene(Generic[SettingsT]):
     def coarse(self, values: np.ndarray) -> np.ndarray:
         """Shrink a field of any size to an eighth of the picture's, for what has no fine edge: light, smoke."""
         height, width = self.size
-        return shrink(values, (max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)))
+        size = max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)
+        if values is self.matte and not self.is_masked:
+            return np.ones(size[::-1], np.float32)
+        return shrink(values, size)
 
     def coverage(self, *names: str) -> float:
         """Return the fraction of the frame that some parts cover together, such as ``"sky"`` or ``"person"``."""
@@ -230,8 +234,10 @@ class Scene(Generic[SettingsT]):
 
     def coarse_parts(self, *names: str) -> np.ndarray:
         """Return the fraction of some parts of the frame together at each coarse cell."""
-        shares = sum(self.layers.shares[PARTS.index(name)] for name in names)
-        return self.coarse(np.asarray(shares, np.float32))
+        for name in set(names) - self._coarse_parts.keys():
+            share = self.layers.shares[PARTS.index(name)]
+            self._coarse_parts[name] = self.coarse(np.asarray(share, np.float32))
+        return np.sum([self._coarse_parts[name] for name in names], 0)
 
     @cached_property
     def ground(self) -> np.ndarray:
@@ -274,9 +280,16 @@ class Scene(Generic[SettingsT]):
             near[0] = 0
             square = np.ones((5, 5), np.uint8)
             front = self.layers.of(*(LIVING if self.has_region else FOREGROUND))
-            front = cv2.morphologyEx(front, cv2.MORPH_CLOSE, square)  # no gaps between stripes
-            around = blur(cv2.dilate(near.take(foreground.labels), square), 1)
-            self._behind[row] = 1 - smoothstep(front, 0.5, 0.95) * self.enlarged(around)
+            seen = self._behind[row] = np.ones(self.size, np.float32)
+            left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
+            if wide:
+                box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
+                front = cv2.morphologyEx(
+                    front[box], cv2.MORPH_CLOSE, square
+                )  # no gaps between stripes
+                around = blur(cv2.dilate(near.take(foreground.labels[box[0]]), square), 1)
+                around = cv2.resize(around, (self.size[1], len(around)))[:, box[1]]
+                seen[box] -= smoothstep(front, 0.5, 0.95) * around
         return self._behind[row]
 
     @cached_property

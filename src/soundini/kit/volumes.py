@@ -6,10 +6,12 @@ import cv2
 import numpy as np
 
 from soundini.kit.ground import nearness
-from soundini.kit.pixels import blur, scale, smoothstep, tint
+from soundini.kit.pixels import add_scaled, blur, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
+
+SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 
 
 class Air:
@@ -41,9 +43,7 @@ class Air:
 
     def over(self, picture: np.ndarray) -> np.ndarray:
         """Return the picture seen through the air."""
-        seen = scale(picture, self._kept)
-        seen += tint(self._added, self.color)
-        return seen
+        return add_scaled(tint(self._added, self.color), picture, self._kept)
 
 
 def steady(amount: float) -> float:
@@ -62,8 +62,11 @@ def open_sky(scene: Scene) -> np.ndarray:
     weight = shrink(sky, size) * small**3 + 1e-6
     side = 2 * (min(size) // 6) + 1
     usual = cv2.blur(weight * small, (side, side)) / cv2.blur(weight, (side, side))
-    blue /= scene.enlarged(np.maximum(usual, 0.02))
-    return sky * smoothstep(blue, 0.47, 0.74)
+    end = len(sky) - int(np.argmax(sky.max(1)[::-1] > 0))
+    blue = blue[:end] / scene.enlarged(np.maximum(usual, 0.02))[:end]
+    clear = np.zeros_like(sky)
+    np.multiply(sky[:end], smoothstep(blue, 0.47, 0.74), out=clear[:end])
+    return clear
 
 
 def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarray:
@@ -134,13 +137,25 @@ def clouds(
     return whole(thick), whole(lit)
 
 
-def rising_smoke(scene: Scene, source: np.ndarray) -> np.ndarray:
-    """Return the opacity of smoke that rises from a source and spreads. Both fields are coarse, in [0, 1]."""
+def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndarray, np.ndarray]:
+    """Return the opacity of smoke that rises from a source and spreads, and the daylight on it. Fields are coarse, in [0, 1].
+
+    Args:
+        lean: how far it drifts to the right for each step that it rises.
+    """
     rising = np.zeros_like(source)
     row = np.zeros((1, source.shape[1]), np.float32)
+    spread = np.exp(-0.5 * ((np.arange(-4, 5, dtype=np.float32)[None] + lean) / 0.9) ** 2)
+    spread *= 0.98 / spread.sum()
     for number in range(len(source) - 1, -1, -1):
-        row = cv2.blur(0.97 * row, (5, 1)) + 0.3 * source[number]
         rising[number] = row
-    puffs = scene.noise("smoke", (70 * scene.unit, 90 * scene.unit), speed=0.25, period=2.5)
+        row = cv2.filter2D(row, -1, spread) + 0.45 * source[number]
+    rows, columns = scene.coarse_grid
+    right, down = SMOKE_RISE * np.array(scene.moment.moved, np.float32)
+    at = rows - down, columns - right + lean * down
+    puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5)
+    curls = np.abs(2 * scene.noise("curls", 55 * scene.unit, at, period=1.5, octaves=2) - 1)
     plume = 1 - np.exp(-rising)
-    return np.minimum(4 * plume, 1) * smoothstep(plume + puffs - 0.6, 0, 1)
+    thick = plume + 1.2 * (puffs - 0.5) + 0.28 * curls - 0.03
+    lit = 0.7 - 0.4 * thick + 0.1 * cv2.Sobel(thick, cv2.CV_32F, 0, 1)
+    return np.minimum(4 * plume, 1) * smoothstep(thick, 0, 1), np.clip(lit, 0, 1)

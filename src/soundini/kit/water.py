@@ -38,6 +38,7 @@ OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to
 BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
 SHAKE = (0.04, 0.16)  # shift of reflections by waves, far away and near, picture heights
 SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
+WASH = 20.0  # height of the foam in front of what stands in water, units
 WADE = 0.35  # fraction of a person that water covers at most
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
@@ -233,6 +234,18 @@ def reflection(scene: Scene, cover: np.ndarray, slopes: np.ndarray, sky: np.ndar
     columns = np.linspace(0, width - 1, rows.shape[1], dtype=np.float32)
     columns = columns + 0.2 * shake * slopes[..., 1]
     return read(picture, rows, columns)
+
+
+def wash(scene: Scene, cover: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return where water breaks against what stands in it, in [0, 1]: ``[r, W]`` -> a field of some rows and columns."""
+    dry = 1 - shrink(cover, (max(2, size[1] // 2), max(2, size[0] // 2)))
+    side = round(WASH * scene.unit / 2) | 1
+    above = cv2.blur(dry, (side, side), anchor=(side // 2, side - 1))
+    # Foam gathers below the lower end of a thing, not along its sides.
+    ends = np.maximum(above - cv2.blur(dry, (side, 1)), 0)
+    ends = cv2.blur(ends, (2 * side + 1, side // 2 | 1))
+    near = np.linspace(0.5, 5, len(dry), dtype=np.float32)[:, None]
+    return cv2.resize(np.minimum(near * ends, 1), size[::-1])
 
 
 def with_foam(

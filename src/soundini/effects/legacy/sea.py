@@ -1,0 +1,141 @@
+"""A sea that runs up a strip of beach."""
+
+from __future__ import annotations
+
+import cv2
+import numpy as np
+
+from soundini.effects.sea import FLOOD, WATER, SeaSettings, rolling
+from soundini.kit import (
+    Canvas,
+    Scene,
+    blend,
+    blur,
+    lerp,
+    recolor,
+    smoothstep,
+    water,
+)
+from soundini.kit.ground import FOCAL_LENGTH, Plane
+from soundini.kit.pixels import scale, tint
+from soundini.kit.water import Basin
+from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
+
+DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
+CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
+WET = 0.35  # fraction of the light that wet ground absorbs
+SHORE = 0.9  # its row at 1, as a fraction of the way from the horizon to the picture's foot
+BEACH = 0.25  # slope of the ground
+
+# Lengths are picture heights, as seen at its foot.
+RIPPLES = 0.55  # of the finest waves
+FOAM = 0.6  # of the pattern of foam
+TUMBLE = 0.08  # how far the foam of breakers falls in a second
+
+
+def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
+    """Let the sea come in from the horizon, with breakers that run up a shore."""
+    height, width = scene.size
+    basin = water.find_basin(scene)
+    first = basin.first
+    count = height - first
+    if count < 4:
+        return
+    light = water.daylight(scene)
+    color = scene.settings.color
+    deep = light * recolor(DEEP, WATER, color, glows=False)
+    if basin.own:
+        still = FLOOD * height * water.own_water(scene, basin)
+        own = blur(scene.coarse(scene.picture), 1)
+        deep = cv2.resize(
+            lerp(deep, own, 0.75 if color == WATER else 0.25), (still.shape[1], height)
+        )[first:]
+    else:
+        still = _bay(scene, basin)
+    tile = waves(scene.seed, scene.moment.time)
+    plane = Plane(scene, basin.near, scene.layers.step)
+    depth, *fields = rolling(scene, basin, still, plane, tile)
+    lift = depth - still if basin.own or basin.in_front else np.maximum(depth, 0)
+    rows = np.arange(len(lift), dtype=np.float32)[:, None]
+    seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
+    fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
+
+    size = width, count
+    depth = fields[..., 0]
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
+    look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
+    if basin.own:
+        cover *= min(1.0, 2 * scene.amount)
+    filled = canvas.picture
+    wet = WET * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+    ground = scale(filled[first:], 1 - cv2.resize(wet, size) * scene.ground[first:])
+    filled[first:] = blend(ground, cv2.resize(look, size), cover)
+
+
+def _bay(scene: Scene, basin: Basin) -> np.ndarray:
+    """Return how deep still water is over the ground, pixels of the lowest row, ``[R, w]``. Below 0, the ground is dry."""
+    height, width = scene.size
+    flood = FLOOD * height
+    columns = len(range(0, width, scene.layers.step))
+    if basin.in_front:
+        depth = np.where(basin.below_end > 0, flood, -3 * flood)
+        return np.repeat(depth.astype(np.float32), columns, 1)
+    rows = scene.box[0]
+    horizon = scene.layout.horizon * height + scene.moment.camera[1]
+    begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
+    line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
+    shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
+    beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
+    depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
+    depth -= water.rim_height(scene, basin)
+    return water.with_rows_below(depth, basin)
+
+
+def _shaded(
+    scene: Scene,
+    plane: Plane,
+    tile: np.ndarray,
+    light: np.ndarray,
+    deep: np.ndarray,
+    fields: np.ndarray,
+    cover: np.ndarray,
+) -> np.ndarray:
+    """Return the colour of the surface, ``[r, w, 3]``.
+
+    Args:
+        deep: colour of deep water, ``[3]`` or ``[r, w, 3]``.
+        fields: those of :func:`rolling` as each pixel shows them, ``[r, w, 4]``. The depth is relative to that of the flood.
+        cover: how much of each pixel is water.
+    """
+    height = scene.size[0]
+    depth, raised, face, white = cv2.split(fields)
+    near = plane.near[:, None]
+
+    def spread_evenly(tile: np.ndarray, length: float) -> np.ndarray:
+        wide = length * height
+        return project_tile(tile, plane, (wide, 1.6 * wide), scene.moment.moved)
+
+    ripples = spread_evenly(tile, RIPPLES)
+    pattern = spread_evenly(foam_texture(scene.seed), FOAM)
+    # A face mirrors little, so that light from inside the wave is seen.
+    facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
+    gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))
+    thin = np.clip(raised / 0.14, 0, 1) ** 1.5 * face.clip(0, 1)
+    thin += 0.5 * np.exp(-4 * np.maximum(depth, 0))
+    if deep.ndim == 1:
+        look = tint(1 - thin, deep)
+    else:
+        look = scale(deep, 1 - thin)
+        white = white + smoothstep(deep[..., 0], 0.55, 0.8)
+    look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
+    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
+    mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
+    look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
+    # The foam of a breaker stands upright and tumbles down.
+    rows, columns = np.indices(depth.shape, np.float32)
+    rows -= TUMBLE * height * scene.moment.time + scene.moment.camera[1]
+    columns = plane.step * columns - scene.moment.camera[0]
+    froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
+    pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
+    white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
+    return water.with_foam(look, scene.settings.foam * white, pattern, light)

@@ -26,6 +26,10 @@ def pollen(scene, canvas):
     canvas.grade(gain=rgb(scene.settings.color))
 """
 DRAFT = "JSON.parse(localStorage.getItem('soundini-draft'))"
+PICTURE_ARRIVES = """() => addEventListener("mousedown", ({ target }) => {
+    const picture = target.closest(".tile").querySelector("img");
+    picture.replaceWith(picture.cloneNode()); })"""
+"""The picture of a tile arrives while the tile is pressed."""
 
 
 @pytest.fixture(scope="module")
@@ -67,10 +71,11 @@ def test_an_effect_of_another_package_is_chosen_and_set(visit, media, axe, tmp_p
     other = visit().bring(media).open("?lang=ko")
     other.choose("recipe", tmp_path / "edit.recipe.json")
     other.page.get_by_text("꽃가루 설정").wait_for()
-    other.page.wait_for_function(f"() => 'side' in {DRAFT}.effectSettings")
+    other.until(f"'side' in {DRAFT}.effectSettings")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == chosen
+    other.page.evaluate(PICTURE_ARRIVES)
     other.click("비", within=".tiles")
-    other.page.wait_for_function(f"() => {DRAFT}.heardAs === 'rain'")
+    other.until(f"{DRAFT}.heardAs === 'rain'")
     assert other.page.evaluate(f"{DRAFT}.effectSettings") == {}
     assert other.trouble == []
 

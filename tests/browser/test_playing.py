@@ -35,13 +35,27 @@ def film(visit, tmp_path):
     return visitor
 
 
+PAINT_RARELY = """() => { const source = document.querySelector(".stage .source");
+    let [paint, before] = [() => {}, 0];
+    window.rounds = 0;
+    window.requestAnimationFrame = (work) => void (paint = work);
+    source.addEventListener("timeupdate", () => {
+        window.rounds += source.currentTime < before;
+        before = source.currentTime;
+        if (source.ended || before < 1.5) paint(); }); }"""
+"""A busy browser, which misses the last frames, and paints between the end of the video and the events that tell of it."""
+
+
 def test_space_plays_the_edit_and_keys_move_through_it(film):
     page = film.page
+    page.evaluate(PAINT_RARELY)
     page.keyboard.press("Space")
     film.until(PLAYS)
     film.until("document.querySelector('.timeline audio').currentTime > 0.05")
     first = page.evaluate(SHOWN)
     film.until(f"{SHOWN} !== {first}")
+    film.until(f"window.rounds > 1 || !({PLAYS})")
+    assert page.evaluate(PLAYS)
     page.keyboard.press("k")
     film.until(f"!({PLAYS})")
     page.get_by_label("Frame", exact=True).evaluate("head => head.blur()")
@@ -79,7 +93,7 @@ def test_frames_are_shown_in_order_while_another_program_works(busy, film):
     film.page.keyboard.press("Space")
     film.until("window.shown.length > 5")
     film.page.locator(".stage .source").evaluate(
-        "v => void (v.onpause = () => (window.paused = !v.ended || window.paused))"
+        "v => void (v.onpause = () => (window.paused = true))"
     )
     film.page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     film.page.evaluate("window.shown = []")

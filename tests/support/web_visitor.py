@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-LONG = 400_000
+LONG = 120_000
 """Milliseconds that an edit may take on a busy machine."""
 SLOW = ("sampling.steps=600", "region.size=32", "window.frames=12", "guidance.gradient=fast")
 """Settings of an edit that lasts long enough to be interrupted."""

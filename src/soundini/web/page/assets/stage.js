@@ -34,6 +34,7 @@ let choosing = false; // whether the tools are shown instead of the edit
 
 export const source = make("video", {
   class: "source",
+  loop: true, // at its end it would pause, which cannot be told from a pause by the system
   playsInline: true,
   preload: "auto",
   tabindex: "-1",

@@ -222,7 +222,8 @@ let shownFrame = -1;
 let following = 0;
 const follow = () => {
   following = requestAnimationFrame(follow);
-  if (source.currentTime >= partEnd() - least() / 2) source.currentTime = partStart() + least() / 4;
+  const isOutside = source.currentTime >= partEnd() - least() / 2 || source.currentTime < partStart() - least();
+  if (isOutside) source.currentTime = partStart() + least() / 4;
   if (source.paused || !source.readyState) return;
   const time = source.currentTime;
   const frame = frameAt(time - least() / 2);
@@ -236,8 +237,7 @@ const follow = () => {
   needle.style.left = share(time);
   clock.textContent = `${seconds(time)} / ${seconds(length())}`;
 };
-source.addEventListener("pause", () => plays && source.paused && source.readyState && !source.ended && stop()); // paused by the system, for example by a phone call
-source.addEventListener("ended", () => plays && playFrom(partStart()));
+source.addEventListener("pause", () => plays && source.paused && source.readyState && stop()); // paused by the system, for example by a phone call
 source.addEventListener("loadstart", () => {
   play.disabled = false;
   if (isConverting(source)) silence();

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from threading import Thread
 from typing import TYPE_CHECKING, Annotated
 
 from tyro.conf import FlagCreatePairsOff, UseAppendAction, arg
@@ -70,22 +69,19 @@ class Web:
         with listener:
             service = EditService(self.folder, limits, self.models, keep)
             address = address_of(listener)
-            # what edits takes seconds to import: the first visitor need not wait for it
-            loading = Thread(target=import_module, args=["soundini.web.job_runner"])
+            # Requests have threads of their own, and PyAV fails if two import it at once.
+            import_module("soundini.web.job_runner")
 
             def ready() -> None:
                 print(f"the page is at {address} (Ctrl-C stops it)", flush=True)
                 if not self.no_browser:
                     open_browser(address)
-                loading.start()
 
             try:
                 app = make_app(service, credentials, [self.host])
                 serve(app, listener, ready)
             finally:
                 service.close()
-                if loading.is_alive():  # no import survives the end of the interpreter
-                    loading.join()
         print("stopped; unfinished edits can be resumed on the page when it is opened again")
         return 0
 

@@ -65,7 +65,7 @@ def shot_layouts(
         points: that the user chose, each with its frame, counted from the first that was read. The last one in a shot counts.
             One without a frame is for the beginning of all other shots.
     """
-    return _Layouts(camera, [each for each in effects if each.place], points)
+    return _Layouts(camera, effects, points)
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
@@ -105,12 +105,17 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
         right, forwards = values
         return float(right), float(forwards)
 
+    def point(values: Sequence[float]) -> tuple[float, float, float]:
+        row, column, scale = values
+        return float(row), float(column), float(scale)
+
     return [
         ShotLayout(
             **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
             open=scene_map(frame["open"]),
             low=scene_map(frame["low"]),
             rise=float(frame.get("rise", 0.0)),
+            pointed=point(frame["pointed"]) if frame.get("pointed") else None,
             drift=pair(frame["drift"]),
             travel=pair(frame["travel"]),
             sites={**frame["sites"]} if "sites" in frame else {"fire": _old_fire_sites(frame)},
@@ -173,17 +178,26 @@ class _Survey:
         """Return the layout in each frame. ``pointed`` is a frame of the shot, and the point that the user chose in it."""
         with self._lock:
             shot, plain = self._found
-            moved = [each for each in effects if each.spot and pointed]
-            aimed = replace(shot, pointed=self._track(*pointed)) if pointed and moved else shot
-            sites = {each.name: each.sites_in(aimed) for each in moved}
-            for each in effects:
-                if each not in moved and each not in self._own_sites:
-                    self._own_sites[each] = each.sites_in(shot)
-            sites |= {each.name: self._own_sites[each] for each in effects if each not in moved}
+            path = self._track(*pointed) if pointed and any(each.spot for each in effects) else []
+            aimed = replace(shot, pointed=path)
+            sites = {
+                each.name: each.sites_in(aimed) if path and each.spot else self._own(each)
+                for each in effects
+                if each.place
+            }
         return [
-            replace(layout, sites={name: sites[name][frame] for name in sites})
+            replace(
+                layout,
+                sites={name: sites[name][frame] for name in sites},
+                pointed=path[frame] if path else None,
+            )
             for frame, layout in enumerate(plain)
         ]
+
+    def _own(self, effect: Effect) -> list[Any]:
+        if effect not in self._own_sites:
+            self._own_sites[effect] = effect.sites_in(self._found[0])
+        return self._own_sites[effect]
 
     @cached_property
     def _found(self) -> tuple[Shot, list[ShotLayout]]:

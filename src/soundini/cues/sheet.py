@@ -60,7 +60,7 @@ class Footage:
         Args:
             place: see ``effect.place``. A point outside these frames is taken for the nearest one, unless that shot has its own.
         """
-        if not any("layout" in effect.needs for effect in effects):
+        if not _need_layout(effects, place):
             return ()
         edges = np.array(self.times, float)
         count = len(self.frames)
@@ -212,7 +212,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     frames = np.array(footage.frames)
     camera = footage.camera
     # Only what lies in the scene turns with the camera.
-    is_level = any("layout" in effect.needs for effect in effects)
+    is_level = _need_layout(effects, recipe.effect.place)
     shots = [shot.level if is_level else shot for shot in camera.shots]
     lengths = [len(shot) for shot in shots]
     moved = np.concatenate([shot.moved for shot in shots])
@@ -244,6 +244,10 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins),
         layouts=footage.layouts(effects, recipe.effect.place),
     )
+
+
+def _need_layout(effects: Sequence[Effect], place: str) -> bool:
+    return any("layout" in effect.needs or (effect.spot and place) for effect in effects)
 
 
 def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:

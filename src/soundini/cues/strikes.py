@@ -21,8 +21,6 @@ EARLIER_STRIKES = 7
 """Number of onsets before the last one that an effect can still show."""
 LINGERING_FADE = 1.0
 """Seconds in which an effect fades once it has lingered."""
-STRIKE_GAPS = {"explosion": 0.9, "impact": 0.9}
-"""Seconds between the strikes of effects that flash more than once each time: a fireball or a wave follows the flash."""
 FULL_AFTER = 0.15
 """Seconds after an onset at which the strength tells how loud it is."""
 GIVEN_HOLD = 0.6
@@ -62,11 +60,7 @@ def strike_times(
     driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
 ) -> np.ndarray:
     """Return the seconds at which effects strike. They count from the first frame, as the starts of frames in ``times`` do."""
-    gaps = [
-        max(effect.strike_gap, STRIKE_GAPS.get(effect.name, FLASH_GAP))
-        for effect in effects
-        if effect.strikes
-    ]
+    gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]
     if not gaps:
         return np.zeros(0)
     gap = max(gaps) * recipe.effect.limit_flashes

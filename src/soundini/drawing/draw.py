@@ -190,7 +190,7 @@ class Drawing:
         moment = replace(self._moments(cue, column, effect.strikes)[0], decay=1.0)
         take = Take(replace(effect, draw=locate), self.settings[effect.name], 1.0, [moment])
         whole = np.ones(size, np.float32)
-        layout = cue.layouts[0]
+        layout = cue.layouts[0] if cue.layouts else None
         draw_effects(
             staged, parts, whole, [take], seed=self.recipe.seed, spread=False, layout=layout
         )

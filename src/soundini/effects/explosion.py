@@ -66,6 +66,7 @@ class Burst:
     color="#f87171",
     velocity=DriftConfig().explosion,
     strikes=True,
+    strike_gap=0.9,  # a fireball follows the flash
     spreads=True,
     edge="wide",
     settings=ExplosionSettings,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import cv2
 import numpy as np
 
@@ -12,6 +14,7 @@ from soundini.kit import (
     Factor,
     Scene,
     Settings,
+    Shot,
     Size,
     blur,
     effect,
@@ -22,6 +25,7 @@ from soundini.kit import (
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
 from soundini.kit.fuel import FireSite, what_burns
+from soundini.kit.layout import Spot
 from soundini.kit.pixels import distance_inside, grey, read, scale, tint
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
@@ -52,6 +56,11 @@ COVER = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVER = 1.2  # the same at 1
 CROWDED = 1.3  # the same at 1 where flames rise behind people
 VEHICLE_ASPECT = 2.8
+PLACED = (
+    0.3,
+    0.65,
+)  # height of a fire that the user puts at the horizon, and at the picture's foot
+PLACED_WIDTH = 0.7  # relative to that height
 
 
 class FireSettings(Settings):
@@ -67,6 +76,37 @@ class FireSettings(Settings):
     """Factor on the brightness of the sparks."""
 
 
+def _place(shot: Shot) -> list[dict[str, Any]]:
+    """Let one fire burn where the user points. Without a point, choose what burns."""
+    if not shot.pointed:
+        return what_burns(shot)
+    foot = min(shot.pointed, key=lambda point: abs(point[2] - 1))[0]  # as it was pointed at
+    high = float(np.interp(foot, (min(shot.layout.horizon, 0.9), 1), PLACED))
+    half = PLACED_WIDTH * high / 2
+    sites = (
+        FireSite(row, column - grown * half, column + grown * half, grown * high)
+        for row, column, grown in shot.pointed
+    )
+    return [{"vehicle": None, "ground": [vars(site)]} for site in sites]
+
+
+def _spot(scene: Scene[FireSettings]) -> Spot:
+    """Return the fire nearest to the middle of the picture."""
+    height, width = scene.size
+    middle = width / height / 2
+    size = scene.settings.size
+    if sites := ground_sites(scene):
+        site = min(sites, key=lambda site: abs((site.left + site.right) / 2 - middle))
+        column = (site.left + site.right) / 2
+        return Spot(site.row, column, size * site.height, site.right - site.left, is_foot=True)
+    flames = flames_of(scene, FLAMES)
+    if not len(flames.feet):
+        return Spot(1.0, middle, size * PLACED[1], PLACED_WIDTH * PLACED[1], is_foot=True)
+    row, column = np.average(flames.feet, 0, flames.heights) / height
+    high, wide = flames.heights.max() / height, np.ptp(flames.feet[:, 1]) / height
+    return Spot(min(float(row), 1.0), float(column), float(high), float(wide), is_foot=True)
+
+
 @effect(
     "fire",
     words=("flame", "flames", "burning", "bonfire", "campfire", "fireplace", "crackling"),
@@ -74,7 +114,8 @@ class FireSettings(Settings):
     color="#fb923c",
     velocity=DriftConfig().fire,
     spreads=True,
-    place=what_burns,
+    place=_place,
+    spot=_spot,
     edge="narrow",
     settings=FireSettings,
 )

@@ -41,6 +41,7 @@ class ImpactSettings(Settings):
     labels={"ko": "충격"},
     color="#fda4af",
     strikes=True,
+    strike_gap=0.9,  # a wave follows the flash
     spreads=True,
     moves_picture=True,
     edge="narrow",

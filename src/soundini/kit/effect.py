@@ -142,7 +142,7 @@ def effect(
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.
         spot: returns where the effect stands in a scene, or None if it has no one place there. Users can then point at a place,
-            which ``place`` finds in ``shot.pointed`` and must follow.
+            which the effect must follow: it reads ``pointed(scene)``, or its ``place`` reads ``shot.pointed``.
     """
     if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
         raise ValueError(f"the name {name!r} must be lower-case letters, digits and underscores")
@@ -152,8 +152,6 @@ def effect(
         raise ValueError(f"the edge {edge!r} must be one of {[*EDGES]}")
     if isinstance(words, str) or isinstance(needs, str):
         raise TypeError("words and needs must be collections of strings")
-    if spot and not place:
-        raise ValueError("an effect with a spot needs a place, which follows shot.pointed")
     settings()  # fails if a default is missing
 
     def declare(draw: Draw) -> Effect:

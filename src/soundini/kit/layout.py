@@ -120,6 +120,7 @@ class ShotLayout:
             are frame heights at the picture's foot.
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
+        pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
     """
 
     horizon: float
@@ -132,6 +133,7 @@ class ShotLayout:
     travel: tuple[float, float] = (0.0, 0.0)
     sites: Mapping[str, Any] = field(default_factory=dict)
     rise: float = 0.0
+    pointed: tuple[float, float, float] | None = None
 
 
 @dataclass(frozen=True)
@@ -212,11 +214,6 @@ class Shot:
             open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
             low=SceneMap.mean(grounds, self.shifts),
         )
-
-
-def where_pointed(shot: Shot) -> Sequence[tuple[float, float, float] | None]:
-    """Return :attr:`Shot.pointed`, or None for each frame: the ``place`` of an effect that otherwise chooses while it draws."""
-    return shot.pointed or [None] * len(shot)
 
 
 def _horizon(view: View) -> float:

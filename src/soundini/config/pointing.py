@@ -79,7 +79,7 @@ def place_as_text(place: object) -> object:
     """Write ``(x, y)`` or ``(x, y, moment)`` as text. The moment is a frame as an ``int``, and seconds as a ``float``."""
     if not isinstance(place, list | tuple | np.ndarray):
         return "" if place is None else place
-    moments = (f"{each:f}s" if isinstance(each, float) else str(each) for each in place[2:])
+    moments = (f"{each}s" if isinstance(each, float) else str(each) for each in place[2:])
     return "@".join([",".join(map(str, place[:2])), *moments])
 
 

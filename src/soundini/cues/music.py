@@ -38,7 +38,7 @@ def music_along(
         return np.zeros((len(times), 0))
     piece = driver.piece
     if driver.given_times is not None:
-        piece = _only_at(piece, driver.given_times - driver.config.offset)
+        piece = _only_at(driver, driver.given_times)
     # An event shows first in the frame whose start is nearest to it.
     middles = driver.times - driver.config.offset
     starts = times - times[0] - driver.config.offset
@@ -90,10 +90,13 @@ def music_hits(driver: AlignedSound, recipe: Recipe) -> tuple[np.ndarray, np.nda
     return given, np.array([*forces, 1.0])[_nearest(heard, given)]
 
 
-def _only_at(piece: Piece, hits: np.ndarray) -> Piece:
-    """Return a piece in which bars and drops begin only with some hits."""
-    clarity = piece.clarity * (_nearest(hits, piece.beats) >= 0)
-    return replace(piece, clarity=clarity, drops=piece.drops[_nearest(hits, piece.drops) >= 0])
+def _only_at(driver: AlignedSound, hits: np.ndarray) -> Piece:
+    """Return the piece with only those bars and drops along the frames that begin with one of some hits."""
+    piece = driver.piece
+    seconds = piece.beats + driver.config.offset
+    kept = (_nearest(hits, seconds) >= 0) | (seconds < 0) | (seconds >= driver.duration)
+    drops = np.intersect1d(piece.drops, piece.beats[kept])
+    return replace(piece, clarity=piece.clarity * kept, drops=drops)
 
 
 def _nearest(events: np.ndarray, seconds: np.ndarray) -> np.ndarray:

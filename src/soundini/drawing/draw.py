@@ -176,8 +176,8 @@ class Drawing:
             Its name, its point and its box (left, top, right, bottom), in fractions of the frame's sides.
         """
         columns = [column for column, effect in cue.effects.items() if effect.spot]
-        column = max(columns, key=lambda column: cue.shares[0, column])
-        effect = cue.effects[column]
+        strongest = max(columns, key=lambda column: cue.shares[0, column])
+        effect = cue.effects[strongest]
         spots: list[Spot | None] = []
 
         def locate(scene: Scene, _: object) -> None:
@@ -187,7 +187,7 @@ class Drawing:
         size, _ = self._sizes(stage)
         staged = stage.unfaded(stage.levelled(stage.fitted(frame, size)))
         (parts,) = self._parsed([staged], 0)
-        moment = replace(self._moments(cue, column, effect.strikes)[0], decay=1.0)
+        moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
         take = Take(replace(effect, draw=locate), self.settings[effect.name], 1.0, [moment])
         whole = np.ones(size, np.float32)
         layout = cue.layouts[0] if cue.layouts else None
@@ -196,11 +196,12 @@ class Drawing:
         )
         if (spot := spots[0]) is None:
             return None
+        row, column, high, wide = map(float, (spot.row, spot.column, spot.height, spot.width))
         aspect = size[1] / size[0]
-        x, y = stage.in_frame(spot.row, spot.column, aspect)
+        x, y = stage.in_frame(row, column, aspect)
         left, top, right, bottom = stage.edges
-        aside = spot.width / 2 * stage.room * (right - left) / aspect
-        height = spot.height * stage.room * (bottom - top)
+        aside = wide / 2 * stage.room * (right - left) / aspect
+        height = high * stage.room * (bottom - top)
         below = 0.0 if spot.is_foot else height / 2
         return effect.name, (x, y), (x - aside, y + below - height, x + aside, y + below)
 

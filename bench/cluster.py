@@ -1,6 +1,6 @@
 """Measure a batch on a Ray cluster of this machine with one and two workers, and extrapolate to a thousand nodes.
 
-    python bench/cluster.py [--rows 4] [--rounds 2] [--fresh] [--price 0.04] [--output docs/bench.md]
+    python bench/cluster.py [--rows 4] [--rounds 2] [--fresh] [--price 0.04] [--output build/bench.md]
 
 The script starts a node with two cores, one for each worker, and makes the clips. Results are kept in build/bench-cluster.jsonl.
 """
@@ -205,7 +205,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--fresh", action="store_true", help="ignore earlier results")
     parser.add_argument("--price", type=float, default=Assumptions.price)
-    parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
+    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
     options = parser.parse_args()
     notes = Notes(FIGURES, fresh=options.fresh)
     collect(notes, options.rows, options.rounds)

@@ -1,8 +1,8 @@
-"""Measure processor time and peak memory of whole edits by the size of the video, and write them to docs/bench.md.
+"""Measure time and peak memory of whole edits, print the table, and write it to docs/bench.md.
 
-    python bench/edit.py [--clip clip.mp4] [--fresh] [--output docs/bench.md]
+    python bench/edit.py [--clip clip.mp4] [--scale 1] [--output docs/bench.md]
 
-Results are kept in build/bench-edit.jsonl, and an interrupted run only measures what is missing.
+It needs an idle machine for about six minutes on two cores, and CLIP: soundini weights fetch paper-cpu
 """
 
 from __future__ import annotations
@@ -10,87 +10,114 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, replace
+from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
-from measuring import Notes, machine, run_measured, write_section
-from speed import FRAME_RATE, write_resized
+import av
+from measuring import Usage, machine, run_measured, write_section
+from PIL import Image, ImageOps
 
 from soundini.demo import demo_clip
-from soundini.demo.sounds import shower, write_wav
+from soundini.demo.sounds import write_wav
+from soundini.demo.synthetic import SYNTHETIC
+from soundini.media.video import Video
 
-FIGURES = Path("build/bench-edit.jsonl")
+FRAME_RATE = 30
+SHOT = (190, 220)
+"""Frames of the demo's clip without a cut."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """A clip of one size, and how it is edited."""
+    """A clip of one size and length, and how it is edited."""
 
     label: str
-    width: int
-    height: int
-    preset: str = "fast"
-    frames: int = 48
+    size: tuple[int, int]
+    seconds: float
+    options: str = ""
+    sound: str = "rain"
 
-    @property
-    def name(self) -> str:
-        return f"{self.frames} frames, {self.width}x{self.height}, {self.preset}"
+    def scaled(self, factor: float) -> Case:
+        width, height = (2 * round(factor * side / 2) for side in self.size)
+        return replace(self, size=(width, height), seconds=factor * self.seconds)
 
 
 CASES = (
-    Case("480p", 854, 480),
-    Case("1080p", 1920, 1080),
-    Case("1080p", 1920, 1080, "quality"),
-    Case("4K", 3840, 2160),
+    Case("480p", (854, 480), 2),
+    Case("1080p", (1920, 1080), 2),
+    Case("1080p", (1920, 1080), 2, "--preset quality"),
+    Case("4K", (3840, 2160), 1),
+    Case("upright phone clip", (1080, 1920), 30),
+    Case("540p", (960, 540), 2, "--models paper-cpu", sound="sea"),
 )
 
 
-def measure(case: Case, clip: Path) -> dict[str, Any]:
-    """Let it rain on a clip, and read the operating system's statistics about the process."""
+def write_case(case: Case, shot: list[Image.Image], path: Path) -> None:
+    """Write a shot at the size of a case, forwards and backwards in turn. Only one turn is encoded."""
+    count = round(case.seconds * FRAME_RATE)
+    turn = [*shot, *shot[::-1]][:count]
+    tick = Fraction(1, FRAME_RATE)
+    with av.open(str(path), "w") as film:
+        options = {"crf": "18", "preset": "veryfast", "bf": "0"}
+        stream = film.add_stream("libx264", rate=FRAME_RATE, options=options)
+        stream.width, stream.height = case.size
+        frames = (av.VideoFrame.from_image(ImageOps.fit(picture, case.size)) for picture in turn)
+        encoded = [packet for frame in frames for packet in stream.encode(frame)]
+        encoded += stream.encode(None)
+        for number in range(count):
+            original = encoded[number % len(encoded)]
+            packet = av.Packet(bytes(original))
+            packet.stream, packet.time_base = stream, tick
+            packet.pts, packet.dts, packet.duration = number, number, 1
+            packet.is_keyframe = original.is_keyframe
+            film.mux(packet)
+
+
+def measure(case: Case, shot: list[Image.Image]) -> Usage:
+    """Run the command on a clip and a synthetic sound, which it has to recognise."""
     with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
-        resized = folder / "clip.mp4"
-        write_resized(clip, resized, case.frames, (case.width, case.height))
-        sound = folder / "rain.wav"
-        write_wav(sound, shower(case.frames / FRAME_RATE))
-        command = [sys.executable, "-m", "soundini", "edit", str(resized), "--sound", str(sound)]
-        command += ["--preset", case.preset, "--no-job", "-o", str(folder / "out.mp4")]
-        return {**asdict(run_measured(command)), "machine": machine()}
+        clip, sound, job, output = (Path(name, f) for f in ("in.mp4", "take.wav", "job", "out.mp4"))
+        write_case(case, shot, clip)
+        write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
+        command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
+        return run_measured([*command, *case.options.split(), "--job", str(job), "-o", str(output)])
 
 
-def report(known: dict[str, Any]) -> str:
-    """Write the section."""
-    rows = "\n".join(_row(case, known[case.name]) for case in CASES)
+def row(case: Case, usage: Usage) -> str:
+    video = f"{case.label}, {case.size[0]}x{case.size[1]}"
+    options = f"`{case.options}`" if case.options else ""
+    figures = f"{usage.seconds:.0f} | {usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
+    return f"| {video} | {case.seconds:g} | {options} | {figures} |"
+
+
+def report(rows: list[str]) -> str:
+    table = "\n".join(rows)
     return f"""## By size
 
-| video | preset | processor seconds for a second of video | peak memory, GiB |
-|---|---|---:|---:|
-{rows}
+| video | its seconds | options | seconds to wait | processor seconds | peak memory, GiB |
+|---|---:|---|---:|---:|---:|
+{table}
 
-By `python bench/edit.py`: `soundini edit` as a whole process, {CASES[0].frames} frames of rain at {FRAME_RATE} a second,
-with starting, reading and writing. On two cores it takes about two thirds of that.
-{known[CASES[-1].name]["machine"]}.
+*By `python bench/edit.py`, on {machine()}. Each row is one run of `soundini edit` with starting, reading and writing:
+rain, or waves for `paper-cpu`, on one enlarged shot at {FRAME_RATE} frames a second.*
 """
-
-
-def _row(case: Case, figure: dict[str, Any]) -> str:
-    seconds = figure["cpu_seconds"] * FRAME_RATE / case.frames
-    size = f"{case.label}, {case.width}x{case.height}"
-    return f"| {size} | `{case.preset}` | {seconds:.0f} | {figure['peak_gb']:.1f} |"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--clip", type=Path, default=None, help="by default the demo's")
-    parser.add_argument("--fresh", action="store_true", help="ignore earlier results")
+    parser.add_argument("--clip", type=Path, help="its first second is used; by default the demo's")
+    parser.add_argument("--scale", type=float, default=1.0, help="factor on all sizes and lengths")
     parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
     options = parser.parse_args()
-    notes = Notes(FIGURES, fresh=options.fresh)
-    clip = options.clip or demo_clip()
-    for case in CASES:
-        notes.figure(case.name, lambda case=case: measure(case, clip))
-    write_section(options.output, report(notes.known))
+    part = (0, FRAME_RATE) if options.clip else SHOT
+    with Video(options.clip or demo_clip()) as reader:
+        shot = [Image.fromarray(frame.rgb) for frame in reader.frames(*part)]
+    rows = []
+    for case in (case.scaled(options.scale) for case in CASES):
+        rows.append(row(case, measure(case, shot)))
+        print(rows[-1], file=sys.stderr, flush=True)
+    write_section(options.output, report(rows))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""Measure what a job costs an edit, in seconds and bytes on disk, and write it to docs/bench.md.
+"""Measure what a job costs an edit, in seconds and bytes on disk, and write it to build/bench.md.
 
-    python bench/jobs.py [--frames 24] [--output docs/bench.md]
+    python bench/jobs.py [--frames 24] [--output build/bench.md]
 
 The edit samples: preset `fast` with `method=soundini`, and a region of 128x128 pixels. Every call that touches the disk
 is timed in the same process, so the share does not depend on other work on the machine.
@@ -101,7 +101,7 @@ def size_of(folder: Path) -> int:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--frames", type=int, default=24)
-    parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
+    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
     options = parser.parse_args()
     write_section(options.output, measure(options.frames))
 

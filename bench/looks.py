@@ -1,46 +1,48 @@
 """Draw the pictures of docs/ that show edits.
 
-    python bench/looks.py CLIPS SOUNDS [--only region amount ...] [-o docs/images]
+    python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
 
-CLIPS is a folder with the clips that are named below, which may all be published. SOUNDS is a folder with ``sounds.csv``. The
-sound is always the first recording of its label that is long enough, with its class set (``sound.heard_as``). No result is
-chosen.
+CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
+`turning` and `sampled` leave the choice to hearing. No result is chosen. `sampled` needs CLIP, and takes most of the time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Annotated
 
 import numpy as np
 import tyro
-from contact_sheets import choose_sound, read_clip
 from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 import soundini
-from soundini import SoundEditor, load_preset
+from soundini import Sound, SoundEditor, load_preset
 from soundini.config.presets import override
+from soundini.demo.sounds import RATE
 from soundini.demo.synthetic import SYNTHETIC
-from soundini.lab.data import SOUND_CLASS
+from soundini.hearing.listener import NO_EFFECT
+from soundini.lab.data import CLASSES
+from soundini.media.video import Video
+from soundini.parsing.resize import fit_within
 
-CLIPS = (
-    "palmtrees.mp4",
-    "cherries.mp4",
-    "sam2_gallery_0.mp4",
-    "river_rapids.mp4",
-    "sam2_gallery_1.mp4",
-)
+STREET = "01_dog.mp4"
+PALMS = "palmtrees_loop_512.mp4"
+CLIPS = (PALMS, "cherries_30_320x180.mp4", STREET, "brink_loop_512.mp4", "02_cups.mp4")
 """Clips of the sheet. Each is edited with every sound, whether they match or not."""
-STREET = "sam2_gallery_0.mp4"
-"""The clip of all other pictures."""
-LABELS = {name: label for label, name in SOUND_CLASS.items() if label not in ("wind", "other")}
+KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
+"""The eight effects of fire, water and weather."""
+TEXTS = ("", "a meadow full of flowers", "glowing lava", "autumn leaves")
 STEADY = "sound.envelope=off"
-MANY = 20
-"""Sheets with this many pictures are compressed more."""
+SOUND_SECONDS = 4.0
+SIDE = 480
+"""Longer side in pixels at which clips are edited."""
+QUALITIES = range(80, 0, -5)
+LARGEST = 150_000
+"""Bytes of a picture."""
 CAPTION = 18
 """Height in pixels of the line of text above a picture."""
 
@@ -49,12 +51,20 @@ Tile = tuple[str, np.ndarray]
 """A caption and a picture."""
 
 
+@cache
+def read_clip(path: Path, count: int, every: int = 2, side: int = SIDE) -> tuple[np.ndarray, float]:
+    """Read every Nth frame from the start of a video, shrunk, and return their frame rate too."""
+    with Video(path) as reader:
+        frames = (frame for frame in reader.frames(0, count * every) if frame.index % every == 0)
+        pictures = [fit_within(frame.rgb, side) for frame in frames]
+        return np.stack(pictures), float(reader.info.frame_rate) / every
+
+
 @dataclass(frozen=True)
 class Looks:
     """Draw the pictures."""
 
     clips: Positional[Path]
-    sounds: Positional[Path]
     only: tuple[str, ...] = ()
     """Names of the pictures to draw. Default: all."""
     output: Annotated[Path, arg(aliases=("-o",))] = Path("docs/images")
@@ -72,18 +82,33 @@ class Looks:
         *settings: str,
         preset: str = "fast",
         region: str | None = None,
+        side: int = SIDE,
     ) -> tuple[np.ndarray, np.ndarray]:
         """Return the first frames of a clip, and their edit."""
-        frames, rate = read_clip(self.clips / clip, count, 1)
-        sound = choose_sound(self.sounds, LABELS[effect], max(count / rate, 2.0))
-        recipe = override(load_preset(preset), [f"sound.heard_as={effect}", *settings])
+        frames, rate = read_clip(self.clips / clip, count, side=side)
+        sound = SYNTHETIC[effect](SOUND_SECONDS)
+        recipe = override(load_preset(preset), [f"effect.name={effect}", *settings])
         result = self.editor(frames, sound, region=region, frame_rate=rate, recipe=recipe)
         return frames, result.frames
 
+    def over_time(self, name: str, halves: tuple[Sound, Sound], *settings: str) -> None:
+        """Write six moments of an edit by two sounds, one after the other."""
+        loop, rate = read_clip(self.clips / PALMS, 30, every=5)
+        frames = loop[np.arange(round(2 * SOUND_SECONDS * rate)) % len(loop)]
+        sound = Sound(np.concatenate([half.samples for half in halves], 1), RATE)
+        recipe = override(load_preset("fast"), list(settings))
+        edited = self.editor(frames, sound, frame_rate=rate, recipe=recipe).frames
+        tiles = [(f"{i / rate:.1f} s", edited[i]) for i in range(4, len(edited), 8)]
+        self.save(name, tiles, (180, 160), len(tiles))
+
     def save(self, name: str, tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> None:
-        """Write pictures side by side as WebP, each below its caption."""
-        quality = 80 if len(tiles) < MANY else 70
-        sheet(tiles, size, columns).save(self.output / f"{name}.webp", quality=quality, method=6)
+        """Write pictures side by side as WebP, each below its caption, at the best quality that fits."""
+        path = self.output / f"{name}.webp"
+        drawn = sheet(tiles, size, columns)
+        for quality in QUALITIES:
+            drawn.save(path, quality=quality, method=6)
+            if path.stat().st_size <= LARGEST:
+                break
 
 
 def sheet(tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> Image.Image:
@@ -107,10 +132,10 @@ def sheet(tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> Image.I
 def every_sound(looks: Looks) -> None:
     """Edit five clips with eight sounds each."""
     tiles: list[Tile] = []
-    captions = ["source", *LABELS]
+    captions = ["source", *KINDS]
     for clip in CLIPS:
         # An explosion begins with a flash, and looks best a third of a second later.
-        counts = {name: 9 if name == "explosion" else 1 for name in LABELS}
+        counts = {name: 9 if name == "explosion" else 1 for name in KINDS}
         edits = [looks.edit(clip, n, c, STEADY) for n, c in counts.items()]
         pictures = [edits[0][0][0], *(after[-1] for _, after in edits)]
         tiles += zip(captions, pictures, strict=True)
@@ -119,13 +144,9 @@ def every_sound(looks: Looks) -> None:
 
 
 def effects(looks: Looks) -> None:
-    """Show the effects that have no recordings in the data folder, by their synthetic sounds."""
-    tiles: list[Tile] = []
-    frames, rate = read_clip(looks.clips / STREET, 12, 1)
-    for name in sorted(SYNTHETIC.keys() - LABELS.keys()):
-        sound = SYNTHETIC[name](2.0)
-        edited = looks.editor(frames, sound, frame_rate=rate, effect=name).frames
-        tiles.append((name, edited[-1]))
+    """Show the effects that are not on the sheet of every sound."""
+    names = sorted(SYNTHETIC.keys() - KINDS)
+    tiles = [(name, looks.edit(STREET, name, 12)[1][-1]) for name in names]
     looks.save("effects", tiles, (320, 180), 3)
 
 
@@ -168,21 +189,36 @@ def weather(looks: Looks) -> None:
 
 def lightning(looks: Looks) -> None:
     """Show the frames around the loudest moment of a storm."""
-    at = 15
-    moment = f"sound.loudest_at={at}"
-    _, after = looks.edit("palmtrees.mp4", "thunderstorm", 30, moment)
-    tiles = [(f"frame {i}", after[i]) for i in (at - 3, at, at + 1, at + 3, at + 9)]
+    frames, rate = read_clip(looks.clips / PALMS, 30)
+    at = 10
+    clap = SYNTHETIC["thunderstorm"](1.5)
+    settings = ["effect.name=thunderstorm", f"sound.loudest_at={at}"]
+    recipe = override(load_preset("fast"), settings)
+    after = looks.editor(frames, clap, frame_rate=rate, recipe=recipe).frames
+    tiles = [(f"frame {i}", after[i]) for i in (at - 2, at, at + 1, at + 3, at + 14)]
     looks.save("lightning", tiles, (216, 190), len(tiles))
 
 
+def loudness(looks: Looks) -> None:
+    """Show a fire whose sound falls to 0.3 of its level half-way."""
+    fire = SYNTHETIC["fire"](SOUND_SECONDS)
+    looks.over_time("loudness", (fire, Sound(0.3 * fire.samples, RATE)), "effect.name=fire")
+
+
+def turning(looks: Looks) -> None:
+    """Show a fire whose sound turns into rain."""
+    fire, rain = (SYNTHETIC[name](SOUND_SECONDS) for name in ("fire", "rain"))
+    looks.over_time("turning", (fire, rain), STEADY)
+
+
 def presets(looks: Looks) -> None:
-    """Compare the presets at the size of the video."""
+    """Compare the presets in a part of a large frame."""
     tiles: list[Tile] = []
     for effect in ("rain", "fire"):
         for preset in ("fast", "quality"):
-            after = looks.edit(STREET, effect, 9, STEADY, preset=preset)[1][-1]
-            tiles.append((f"{effect}, {preset}", after[:200, :355]))
-    looks.save("presets", tiles, (355, 200), 2)
+            after = looks.edit(STREET, effect, 9, STEADY, preset=preset, side=1280)[1][-1]
+            tiles.append((f"{effect}, {preset}", after[240:540, :540]))
+    looks.save("presets", tiles, (540, 300), 2)
 
 
 def layer(looks: Looks) -> None:
@@ -198,6 +234,19 @@ def layer(looks: Looks) -> None:
     looks.save("layer", tiles, (360, 202), 3)
 
 
+def sampled(looks: Looks) -> None:
+    """Show what paper-cpu makes of waves, and of three texts."""
+    editor = SoundEditor.from_pretrained("paper-cpu")
+    frames, rate = read_clip(looks.clips / STREET, 7, every=1, side=960)
+    waves = SYNTHETIC["sea"](SOUND_SECONDS)
+    tiles: list[Tile] = []
+    for text in TEXTS:
+        recipe = override(load_preset("paper-cpu"), [STEADY]).replace(guidance__text=text)
+        edited = editor(frames, waves, frame_rate=rate, recipe=recipe).frames
+        tiles.append((f'--text "{text}"' if text else "the sound of waves", edited[-1]))
+    looks.save("sampled", tiles, (640, 360), 2)
+
+
 PICTURES: dict[str, Callable[[Looks], None]] = {
     draw.__name__: draw
     for draw in (
@@ -208,8 +257,11 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
         seed,
         weather,
         lightning,
+        loudness,
+        turning,
         presets,
         layer,
+        sampled,
     )
 }
 

@@ -46,10 +46,11 @@ def run_measured(command: Sequence[str], environment: dict[str, str] | None = No
     launched = [sys.executable, "-c", _LAUNCHER, *command]
     done = subprocess.run(launched, stdout=subprocess.PIPE, env=environment, check=True)
     seconds = time.perf_counter() - began
-    status, processor_seconds, peak_kib = json.loads(done.stdout)
+    status, processor_seconds, peak = json.loads(done.stdout)
     if status != 0:
         raise SystemExit(f"{' '.join(command)} ended with status {status}")
-    return Usage(seconds, processor_seconds, peak_kib / 2**20)
+    units_in_gib = 2**30 if sys.platform == "darwin" else 2**20
+    return Usage(seconds, processor_seconds, peak / units_in_gib)
 
 
 def write_clip(path: Path, frames: int, width: int = 426, height: int = 240) -> None:
@@ -125,6 +126,7 @@ def write_section(page: Path, text: str) -> None:
     titles = [part.partition("\n")[0] for part in parts]
     place = titles.index(title) if title in titles else len(parts)
     parts[place : place + 1] = [text.strip()]
+    page.parent.mkdir(parents=True, exist_ok=True)
     page.write_text("\n\n".join(part.strip() for part in parts if part) + "\n")
     print(text)
 
@@ -135,11 +137,10 @@ def device_name(device: torch.device | str) -> str:
 
 
 def machine() -> str:
-    """Describe the machine and its load."""
-    load = os.getloadavg()[0]
+    """Name the processor, and say how many threads were used."""
+    facts = Path("/proc/cpuinfo")
+    named = re.search(r"model name\s*: (.+)", facts.read_text()) if facts.exists() else None
+    processor = named[1] if named else platform.processor()
     threads = torch.get_num_threads()
-    other = "other work was running" if load > threads + 0.5 else "idle but for the bench"
-    return (
-        f"{os.cpu_count()} cores, {platform.machine()}, torch {torch.__version__}, {threads} "
-        f"threads, load average {load:.1f} ({other})"
-    )
+    limited = f", {threads} of them used" if threads != os.cpu_count() else ""
+    return f"{os.cpu_count()} cores of {processor}{limited}"

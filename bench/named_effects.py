@@ -1,4 +1,4 @@
-"""Draw every effect into some clips, and count how often a public model names it.
+"""Draw the eight effects of fire, water and weather into some clips, and count how often SigLIP names them.
 
     python bench/named_effects.py CLIPS [--sheets FOLDER]
 
@@ -14,17 +14,14 @@ from pathlib import Path
 
 import numpy as np
 import torch
-from contact_sheets import read_clip
-from looks import STEADY, sheet
-from speed import SOUNDS
+from looks import KINDS, SOUND_SECONDS, STEADY, read_clip, sheet
 
 from soundini import SoundEditor
 from soundini.config.presets import override
-from soundini.effects.registry import builtin_effects
+from soundini.demo.synthetic import SYNTHETIC
 from soundini.lab.judge import Judge
 from soundini.request.edit import preset_for
 
-KINDS = tuple(builtin_effects())
 FRAMES = 12
 JUDGED_SECOND = 1 / 3
 TILE_SIZE = (320, 200)
@@ -46,13 +43,14 @@ def main() -> None:
     editor = SoundEditor.from_pretrained("embedded")
     tiles = {kind: [] for kind in KINDS}
     for path in sorted(arguments.clips.glob("*.mp4")):
-        frames, rate = read_clip(path, FRAMES, 1)
+        frames, rate = read_clip(path, FRAMES, every=1)
         judged = min(round(JUDGED_SECOND * rate), len(frames) - 1)
         before = likeness(judge, frames[judged])
         for kind in KINDS:
             recipe = override(preset_for("embedded", "fast"), [STEADY, f"sound.heard_as={kind}"])
-            frame = editor(frames, SOUNDS[kind](4), frame_rate=rate, recipe=recipe).frames[judged]
-            named = list(KINDS)[int((likeness(judge, frame) - before).argmax())]
+            sound = SYNTHETIC[kind](SOUND_SECONDS)
+            frame = editor(frames, sound, frame_rate=rate, recipe=recipe).frames[judged]
+            named = KINDS[int((likeness(judge, frame) - before).argmax())]
             tiles[kind].append((named, frame))
     print("| effect | named | taken for |\n|---|---:|---|")
     for kind, edits in tiles.items():
@@ -63,6 +61,8 @@ def main() -> None:
         if arguments.sheets:
             arguments.sheets.mkdir(parents=True, exist_ok=True)
             sheet(edits, TILE_SIZE, SHEET_COLUMNS).save(arguments.sheets / f"{kind}.png")
+    hits = [named == kind for kind, edits in tiles.items() for named, _ in edits]
+    print(f"| all | {sum(hits)} of {len(hits)} ({np.mean(hits):.0%}) | |")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""Measure how fast each effect is made, beside x264, and write it to docs/bench.md.
+"""Measure how fast each effect is made, beside x264, and write it to build/bench.md.
 
-    python bench/speed.py [--frames 96] [--clip clip.mp4] [--output docs/bench.md]
+    python bench/speed.py [--frames 96] [--clip clip.mp4] [--output build/bench.md]
 
 Processor time is compared with what x264 takes for the same frames in the same run, because machines differ.
 """
@@ -70,7 +70,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--frames", type=int, default=96)
     parser.add_argument("--clip", type=Path, default=None, help="by default the demo's")
-    parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
+    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
     arguments = parser.parse_args()
     count = arguments.frames
     rows = []

@@ -1,6 +1,6 @@
-"""Measure how long commands take to start, and which libraries take the time, and write it to docs/bench.md.
+"""Measure how long commands take to start, and which libraries take the time, and write it to build/bench.md.
 
-    python bench/start_up.py [--output docs/bench.md]
+    python bench/start_up.py [--output build/bench.md]
 
 Each command runs once before it is measured, so that bytecode and files are cached.
 """
@@ -53,7 +53,7 @@ def _spent() -> float:
 def main() -> None:
     """Run each command, and write the section."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
+    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
     page = parser.parse_args().output
     rows = []
     with tempfile.TemporaryDirectory() as name:

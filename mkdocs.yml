@@ -55,7 +55,7 @@ nav:
       - What to expect: expect.md
       - Troubleshooting: troubleshooting.md
   - Edit:
-      - The page: web.md
+      - The web app: web.md
       - Masks and regions: masks.md
       - Sounds: sounds.md
       - Effects: effects.md

@@ -217,7 +217,7 @@ def presets(looks: Looks) -> None:
     for effect in ("rain", "fire"):
         for preset in ("fast", "quality"):
             after = looks.edit(STREET, effect, 9, STEADY, preset=preset, side=1280)[1][-1]
-            tiles.append((f"{effect}, {preset}", after[240:540, :540]))
+            tiles.append((f"{effect}, {preset}", after[120:520, :720]))
     looks.save("presets", tiles, (540, 300), 2)
 
 

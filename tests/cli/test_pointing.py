@@ -1,0 +1,27 @@
+"""A photograph, a place, a size and times on the command line."""
+
+import json
+
+from PIL import Image
+
+import media_factory as make
+
+
+def test_each_sound_has_its_own_and_a_photograph_is_previewed(run, sound, out, tmp_path):
+    photo = make.write_image(tmp_path / "field.jpg", make.field()[::2, ::2])
+    options = [photo, "--effect", "fire", "--place", "0.3,0.8@0.2s", "--size", "1.5"]
+    options += ["--and", "--sound", sound, "--effect", "impact", "--times", "0.2"]
+    code, told, _ = run("edit", *options, "-o", out)
+    assert (code, "(13 frames)" in told) == (0, True)
+    request = json.loads(out.with_suffix(".recipe.json").read_text())["request"]
+    first, second = request["recipe"], request["also"][0]["recipe"]
+    assert (first["effect"]["place"], first["effect"]["settings"]) == (
+        "0.3,0.8@0.2s",
+        {"size": "1.5"},
+    )
+    assert (first["sound"]["times"], second["sound"]["times"]) == ("auto", "0.2")
+    assert run("edit", *options, "-o", out, "--dry-run")[0] == 0
+    assert run("preview", *options, "-o", tmp_path / "preview.png")[0] == 0
+    assert run("mask", "preview", photo, "--box", "8,8,20,20", "-o", tmp_path / "mask.png")[0] == 0
+    with Image.open(tmp_path / "preview.png") as strip:
+        assert strip.width >= 80

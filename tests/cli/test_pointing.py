@@ -17,7 +17,7 @@ def test_each_sound_has_its_own_and_a_photograph_is_previewed(run, sound, out, t
     first, second = request["recipe"], request["also"][0]["recipe"]
     assert (first["effect"]["place"], first["effect"]["settings"]) == (
         "0.3,0.8@0.2s",
-        {"size": "1.5"},
+        {"size": 1.5},
     )
     assert (first["sound"]["times"], second["sound"]["times"]) == ("auto", "0.2")
     assert run("edit", *options, "-o", out, "--dry-run")[0] == 0

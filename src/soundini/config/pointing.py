@@ -3,10 +3,10 @@
 Every parser raises a ``ValueError`` with one sentence if it cannot read the text.
 """
 
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-
-import numpy as np
 
 from soundini.config.written import parse_moment, parse_time
 from soundini.errors import Message
@@ -30,14 +30,14 @@ class Point:
     y: float
     moment: Fraction | int | None = None
 
-    def frame_in(self, frames: range, edges: np.ndarray) -> int:
+    def frame_in(self, frames: range, edges: Sequence[float | Fraction]) -> int:
         """Return which of some frames shows the moment, counted from 0. It is -1 before them, and their number after them.
 
         Args:
             edges: second at which each begins, and the end of the last.
         """
         if isinstance(self.moment, Fraction):
-            return int(np.searchsorted(edges, float(self.moment) + SAME_TIME, "right")) - 1
+            return bisect_right(edges, float(self.moment) + SAME_TIME) - 1
         return min(max((self.moment or 0) - frames.start, -1), len(frames))
 
 
@@ -77,14 +77,18 @@ def parse_times(text: str) -> tuple[float, ...] | None:
 
 def place_as_text(place: object) -> object:
     """Write ``(x, y)`` or ``(x, y, moment)`` as text. The moment is a frame as an ``int``, and seconds as a ``float``."""
-    if not isinstance(place, list | tuple | np.ndarray):
+    if (items := _items(place)) is None:
         return "" if place is None else place
-    moments = (f"{each}s" if isinstance(each, float) else str(each) for each in place[2:])
-    return "@".join([",".join(map(str, place[:2])), *moments])
+    moments = (f"{each}s" if isinstance(each, float) else str(each) for each in items[2:])
+    return "@".join([",".join(map(str, items[:2])), *moments])
 
 
 def times_as_text(times: object) -> object:
     """Write a list of seconds as text. None stands for the detected times."""
-    if isinstance(times, list | tuple | np.ndarray):
-        return ",".join(map(str, times)) or NO_TIMES
-    return DETECTED if times is None else times
+    if (items := _items(times)) is None:
+        return DETECTED if times is None else times
+    return ",".join(map(str, items)) or NO_TIMES
+
+
+def _items(value: object) -> list[object] | None:
+    return list(value) if isinstance(value, Iterable) and not isinstance(value, str) else None

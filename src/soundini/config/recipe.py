@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from fractions import Fraction
 from typing import Annotated, Any, Literal
 
@@ -28,6 +29,7 @@ from soundini.config.written import (
     parse_time,
 )
 from soundini.errors import Message
+from soundini.settings_files import parse_number
 
 _PARSERS = {
     "heard_as": parse_heard_as,
@@ -320,6 +322,15 @@ class EffectConfig(Section):
 
     wind: Literal["auto", "gust", "snow_wind"] = "auto"
     """The effect of the sound of wind; ``auto`` brings snow only in a snowy scene, or if the sound's name speaks of snow."""
+
+    @field_validator("settings")
+    @classmethod
+    def _read_size(cls, settings: dict[str, Any]) -> dict[str, Any]:
+        """Store the size as a number. Its flag and its key in a batch give text."""
+        with suppress(ValueError):  # the effect says what is wrong
+            if isinstance(size := settings.get("size"), str):
+                return {**settings, "size": parse_number(size)}
+        return settings
 
     @field_validator("place", mode="before")
     @classmethod

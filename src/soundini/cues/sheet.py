@@ -62,10 +62,9 @@ class Footage:
         """
         if not _need_layout(effects, place):
             return ()
-        edges = np.array(self.times, float)
         count = len(self.frames)
         points = parse_place(place)
-        timed = [(p.frame_in(self.frames, edges), p) for p in points if p.moment is not None]
+        timed = [(p.frame_in(self.frames, self.times), p) for p in points if p.moment is not None]
         timed.sort(key=lambda item: 0 <= item[0] < count)
         nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
         everywhere = [(None, point) for point in points if point.moment is None]

@@ -111,7 +111,7 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
     name, (x, y), box = found
     rows = np.flatnonzero(one.cues.shots == one.cues.shots[row])
     shot = frames[rows[0] : rows[-1] + 1]
-    edges = np.array([edit.began + time for time in edit.times], float)
+    edges = [edit.began + time for time in edit.times]
 
     def is_elsewhere(text: str) -> bool:
         (point,) = parse_place(text)

@@ -188,7 +188,7 @@ class Pass:
     def misses(self) -> Iterator[Message]:
         """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
         cues = self.cues
-        edges = np.append(cues.times, cues.times[-1] + cues.durations[-1])
+        edges = [*cues.times, cues.times[-1] + cues.durations[-1]]
         frames = range(cues.frames[0], cues.frames[-1] + 1)
         part = {"begin": float(edges[0]), "end": float(edges[-1])}
         points = [each for each in parse_place(self.recipe.effect.place) if each.moment is not None]

@@ -98,7 +98,7 @@ class Overview:
             start = min(start, max((f for f in keyframes if f <= shown.start), default=start))
             stop = max(stop, min((f + 1 for f in keyframes if f >= shown[-1]), default=stop))
         points = [point for alone in requests for point in parse_place(alone.recipe.effect.place)]
-        for frame in (first + point.frame_in(self.frames, self.edges) for point in points):
+        for frame in (first + point.frame_in(self.frames, self.edges.tolist()) for point in points):
             if frame in self.frames and abs(frame - shown.start) <= QUICK_FRAMES:
                 start, stop = min(start, frame), max(stop, frame + 1)
         return None if range(start, stop) == self.frames else range(start, stop)

@@ -97,8 +97,9 @@ def test_an_effect_is_drawn_at_its_point_and_its_handle_is_there(prepare, name):
     assert handle.box[0] < 0.2 < handle.box[2]
     assert {type(each) for each in (handle.x, handle.y, *handle.box)} == {float}
     assert handle_of(prepare(name), 8).effect == name
-    columns = np.abs(change(left, 8)).sum((0, 2)) - np.abs(change(right, 8)).sum((0, 2))
-    assert columns[: WIDTH // 2].sum() > columns[WIDTH // 2 :].sum()
+    lighter = (change(left, 8) - change(right, 8)).sum((0, 2))
+    sign = -1 if name == "shatter" else 1  # a hole is dark
+    assert sign * lighter[: WIDTH // 2].sum() > sign * lighter[WIDTH // 2 :].sum()
 
 
 def test_a_point_stays_with_the_scene_of_its_shot(prepare):

@@ -61,13 +61,13 @@ def stopped(begun, tmp_path):
 
 
 def choose_other_layouts(monkeypatch):
-    choose = layouts._layouts_of
+    choose = layouts._Survey.layouts
     nowhere = {"fire": {"vehicle": None, "ground": []}}
 
     def others(*shot):
         return [replace(one, horizon=0.05, sites=one.sites | nowhere) for one in choose(*shot)]
 
-    monkeypatch.setattr(layouts, "_layouts_of", others)
+    monkeypatch.setattr(layouts._Survey, "layouts", others)
 
 
 def halve_strengths(monkeypatch):

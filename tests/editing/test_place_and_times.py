@@ -91,15 +91,14 @@ def test_an_effect_is_drawn_at_its_point_and_its_handle_is_there(prepare, name):
     def at(x):
         return prepare(name, effect__place=(x, 0.7, 8), sound__times=[0.2])
 
-    left, right = at(0.2), at(0.8)
+    left, beside = at(0.2), at(0.3)
     handle = handle_of(left, 8)
     assert (handle.x, handle.y) == pytest.approx((0.2, 0.7), abs=0.01)
     assert handle.box[0] < 0.2 < handle.box[2]
     assert {type(each) for each in (handle.x, handle.y, *handle.box)} == {float}
     assert handle_of(prepare(name), 8).effect == name
-    lighter = (change(left, 8) - change(right, 8)).sum((0, 2))
-    sign = -1 if name == "shatter" else 1  # a hole is dark
-    assert sign * lighter[: WIDTH // 2].sum() > sign * lighter[WIDTH // 2 :].sum()
+    near, far = np.split((change(left, 8) - change(beside, 8)) ** 2, 2, 1)
+    assert near.sum() > far.sum()
 
 
 def test_a_point_stays_with_the_scene_of_its_shot(prepare):

@@ -6,7 +6,6 @@ import cv2
 import numpy as np
 import pytest
 import torch
-import torch.nn.functional as F
 
 from soundini.cli import main
 from soundini.errors import MediaError
@@ -84,5 +83,5 @@ def test_the_parser_computes_what_the_trained_network_does():
     for size in ((384, 224), (64, 1280), (1280, 64), (288, 288)):
         picture = cv2.resize(rng.integers(0, 256, (9, 9, 3), np.uint8), size)
         logits = network(torch.from_numpy(picture).permute(2, 0, 1)[None] / 127.5 - 1)
-        expected = F.interpolate(CERTAINTY * logits, scale_factor=2.0, mode="bilinear").softmax(1)
+        expected = (CERTAINTY * logits).softmax(1)
         np.testing.assert_allclose(embedded_parser().parse_resized(picture), expected[0], atol=1e-4)

@@ -239,7 +239,7 @@ class TrainSceneParser(RunOptions):
 
     data: Positional[Annotated[Path, arg(metavar="DATA")]]
     """A folder with NAME.jpg and NAME_labels.png: 0 sky, 1 ground, 2 water, 3 plants, 4 building, 5 mountain, 6 person, 7 animal,
-    8 vehicle, 9 other, 255 unknown."""
+    8 vehicle, 9 other, 254 none of 6 to 8, 255 unknown."""
     output: Annotated[Path, arg(metavar="FOLDER", aliases=("-o",))]
     """Folder for scene.safetensors."""
     start: Annotated[Path | None, arg(metavar="FOLDER")] = None

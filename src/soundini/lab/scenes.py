@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from soundini.errors import MediaError
 from soundini.lab.loop import Trainer, TrainEvent, adamw, lr_factor
 from soundini.lab.recipes import SceneRecipe
-from soundini.parsing.layers import PARTS
+from soundini.parsing.layers import FOREGROUND, PARTS
 from soundini.parsing.parser import WEIGHTS_FILE
 from soundini.perceptual.distances import SCALE_CHANNELS, EfficientNetFeatures, imagenet_classifier
 from soundini.state_files import load_weights, naming, read_state
@@ -21,16 +21,23 @@ from soundini.state_files import load_weights, naming, read_state
 UNKNOWN = 255
 """Label of pixels with unknown content."""
 
+NO_FIGURE = 254
+"""Label of pixels of which it is only known that they show no person, animal or vehicle."""
+
 DECODER_CHANNELS = 64
+OUTLINE_CHANNELS = 16
 
 _LABELS_SUFFIX = "_labels.png"
 _FROZEN_STAGES = 3
 """Number of the backbone's stages, up to stride 8, that keep their ImageNet weights. This halves the time."""
-_LOSS_WEIGHTS = {"person": 1.4, "animal": 1.4, "vehicle": 1.4}
-"""Loss weights of rare parts. All others have a weight of 1."""
-_FIGURE_PARTS = [PARTS.index(part) for part in ("person", "animal", "vehicle")]
+_FIGURE_PARTS = [PARTS.index(part) for part in FOREGROUND]
+_SCENERY_PARTS = [number for number in range(len(PARTS)) if number not in _FIGURE_PARTS]
+_OUTLINE_WEIGHT = 5.0
+"""Additional weight of pixels near the outline of a figure."""
+_CROP_SIDE = (0.45, 1.5)
+"""Range of the side of a crop, as a share of the photograph's shorter side."""
 _MIN_FIGURE_PIXELS = 4000
-_PASTED_SIDE = (0.15, 0.8)
+_PASTED_SIDE = (0.15, 0.7)
 """Range of the longer side of a pasted figure, as a share of the crop's."""
 
 
@@ -38,7 +45,7 @@ class SceneNetwork(nn.Module):
     """The network of :class:`soundini.parsing.parser.SceneParser`, for training.
 
     The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
-    each pixel the context of the scene.
+    each pixel the context of the scene. A narrow last stage corrects the outlines at stride 2.
 
     Args:
         parts: number of classes.
@@ -47,21 +54,22 @@ class SceneNetwork(nn.Module):
     def __init__(self, parts: int) -> None:
         super().__init__()
         self.backbone = EfficientNetFeatures()
-        _, *skips, deepest = SCALE_CHANNELS
+        finest, *skips, deepest = SCALE_CHANNELS
         self.top = _normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
         self.context = nn.Conv2d(deepest, DECODER_CHANNELS, 1)
         self.skips = nn.ModuleList(nn.Conv2d(skip, DECODER_CHANNELS, 1) for skip in skips)
-        self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS) for _ in skips)
+        self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS, 5) for _ in skips)
         self.last = nn.Conv2d(DECODER_CHANNELS, parts, 1)
+        self.outline = _Outline(finest, parts)
 
     @classmethod
     def load(cls, folder: Path) -> "SceneNetwork":
-        """Load the weights in a folder with ``scene.safetensors``."""
+        """Load the weights in a folder with ``scene.safetensors``. If they lack the last stage, it corrects nothing."""
         path = folder / WEIGHTS_FILE
         state = {name: value.float() for name, value in read_state(path).items()}
-        with torch.device("meta"):  # leaves the global random state unchanged
-            network = cls(len(PARTS))
+        network = _random_network(seed=0)
         with naming(path):
+            state = network.outline.state_dict(prefix="outline.") | state
             load_weights(network, state, "this version's scene parser")
         return network
 
@@ -70,18 +78,44 @@ class SceneNetwork(nn.Module):
 
         Shape:
             - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
-            - output: ``[B, parts, H/4, W/4]``
+            - output: ``[B, parts, H/2, W/2]``
         """
-        _, *features, deepest = self.backbone(frames)
+        finest, *features, deepest = self.backbone(frames)
         x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
         for level in reversed(range(len(features))):
-            x = F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
-            x = self.mixes[level](x + self.skips[level](features[level]))
-        return self.last(x)
+            x = self.mixes[level](_doubled(x) + self.skips[level](features[level]))
+        return _doubled(self.last(x)) + self.outline(x, finest)
 
 
-def _separable(width: int) -> nn.Module:
-    depthwise = nn.Conv2d(width, width, 5, padding=2, groups=width, bias=False)
+class _Outline(nn.Module):
+    """Corrections of the logits from the backbone's finest features. They begin at zero."""
+
+    def __init__(self, finest: int, parts: int) -> None:
+        super().__init__()
+        self.narrow = nn.Conv2d(DECODER_CHANNELS, OUTLINE_CHANNELS, 1)
+        self.skip = _normed(nn.Conv2d(finest, OUTLINE_CHANNELS, 1, bias=False))
+        self.mix = _separable(OUTLINE_CHANNELS, 3)
+        self.last = nn.Conv2d(OUTLINE_CHANNELS, parts, 1)
+        for weights in self.last.parameters():
+            nn.init.zeros_(weights)
+
+    def forward(self, decoded: Tensor, finest: Tensor) -> Tensor:
+        return self.last(self.mix(_doubled(self.narrow(decoded)) + self.skip(finest)))
+
+
+def _doubled(x: Tensor) -> Tensor:
+    return F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
+
+
+def _random_network(seed: int) -> SceneNetwork:
+    """Create a network, and leave the global random state unchanged."""
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
+        return SceneNetwork(len(PARTS))
+
+
+def _separable(width: int, side: int) -> nn.Module:
+    depthwise = nn.Conv2d(width, width, side, padding=side // 2, groups=width, bias=False)
     return nn.Sequential(_normed(depthwise), _normed(nn.Conv2d(width, width, 1, bias=False)))
 
 
@@ -96,7 +130,7 @@ class LabelledScenes:
 
     Args:
         folder: folder with a ``NAME_labels.png`` for every photograph ``NAME.jpg``, with the same size and one channel. Its
-            values are indices in :data:`soundini.parsing.layers.PARTS`, or 255 for unknown.
+            values are indices in :data:`soundini.parsing.layers.PARTS`, :data:`NO_FIGURE` or :data:`UNKNOWN`.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -176,24 +210,25 @@ def _crop(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Crop a random square, slightly rotated and stretched.
 
-    Half of the crops are flipped.
+    Half of the crops are flipped. Beyond its sides the photograph is mirrored, and above and below it nothing is known.
     """
     extent = np.array(labels.shape[::-1])
-    side = extent.min() * rng.uniform(0.6, 1)
+    side = extent.min() * np.exp(rng.uniform(*np.log(_CROP_SIDE)))
     angle = 0.05 * rng.normal()
     flip = rng.choice((-1, 1))
     rotation = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
     matrix = side / size * rotation @ np.diag((flip, rng.uniform(0.9, 1.1)))
-    centre = rng.uniform(side / 2, extent - side / 2)
+    centre = extent / 2 + rng.uniform(-0.5, 0.5, 2) * np.abs(extent - side)
     affine = np.column_stack((matrix, centre - matrix @ np.full(2, size / 2)))
     nearest = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
     linear = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
-    crop = cv2.warpAffine(
-        picture, affine, (size, size), flags=linear, borderMode=cv2.BORDER_REFLECT
+    crop, crop_labels = (
+        cv2.warpAffine(image, affine, (size, size), flags=flags, borderMode=cv2.BORDER_REFLECT)
+        for image, flags in ((picture, linear), (labels, nearest))
     )
-    crop_labels = cv2.warpAffine(
-        labels, affine, (size, size), flags=nearest, borderValue=(UNKNOWN,)
-    )
+    rows = np.tensordot(affine[1, 1::-1], np.indices((size, size)), 1) + affine[1, 2]
+    beyond = (rows < -0.5) | (rows > len(labels) - 0.5)
+    crop[beyond], crop_labels[beyond] = 0, UNKNOWN
     return crop.astype(np.float32) / 255, crop_labels
 
 
@@ -214,14 +249,15 @@ def _blurred(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
 def _relit(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
     """Vary light and saturation. Some pictures get dark or noisy."""
-    grey = picture.mean(2, keepdims=True)
-    picture = grey + (picture - grey) * rng.choice((1, 1, 1, rng.uniform(0, 1.3)))
-    picture = picture.clip(0, 1) ** rng.uniform(0.7, 1.4) * rng.uniform(0.85, 1.15, 3)
+    saturation = rng.choice((1, 1, 1, rng.uniform(0, 1.3)))
+    gains = rng.uniform(0.85, 1.15, 3)
     if rng.random() < 0.15:
-        picture = picture * rng.uniform(0.1, 0.6) * (0.85, 0.95, 1.1)
+        gains *= rng.uniform(0.1, 0.6) * np.array((0.85, 0.95, 1.1))
+    picture = cv2.transform(picture, saturation * np.eye(3) + (1 - saturation) / 3).clip(0, 1)
+    picture = cv2.transform(cv2.pow(picture, rng.uniform(0.7, 1.4)), np.diag(gains))
     if rng.random() < 0.2:
-        picture = picture + rng.normal(scale=rng.uniform(0.01, 0.05), size=picture.shape)
-    return picture.clip(0, 1).astype(np.float32)
+        picture += rng.uniform(0.01, 0.05) * rng.standard_normal(picture.shape, np.float32)
+    return picture.clip(0, 1)
 
 
 def begin_parser(seed: int) -> SceneNetwork:
@@ -229,9 +265,7 @@ def begin_parser(seed: int) -> SceneNetwork:
 
     The other weights are random and depend on the seed.
     """
-    with torch.random.fork_rng(devices=[]):
-        torch.manual_seed(seed)
-        network = SceneNetwork(len(PARTS))
+    network = _random_network(seed)
     network.backbone.load_state_dict(imagenet_classifier().state_dict(), strict=False)
     return network
 
@@ -239,7 +273,7 @@ def begin_parser(seed: int) -> SceneNetwork:
 def train_parser(
     network: SceneNetwork, scenes: LabelledScenes, recipe: SceneRecipe, folder: Path
 ) -> Iterator[TrainEvent]:
-    """Train a scene parser by cross-entropy, and yield every step.
+    """Train a scene parser and yield every step.
 
     A run resumes from ``folder``. The backbone's batch norms keep their statistics from ImageNet.
     """
@@ -251,14 +285,34 @@ def train_parser(
     decoder = [part for part in network.children() if part is not backbone]
     rates = [(backbone, recipe.lr * recipe.backbone_lr), *((part, recipe.lr) for part in decoder)]
     trainer = Trainer(network, adamw(rates), recipe, folder, recipe.steps)
-    weight = torch.tensor([_LOSS_WEIGHTS.get(part, 1.0) for part in PARTS])
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
         pictures, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
-        logits = F.interpolate(network(pictures), scale_factor=2.0, mode="bilinear")
+        logits = network(pictures)
         target = labels[:, 1::2, 1::2]
-        loss = F.cross_entropy(logits, target, weight, ignore_index=UNKNOWN, label_smoothing=0.03)
+        target = target.where(target != NO_FIGURE, UNKNOWN)
+        loss = F.cross_entropy(logits, target, ignore_index=UNKNOWN, label_smoothing=0.02)
+        loss = loss + _matte_loss(logits, labels)
         accuracy = (logits.argmax(1) == target)[target != UNKNOWN].float().mean()
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=1.0)
         yield from trainer.learn(step, loss, factor, {"right": accuracy})
     trainer.finish()
+
+
+def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
+    """Compare the share of figures with the labels, by cross-entropy and by overlap.
+
+    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). By overlap, a small figure counts as much as a large one.
+
+    Shape:
+        ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.
+    """
+    odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
+    wanted = F.avg_pool2d(torch.isin(labels, torch.tensor(_FIGURE_PARTS)).float(), 2)
+    known = F.avg_pool2d((labels != UNKNOWN).float(), 2) == 1
+    around = F.avg_pool2d(wanted, 11, stride=1, padding=5, count_include_pad=False)
+    weight = known * (1 + _OUTLINE_WEIGHT * (around - wanted).abs())
+    entropy = F.binary_cross_entropy_with_logits(odds, wanted, weight)
+    shared = (weight * odds.sigmoid() * wanted).sum((1, 2))
+    either = (weight * (odds.sigmoid() + wanted)).sum((1, 2)) - shared
+    return entropy + (1 - shared / (either + 1))[wanted.sum((1, 2)) > 0].sum() / len(labels)

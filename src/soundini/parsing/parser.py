@@ -52,7 +52,7 @@ class SceneParser:
             logits = _decoder(graph, _backbone(graph))
             if logits.channels != len(PARTS):
                 raise ValueError(f"it does not have {len(PARTS)} classes")
-        return cls(Network(graph, graph.upsample(logits)))
+        return cls(Network(graph, logits))
 
     def __call__(self, picture: np.ndarray) -> np.ndarray:
         """Return the probability of each part at each place.
@@ -107,15 +107,23 @@ def _normed(graph: Graph, x: Value, name: str, norm: str, stride: int) -> Value:
 
 
 def _decoder(graph: Graph, stages: list[Value]) -> Value:
-    """Add up the stages from coarse to fine, and return logits at stride 4."""
+    """Add up the stages from coarse to fine, and return logits at stride 2."""
     top = graph.relu(graph.conv(stages[-1], "top.0", norm="top.1"))
     x = graph.add(top, graph.conv(graph.mean(stages[-1]), "context"))
     for level, stage in reversed(list(enumerate(_SKIP_STAGES))):
         x = graph.add(graph.upsample(x), graph.conv(stages[stage], f"skips.{level}"))
-        mix = f"mixes.{level}"
-        x = graph.relu(graph.conv(x, f"{mix}.0.0", norm=f"{mix}.0.1", depthwise=True))
-        x = graph.relu(graph.conv(x, f"{mix}.1.0", norm=f"{mix}.1.1"))
-    return graph.conv(x, "last")
+        x = _separable(graph, x, f"mixes.{level}")
+    logits = graph.upsample(graph.conv(x, "last"))
+    if "outline.last.weight" not in graph.weights:  # trained by release 0.4.0 or earlier
+        return logits
+    finest = graph.relu(graph.conv(stages[0], "outline.skip.0", norm="outline.skip.1"))
+    x = graph.add(graph.upsample(graph.conv(x, "outline.narrow")), finest)
+    return graph.add(logits, graph.conv(_separable(graph, x, "outline.mix"), "outline.last"))
+
+
+def _separable(graph: Graph, x: Value, name: str) -> Value:
+    x = graph.relu(graph.conv(x, f"{name}.0.0", norm=f"{name}.0.1", depthwise=True))
+    return graph.relu(graph.conv(x, f"{name}.1.0", norm=f"{name}.1.1"))
 
 
 def _input_size(picture: np.ndarray) -> tuple[int, int]:

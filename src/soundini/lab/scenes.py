@@ -302,7 +302,7 @@ def train_parser(
 def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
     """Compare the share of figures with the labels, by cross-entropy and by overlap.
 
-    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). By overlap, a small figure counts as much as a large one.
+    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). By overlap, small and large figures count alike.
 
     Shape:
         ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.

@@ -7,7 +7,19 @@ from typing import Literal
 import cv2
 import numpy as np
 
-from soundini.kit import Canvas, Factor, Moment, Scene, Settings, Size, effect, rgb, smoothstep
+from soundini.kit import (
+    Canvas,
+    Factor,
+    Moment,
+    Scene,
+    Settings,
+    Size,
+    Spot,
+    effect,
+    pointed,
+    rgb,
+    smoothstep,
+)
 from soundini.kit.dusk import dark_sky, darken, darkness
 from soundini.kit.lamps import SPACING, add_glow, figures, glow, illuminate
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows
@@ -27,6 +39,7 @@ ZENITH = (0.02, 0.025, 0.09)
 HORIZON = (0.26, 0.2, 0.38)
 FILL_LIGHT = (0.2, 0.15, 0.12)  # keeps faces from taking all the colour of a shell
 RADIUS = 0.4  # of a shell in an open sky, frame heights
+PLACED_SIZE = 0.8  # of a shell at the user's point, relative to that
 DISTANT_SIZE = 0.36
 DISTANT_GAP = 0.7  # seconds from one distant shell to the next
 GOLDEN = 0.618  # of the width from one to the next, which spreads them evenly
@@ -44,6 +57,13 @@ class FireworksSettings(Settings):
     """Factor on the number of small shells that open between the bangs."""
 
 
+def _spot(scene: Scene[FireworksSettings]) -> Spot:
+    shell = _bang(scene, scene.moment)
+    height = scene.size[0]
+    side = 2 * shell.radius / height
+    return Spot(shell.row / height, shell.column / height, side, side)
+
+
 @effect(
     "fireworks",
     words=("firework", "firecracker", "firecrackers", "pyrotechnics"),
@@ -53,6 +73,7 @@ class FireworksSettings(Settings):
     needs={"layout"},
     lingers=3.0,
     settings=FireworksSettings,
+    spot=_spot,
 )
 def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
     """Let dusk fall, and open a shell behind the skyline at every bang."""
@@ -112,8 +133,10 @@ def _distant_shells(scene: Scene[FireworksSettings]) -> list[Shell]:
 
 
 def _bang(scene: Scene[FireworksSettings], strike: Moment) -> Shell:
-    """Return a shell that opened where the view was open, within the region. It stays there in the scene."""
+    """Return a shell that opened at the user's point, or where the region was open. It stays there in the scene."""
     rng = scene.draws("bang", strike.strike).rng
+    if point := pointed(scene):
+        return _shell(scene, rng, point[:2], PLACED_SIZE * min(scene.size), strike.age)
     high, wide = scene.box_size
     column, clear = open_place(scene, strike, rng)
     room = min(0.95, 0.3 + clear)

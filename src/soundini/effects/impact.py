@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, rgb, smoothstep
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, Spot, effect, rgb, smoothstep
 from soundini.kit.action import busiest, eager, loudest, origin, region_side
 from soundini.kit.fragments import ambient
 from soundini.kit.strokes import draw_strokes, shine
@@ -18,6 +18,7 @@ SETTLES = 0.6  # and for the dust
 OVER = 3.0  # seconds after which nothing is left
 PUSH = 30.0  # of the picture by the wave, units
 DUST = (0.84, 0.79, 0.7)
+CORE = 0.48  # width of the flash, relative to the reach of the wave
 RAYS = 90
 STREAKS = 70
 
@@ -25,6 +26,8 @@ STREAKS = 70
 class ImpactSettings(Settings):
     """Settings of an impact."""
 
+    size: Size = 1.0
+    """Factor on how far the flash and the wave reach."""
     flash: Factor = 1.0
     """Factor on the light of each hit."""
     wave: Factor = 1.0
@@ -33,6 +36,13 @@ class ImpactSettings(Settings):
     """How hard each hit jolts the camera. Under a mask it does not."""
     color: Color = "#ffc880"
     """Colour of the light."""
+
+
+def _spot(scene: Scene[ImpactSettings]) -> Spot:
+    height = scene.size[0]
+    row, column = origin(scene, scene.sites)
+    side = CORE * scene.settings.size * region_side(scene) / height
+    return Spot(row / height, column / height, side, side)
 
 
 @effect(
@@ -47,6 +57,7 @@ class ImpactSettings(Settings):
     edge="narrow",
     settings=ImpactSettings,
     place=busiest,
+    spot=_spot,
 )
 def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
     """Send out a flash and a shock wave at every hit, from where the picture moves most, and jolt the camera."""
@@ -56,7 +67,7 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
         return
     canvas.amount = eager(loudest(scene))
     row, column = origin(scene, scene.sites)
-    size = region_side(scene)
+    size = settings.size * region_side(scene)
     rows, columns = scene.grid(3)
     down, right = (rows - row) / size, (columns - column) / size
     far = np.hypot(down, right) + 1e-4

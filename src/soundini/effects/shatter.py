@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 
-from soundini.kit import Canvas, Factor, Scene, Settings, Size, effect, smoothstep
+from soundini.kit import Canvas, Factor, Scene, Settings, Size, Spot, effect, pointed, smoothstep
 from soundini.kit.action import beside_people, loudest, region_side
 from soundini.kit.glass import Shards, break_pane
+from soundini.kit.scene import Draws
 
 SECTORS = 15
+STAR = 0.4  # width of the dense cracks around a hit, frame heights
 CRACK_SPEED = 14.0  # sizes of the pane a second
 HOLDS = (0.1, 0.55)  # seconds until the innermost and the outermost shards come loose
 GRAVITY = 3.4  # sizes of the pane a second squared
@@ -31,6 +33,21 @@ class ShatterSettings(Settings):
     """How hard each hit jolts the camera. Under a mask it does not."""
 
 
+def _hit(scene: Scene, draws: Draws) -> complex:
+    """Return where the pane is hit: column + i row, pixels."""
+    aside = region_side(scene) * complex(draws.normal(0.12), draws.normal(0.1))
+    if point := pointed(scene):
+        return complex(point[1], point[0])
+    row, column = scene.centre if scene.has_region else scene.size[0] * np.array(scene.sites)
+    return complex(column, row) + aside
+
+
+def _spot(scene: Scene[ShatterSettings]) -> Spot:
+    hit = _hit(scene, scene.draws("pane", scene.moment.strike)) / scene.size[0]
+    side = STAR * scene.settings.size
+    return Spot(hit.imag, hit.real, side, side)
+
+
 @effect(
     "shatter",
     words=("shattering", "glass", "breaking glass", "smash", "shards"),
@@ -41,6 +58,7 @@ class ShatterSettings(Settings):
     edge="none",
     settings=ShatterSettings,
     place=beside_people,
+    spot=_spot,
 )
 def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
     """Crack the picture like glass at every hit, and let the shards fall. A soft hit leaves a small star."""
@@ -51,8 +69,7 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
     force = canvas.amount = loudest(scene)
     size = region_side(scene)
     draws = scene.draws("pane", scene.moment.strike)
-    row, column = scene.centre if scene.has_region else scene.size[0] * np.array(scene.sites)
-    hit = complex(column, row) + size * complex(draws.normal(0.12), draws.normal(0.1))
+    hit = _hit(scene, draws)
     pane = break_pane(draws.rng, round(SECTORS / settings.size**0.6))
     inner = np.abs(pane).min(1)
     reach = min(1.3 * force**1.2, CRACK_SPEED * (age + 0.02))

@@ -5,7 +5,21 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, Wind, blur, effect, rgb, smoothstep
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Scene,
+    Settings,
+    Size,
+    Spot,
+    Wind,
+    blur,
+    effect,
+    pointed,
+    rgb,
+    smoothstep,
+)
 from soundini.kit.ground import vanishing_row
 from soundini.kit.pixels import read
 from soundini.kit.volumes import steady
@@ -19,18 +33,29 @@ BILLOW = 120.0  # units
 DRIFT = 90.0  # units per second, of a bank of size 1 in a wind of 1
 RISE = 105.0  # units per second
 SWIRL = 45.0  # points by which billows push a plume aside
+SOURCE = 0.3  # width of the source at the user's point, frame heights
 KEPT = 0.995  # fraction of a plume that rises from one row of its grid to the next
 
 
 class SmokeSettings(Settings):
     """Settings of smoke."""
 
+    size: Size = 1.0
+    """Factor on the width of smoke that rises from a point."""
     color: Color = "#e6eaef"
     """Colour of the smoke."""
     density: Factor = 1.0
     """Factor on its thickness."""
     wind: Wind = 0.4
     """How far the wind drives it to the right for each step that it rises."""
+
+
+def _spot(scene: Scene[SmokeSettings]) -> Spot:
+    """Return the source of the plume, or the foot of the fog."""
+    height, width = scene.size
+    row, column, grown = pointed(scene) or (0.9 * height, width / 2, 1.0)
+    side = grown * scene.settings.size * SOURCE
+    return Spot(row / height, column / height, 2 * side, side, is_foot=True)
 
 
 @effect(
@@ -43,13 +68,29 @@ class SmokeSettings(Settings):
     needs={"layout"},
     lingers=0.5,
     settings=SmokeSettings,
+    spot=_spot,
 )
 def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
-    """Roll in fog that thickens with distance, or let smoke rise from the region."""
+    """Roll in fog that thickens with distance, or let smoke rise from a region or a point."""
+    height = scene.size[0]
     canvas.amount = steady(scene.amount)
     color = rgb(scene.settings.color) * min(1.0, 0.5 + 0.47 * scene.brightness)
     if scene.has_region:
-        _plume(scene, canvas, color)
+        source = shrink(scene.soft_matte, scene.grid_size(SPACING))
+        visible = np.maximum(scene.behind(scene.box[0].stop + STEP_BACK * height), scene.matte)
+        _plume(scene, canvas, color, source, visible)
+    elif point := pointed(scene):
+        row, column, grown = point
+        rows, columns = scene.grid(SPACING)
+        radius = grown * scene.settings.size * SOURCE * height / 2
+        far = np.hypot(rows - row + radius, columns - column) / radius
+        _plume(
+            scene,
+            canvas,
+            color,
+            1 - smoothstep(far, 0.3, 1.3),
+            scene.behind(row + STEP_BACK * height),
+        )
     else:
         _fog(scene, canvas, color)
 
@@ -76,10 +117,15 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
         canvas.air(color).cover(alpha, scene.enlarged(light))
 
 
-def _plume(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None:
-    """Draw smoke that leaves the region, widens, and is torn into wisps as it rises."""
+def _plume(
+    scene: Scene[SmokeSettings],
+    canvas: Canvas,
+    color: np.ndarray,
+    source: np.ndarray,
+    visible: np.ndarray,
+) -> None:
+    """Draw smoke that leaves a source on the grid, widens, and is torn into wisps as it rises."""
     settings = scene.settings
-    source = shrink(scene.soft_matte, scene.grid_size(SPACING))
     wind = float(np.clip(settings.wind, -1.5, 1.5))
     columns = np.arange(source.shape[1], dtype=np.float32)
     rising = np.zeros_like(source)
@@ -95,7 +141,7 @@ def _plume(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> No
     thick = smoothstep(puffs + 0.4 * thick, 0.4, 1.3) * smoothstep(thick, 0, 0.45)
     thick *= 1.1 + 1.2 * source  # thinner towards the rim, where the region may cut it off
     alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thick)))
-    alpha *= np.maximum(scene.behind(scene.box[0].stop + STEP_BACK * scene.size[0]), scene.matte)
+    alpha *= visible
     canvas.air(color).cover(alpha, scene.enlarged(light**1.6))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, rgb
+from soundini.kit import Canvas, Color, Factor, Scene, Settings, Spot, effect, pointed, rgb
 from soundini.kit.action import eager
 from soundini.kit.fragments import thing_unit
 from soundini.kit.showers import shower
@@ -14,6 +14,7 @@ from soundini.kit.strokes import draw_arcs, draw_strokes, shine
 COUNT = 450  # of sparks in the air of a square picture
 TAPER = (0.2, 0.5, 1.0)  # brightness of a trail, from its end to its head
 ARCS = 7
+FOUNTAIN = 0.4  # width of the dense spray around one source, frame heights
 DIM = 0.4  # fraction of the daylight that is lost: sparks would not show in it
 DARK = (0.0, 0.01, 0.04)
 BEHIND = 0.6  # fraction of the sparks that fly behind people
@@ -33,6 +34,13 @@ class SparksSettings(Settings):
     """Colour of the arcs."""
 
 
+def _spot(scene: Scene[SparksSettings]) -> Spot:
+    """Return the source of the sparks, or the point between the two from which they fall."""
+    height, width = scene.size
+    row, column, _ = pointed(scene) or (FOUNTAIN * height / 2, width / 2, 1.0)
+    return Spot(row / height, column / height, FOUNTAIN, FOUNTAIN)
+
+
 @effect(
     "sparks",
     words=("spark", "welding", "grinding", "grinder", "electric", "electricity", "zap"),
@@ -42,13 +50,15 @@ class SparksSettings(Settings):
     edge="none",
     needs={"layout"},
     settings=SparksSettings,
+    spot=_spot,
 )
 def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
     """Shower the scene with sparks that bounce off the ground, and let electric arcs creep along outlines."""
     settings = scene.settings
     height, width = scene.size
-    if scene.has_region:
-        row, column = scene.centre
+    point = pointed(scene)
+    if point or scene.has_region:
+        row, column = point[:2] if point else scene.centre
         sources = np.array([complex(column, row)] * 2)
     else:
         sources = np.array([0.02j * height, width + 0.02j * height])

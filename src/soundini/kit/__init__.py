@@ -3,9 +3,10 @@
 from soundini.config.section import Section as Settings
 from soundini.kit.canvas import Canvas
 from soundini.kit.effect import Effect, effect
-from soundini.kit.layout import Shot
+from soundini.kit.layout import Shot, Spot
 from soundini.kit.particles import Particles, dots
 from soundini.kit.pixels import blend, blur, lerp, smoothstep
+from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.settings import Color, Factor, Size, Wind, recolor, rgb
 
@@ -20,12 +21,14 @@ __all__ = [
     "Settings",
     "Shot",
     "Size",
+    "Spot",
     "Wind",
     "blend",
     "blur",
     "dots",
     "effect",
     "lerp",
+    "pointed",
     "recolor",
     "rgb",
     "smoothstep",

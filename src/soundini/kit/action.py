@@ -8,6 +8,7 @@ import numpy as np
 
 from soundini.kit.layout import GRID_ROWS, Shot, View
 from soundini.kit.pixels import blur, grey
+from soundini.kit.pointing import pointed
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import FOREGROUND, LIVING
 
@@ -32,7 +33,9 @@ def region_side(scene: Scene) -> float:
 
 
 def origin(scene: Scene, site: Sequence[float]) -> tuple[float, float]:
-    """Return the row and column of a hit in pixels: the region's centre, or the figure nearest to a site."""
+    """Return the row and column of a hit in pixels: the user's point, the region's centre, or the figure nearest to a site."""
+    if point := pointed(scene):
+        return point[0], point[1]
     if scene.has_region:
         row, column = scene.centre.tolist()
         return row, column

@@ -16,7 +16,7 @@ SPURT = 0.45  # seconds from one spurt to the next
 def shower(
     scene: Scene, sources: np.ndarray, wanted: float
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Throw sparks from two points, to the right and to the left. In a region they are thrown upwards.
+    """Throw sparks from two points, to the right and to the left. From one point they are thrown upwards.
 
     Shape:
         the trail of each, ``[N, 4]``; how hot it is and how near it lands, both ``[N]`` in [0, 1].
@@ -31,8 +31,9 @@ def shower(
     thrown = scene.moment.time - age
     spurt = np.sin(2 * np.pi * thrown / SPURT + 2.2 * side + 2 * np.sin(2.3 * thrown))
     angle = 0.15 + 0.3 * np.sin(1.7 * thrown + 2 * side) + 0.28 * np.arctanh(1.9 * aim - 0.95)
-    angle -= 0.9 * scene.has_region
-    fastest = 0.6 if scene.has_region else 0.8 * width / height
+    is_fountain = sources[0] == sources[1]
+    angle -= 0.9 * is_fountain
+    fastest = 0.6 if is_fountain else 0.8 * width / height
     speed = fastest * (0.2 + 0.95 * pace) * (1 + 0.25 * spurt)
     right, down = speed * np.cos(angle) * (1 - 2 * side), speed * np.sin(angle)
     start = sources[side] / height

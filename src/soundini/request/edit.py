@@ -222,7 +222,7 @@ def recipe_of_next_sound(recipe: Recipe) -> Recipe:
     own = {name: getattr(plain, name) for name in OF_MASKS}
     region = recipe.region.model_copy(update=own)
     guidance = recipe.guidance.model_copy(update={"text": ""})
-    effect = recipe.effect.model_copy(update={"name": "", "settings": {}})
+    effect = recipe.effect.model_copy(update={"name": "", "settings": {}, "place": ""})
     return recipe.model_copy(
         update={"effect": effect, "sound": SoundConfig(), "region": region, "guidance": guidance}
     )

@@ -20,6 +20,7 @@ def test_each_sound_has_its_own_and_a_photograph_is_previewed(run, sound, out, t
         {"size": 1.5},
     )
     assert (first["sound"]["times"], second["sound"]["times"]) == ("auto", "0.2")
+    assert second["effect"]["place"] == ""
     assert run("edit", *options, "-o", out, "--dry-run")[0] == 0
     assert run("preview", *options, "-o", tmp_path / "preview.png")[0] == 0
     assert run("mask", "preview", photo, "--box", "8,8,20,20", "-o", tmp_path / "mask.png")[0] == 0

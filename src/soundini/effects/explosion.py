@@ -15,10 +15,8 @@ from soundini.kit import (
     Scene,
     Settings,
     Size,
-    Spot,
     effect,
     lerp,
-    pointed,
     recolor,
     smoothstep,
 )
@@ -36,7 +34,6 @@ BURNS = 0.9  # seconds after which the cloud stops burning
 DIM = 0.3  # fraction of the daylight that is lost while it burns
 SHINE = 1.6  # its light on the scene, in multiples of the scene's own
 BLOOM = 0.75  # brightness of the halo around the fireball
-SPREAD = 1.7  # width of the fireball, relative to its height
 PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
@@ -62,13 +59,6 @@ class Burst:
     size: float
 
 
-def _spot(scene: Scene[ExplosionSettings]) -> Spot:
-    burst = burst_of(scene)
-    height = scene.size[0]
-    size = burst.size / height
-    return Spot(burst.row / height, burst.column / height, size, SPREAD * size, is_foot=True)
-
-
 @effect(
     "explosion",
     words=("explosions", "blast", "boom", "bang", "bomb", "detonation"),
@@ -80,7 +70,6 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     spreads=True,
     edge="wide",
     settings=ExplosionSettings,
-    spot=_spot,
 )
 def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     """Set off an explosion at every bang, from a small burst to one that towers over the scene."""
@@ -132,17 +121,11 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
 
 
 def burst_of(scene: Scene) -> Burst:
-    """Choose where it bursts: at the user's point, or on the ground near a random one. It stays there when the camera moves.
+    """Choose where it bursts: on the ground, near a random point. It stays there when the camera moves.
 
     Where no ground is seen it bursts below the picture, and fills what is seen behind people.
     """
     height, width = scene.size
-    # A cloud does not shrink when the sound gets quieter.
-    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
-    if point := pointed(scene):
-        row, column, _ = point
-        size = height * lerp(0.35, 1, min(max(row / height, 0), 1)) * (0.1 + 0.95 * loudest)
-        return Burst(row, column, max(scene.settings.size * size, 2.0))
     rows, columns = scene.box
     high, wide = scene.box_size
     in_region = scene.has_region
@@ -160,6 +143,8 @@ def burst_of(scene: Scene) -> Burst:
     total = float(suits.sum()) + 1
     row += float((suits * (y - row)).sum()) / total
     column += float((suits * (x - column)).sum()) / total
+    # A cloud does not shrink when the sound gets quieter.
+    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
     size = height * (0.35 + 0.65 * row / height)
     if in_region:
         size = min(size, 0.45 * wide, 0.6 * (row - rows.start))

@@ -16,7 +16,6 @@ from soundini.kit import (
     Settings,
     Shot,
     Size,
-    Spot,
     blur,
     effect,
     lerp,
@@ -26,6 +25,7 @@ from soundini.kit import (
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
 from soundini.kit.fuel import FireSite, what_burns
+from soundini.kit.layout import Spot
 from soundini.kit.pixels import distance_inside, grey, read, scale, tint
 from soundini.kit.scene import LATTICE, lattice
 from soundini.kit.volumes import rising_smoke

@@ -13,16 +13,13 @@ from soundini.kit import (
     Scene,
     Settings,
     Shot,
-    Size,
-    Spot,
     Wind,
     blur,
     effect,
-    pointed,
     rgb,
     smoothstep,
 )
-from soundini.kit.light import BOLT_REACH, bolt_foot, flash_at, strike
+from soundini.kit.light import flash_at, strike
 from soundini.kit.volumes import clouds, steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -43,8 +40,6 @@ UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 class StormSettings(Settings):
     """Settings of a thunderstorm."""
 
-    size: Size = 1.0
-    """Factor on the width of the bolts."""
     density: Factor = 1.0
     """Factor on the number of drops."""
     wind: Wind = WIND
@@ -64,13 +59,6 @@ def _place(shot: Shot) -> list[dict[str, float]]:
     return [{"outdoors": 1 - float(indoors)}] * len(shot)
 
 
-def _spot(scene: Scene[StormSettings]) -> Spot:
-    height = scene.size[0]
-    row, column = bolt_foot(scene, scene.draws("strike", scene.moment.strike).rng)
-    wide = 2 * BOLT_REACH * scene.settings.size
-    return Spot(row / height, column / height, max(row / height, 0.0), wide, is_foot=True)
-
-
 @effect(
     "thunderstorm",
     words=("storm", "thunder", "lightning"),
@@ -79,7 +67,6 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
     velocity=DriftConfig().thunderstorm,
     strikes=True,
     place=_place,
-    spot=_spot,
     needs={"layout", "sky"},
     settings=StormSettings,
 )
@@ -96,11 +83,8 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
     sky = canvas.sky
     air = canvas.air(AIR)
     bolt = glow = np.zeros((1, 1), np.float32)
-    point = pointed(scene)
     if flash > 0:
-        # A bolt that is aimed comes down in front of whatever is behind its point.
-        backdrop = scene.behind(point[0]) if point else _backdrop(scene, sky)
-        bolt, glow, lit = strike(scene, backdrop, settings.size)
+        bolt, glow, lit = strike(scene, _backdrop(scene, sky))
         air.brighten(1 + flash * lit)
     canvas.fog(AIR, 0.15, brightness=0.14 * day * (1 + 1.5 * flash))
     if float(sky.max()) > 0.1:
@@ -109,7 +93,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
         air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
         air.add(0.5 * flash * glow * edges)
         air.cover(amount * sky, _storm_clouds(scene, sky, amount, flash, glow))
-    if flash > 0 and (point or scene.layout.sky > NO_SKY):
+    if flash > 0 and scene.layout.sky > NO_SKY:
         # The eye keeps the bolt brighter than the light on the scene.
         canvas.air(rgb(settings.color) * AIR).add(flash**0.5 * bolt)
     canvas.particles(

@@ -7,7 +7,6 @@ import numpy as np
 
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.pixels import blur, read, smoothstep
-from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.waves import TILE, caustics, project_tile
 
@@ -30,41 +29,28 @@ def flash_at(age: float) -> float:
     return sum(weight * float(np.exp(-age / seconds)) for weight, seconds in FADES)
 
 
-def strike(
-    scene: Scene, backdrop: np.ndarray, size: float = 1.0
-) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+def strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """Draw the current strike, from the clouds to the horizon. It is seen in front of a backdrop, ``[H, W]`` in [0, 1].
-
-    Args:
-        size: factor on the width of the bolt.
 
     Shape:
         the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
     """
     height = scene.size[0]
     rng = scene.draws("strike", scene.moment.strike).rng
-    foot, column = bolt_foot(scene, rng)
+    column = _column(scene, rng)
+    foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
     bolt = np.zeros(scene.size, np.float32)
     visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
     if visible > 0:
         top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
         canvas = np.zeros(scene.size, np.uint8)
-        _draw_bolt(
-            canvas, top, complex(column, foot), max(1, size * BOLT_WIDTH * scene.unit), 255, rng
-        )
+        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
         bolt = _with_halo(scene, canvas * np.float32(visible / 255), backdrop)
     rows, columns = scene.coarse_grid
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
     return bolt, scene.enlarged(glow.astype(np.float32)), _side_light(scene, column)
-
-
-def bolt_foot(scene: Scene, rng: np.random.Generator) -> tuple[float, float]:
-    """Return the row and column that a bolt strikes, pixels."""
-    if point := pointed(scene):
-        return point[0], point[1]
-    return max(scene.layers.horizon, HIGHEST_FOOT * scene.size[0]), _column(scene, rng)
 
 
 def _column(scene: Scene, rng: np.random.Generator) -> float:

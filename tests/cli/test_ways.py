@@ -92,6 +92,20 @@ def test_without_clip_the_command_that_gets_it_is_named(run, video, patter, moss
         edit_file(video, patter, out, recipe=recipe)
 
 
+def test_a_batch_takes_the_same_way(run, video, patter, tmp_path, home, brief):
+    row = {"video": video.name, "sound": patter.name, "name": "made", "end": 2}
+    row["set"] = f"sound.table={json.dumps(table_for(rain=''))}"
+    rows = tmp_path / "rows.json"
+    rows.write_text(json.dumps({**row, "models": "embedded"}))
+    assert run("batch", rows, "--dry-run")[0] == 0
+    rows.write_text(json.dumps(row))
+    assert_refused(run("batch", rows), "soundini weights fetch paper-cpu")
+    paper_factory.import_tiny_clip(home)
+    assert run("batch", rows)[0] == 0
+    assert Record.read(tmp_path / "made.recipe.json").request.models == "paper-cpu"
+    assert "row 1/1  done" in run("batch", rows, "--dry-run")[1]
+
+
 def test_a_terminal_is_asked_for_clip(run, video, patter, moss, out, monkeypatch):
     asked = []
     monkeypatch.setattr("sys.stdin.isatty", lambda: True)

@@ -86,7 +86,8 @@ class RowSettings(SoundSettings):
     also: OneOrMany[str | dict[str, Any]] = ()
     """More sounds of the same edit, each in its place, such as {sound: rain.wav, region: ground}."""
     models: str = "embedded"
-    """The model pack: embedded, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder."""
+    """The model pack: embedded, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder. If neither this nor a
+    recipe file is named, paper-cpu samples sounds that no effect draws."""
     start: str | None = None
     """First frame of the part to edit (48), or time (2.0s, 1:10)."""
     end: str | None = None
@@ -139,6 +140,7 @@ class Row:
         number: number of the edit, from 1.
         frames: number of frames to edit; 0 before the check.
         finished: the earlier result if it need not be edited again.
+        any_models: whether the models are left to soundini. The check then has sounds sampled that no effect draws.
     """
 
     name: str
@@ -149,6 +151,7 @@ class Row:
     number: int = 0
     frames: int = 0
     finished: Outcome | None = None
+    any_models: bool = False
 
     @property
     def edit(self) -> EditRequest:
@@ -369,7 +372,8 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
             except ConfigError as error:
                 yield Row(name, where, problem=error.message)
                 continue
-            yield Row(name, where, request, file)
+            any_models = file is None and "models" not in settings.model_fields_set
+            yield Row(name, where, request, file, any_models=any_models)
 
 
 def _recipe(

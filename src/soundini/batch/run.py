@@ -18,11 +18,12 @@ from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
 from soundini.editing.files import preparing_edit
 from soundini.editing.models import ModelCache, weight_hashes
+from soundini.editing.ways import sampled_request
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.files import file_hash, sync_folder, write_error
 from soundini.generators import finish, map_events
-from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder
+from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
 from soundini.media.layer import layer_files
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
@@ -55,7 +56,7 @@ class LocalBatch:
         """
         rows = find_clashes(self.batch.rows)
         yield from (row for row in rows if row.problem is not None)
-        for row in self._check([row for row in rows if row.problem is None]):
+        for row in self._check([_as_begun(row, self.jobs) for row in rows if row.problem is None]):
             yield row if force else _keep_others(row, self.batch.place)
 
     def run(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent], None, None]:
@@ -156,11 +157,28 @@ def check_row(row: Row, place: Place, models: ModelCache) -> Row:
             return replace(row, finished=finished)
         checking = preparing_edit(request, models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
-            return replace(row, frames=len(edit.frames))
+            sampled = sampled_request(edit) if row.any_models else None
+        if sampled is not None:
+            return check_row(replace(row, request=sampled, any_models=False), place, models)
+        return replace(row, frames=len(edit.frames))
     except SoundiniError as error:
         return replace(row, problem=error.message)
     except OSError as error:
         return replace(row, problem=write_error(request.output, error).message)
+
+
+def _as_begun(row: Row, jobs: Path) -> Row:
+    """Keep the models of a row that an earlier release began with them."""
+    try:
+        record = read_record(job_of(row.edit.output, jobs))
+    except ConfigError:
+        return row
+    is_old = record.state != "done" and record.versions.get("soundini") != __version__
+    return (
+        replace(row, any_models=False)
+        if is_old and record.request.models == row.edit.models
+        else row
+    )
 
 
 def _keep_others(row: Row, place: Place) -> Row:

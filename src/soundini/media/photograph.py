@@ -15,6 +15,7 @@ from PIL import ExifTags, Image, ImageCms, ImageOps
 
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR
+from soundini.media.containers import read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS
 from soundini.media.opening import reason
@@ -25,6 +26,8 @@ FRAME_RATE = Fraction(25)
 LONGEST_SIDE = 1920
 """Pixels of the film. A larger photograph is scaled down."""
 _FORMATS = ("JPEG", "PNG", "WEBP", "TIFF", "BMP")
+_SIGNATURES = (b"\xff\xd8", b"\x89PNG", b"RIFF", b"II", b"MM", b"BM")
+"""How their files begin. To ask Pillow about another file would load all of its plug-ins."""
 _SIDEWAYS = (5, 6, 7, 8)
 """Orientations of EXIF that swap width and height."""
 _DAMAGE = (OSError, ValueError, SyntaxError, EOFError, TypeError)
@@ -34,9 +37,9 @@ _DAMAGE = (OSError, ValueError, SyntaxError, EOFError, TypeError)
 @once_per_file()
 def is_photograph(path: Path) -> bool:
     """Return whether a file holds one picture. Animations are videos."""
-    if not path.is_file():
-        return False
     try:
+        if not path.is_file() or not read_at(path, 0, 4).startswith(_SIGNATURES):
+            return False
         with _opened(path) as image:
             if image.format in ("PNG", "WEBP") and getattr(image, "is_animated", False):
                 return False

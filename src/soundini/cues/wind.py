@@ -1,4 +1,4 @@
-"""Choose between leaves and snow for the sound of wind."""
+"""Choose between an effect and its snowy form: leaves or snow for the sound of wind."""
 
 from dataclasses import replace
 
@@ -11,7 +11,7 @@ from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import embedded_parser
 from soundini.parsing.resize import shrink
 from soundini.soundtrack.hearing import Classes, SoundTrack
-from soundini.soundtrack.names import SNOW, WIND
+from soundini.soundtrack.names import snowy_forms
 
 SNOW_LIGHT = 175
 SNOW_TINT = 45
@@ -27,16 +27,16 @@ def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTra
     """Let wind bring snow if ``effect.wind`` says so, or else if the sound's name or the scene does."""
     names = track.meant.names
     shares = track.meant.shares.copy()
-    if WIND not in names or SNOW not in names or shares[:, names.index(WIND)].max() < NOTICED:
-        return track
-    choice = recipe.effect.wind
-    if choice == "auto" and not track.is_said:
-        is_snowy = SNOW in track.named or _is_snowy(camera.shots[0])
-        choice = SNOW if is_snowy else WIND
-    if choice != SNOW:
-        return track
-    shares[:, names.index(SNOW)] += shares[:, names.index(WIND)]
-    shares[:, names.index(WIND)] = 0
+    for plain, snowy in snowy_forms().items():
+        if not {plain, snowy} <= set(names) or shares[:, names.index(plain)].max() < NOTICED:
+            continue
+        if recipe.effect.wind in (plain, snowy):
+            snows = recipe.effect.wind == snowy
+        else:
+            snows = not track.is_said and (snowy in track.named or _is_snowy(camera.shots[0]))
+        if snows:
+            shares[:, names.index(snowy)] += shares[:, names.index(plain)]
+            shares[:, names.index(plain)] = 0
     return replace(track, meant=Classes(names, shares))
 
 

@@ -37,6 +37,7 @@ class SnowSettings(Settings):
     color="#a5b4fc",
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
+    snowy_form_of="gust",
     settings=SnowSettings,
 )
 def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> None:

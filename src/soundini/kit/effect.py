@@ -53,6 +53,7 @@ class Effect:
     edge: Edge
     needs: frozenset[str]
     lingers: float = 0.0
+    snowy_form_of: str = ""
     settings: type[Section]
     place: Place | None
     spot: Locate | None = None
@@ -114,6 +115,7 @@ def effect(
     edge: Edge = "parts",
     needs: Iterable[str] = (),
     lingers: float = 0.0,
+    snowy_form_of: str = "",
     settings: type[Section] = NoSettings,
     place: Place | None = None,
     spot: Locate | None = None,
@@ -138,6 +140,7 @@ def effect(
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
             Parts of the scene, such as ``sky``, make the page advise users whose region shows none of them.
         lingers: seconds for which it keeps its strength after the sound, so that a night outlasts the pauses of an owl.
+        snowy_form_of: the effect that it replaces in a snowy scene, or if the sound's name speaks of this one.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from
             ``scene.sites``.
@@ -173,6 +176,7 @@ def effect(
             edge=edge,
             needs=frozenset(needs) | ({"layout"} if place else set()),
             lingers=lingers,
+            snowy_form_of=snowy_form_of,
             settings=settings,
             place=place,
             spot=spot,

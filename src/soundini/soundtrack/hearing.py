@@ -16,7 +16,7 @@ from soundini.hearing.table import SAMPLED, SoundClass
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.names import SNOW, WIND, labelled_shares, named_classes, sayable
+from soundini.soundtrack.names import labelled_shares, named_classes, sayable, snowy_forms
 
 NAMED_EVERY = 0.25
 """Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
@@ -166,14 +166,15 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
 def effects_of(listener: Listener) -> tuple[str, ...]:
     """List the effects that a listener's classes call for."""
     effects = set(listener.effects)
-    return tuple(sorted(effects | {SNOW} if WIND in effects else effects))
+    forms = {snowy for plain, snowy in snowy_forms().items() if plain in effects}
+    return tuple(sorted(effects | forms))
 
 
 def _weighted_by_name(
     shares: np.ndarray, effects: tuple[str, ...], named: tuple[str, ...]
 ) -> np.ndarray:
     weights = dict.fromkeys(named, 1.0) | {NO_EFFECT: NO_EFFECT_WEIGHT}
-    weights[WIND] = weights.get(SNOW, weights.get(WIND, UNNAMED_WEIGHT))
+    weights |= {plain: 1.0 for plain, snowy in snowy_forms().items() if snowy in named}
     shares = shares * np.array([weights.get(name, UNNAMED_WEIGHT) for name in effects], np.float32)
     return shares / shares.sum(1, keepdims=True)
 

@@ -47,12 +47,13 @@ CHANGED_BY = {
 """Words before a word for a kind that give it another meaning, as in "sine wave"."""
 
 
-WIND = "gust"
-SNOW = "snow_wind"
-"""No sound is heard as snow. Wind brings it where a name or the scene speaks of it."""
-
 CROSS_FADE = 0.5
 """Seconds in which one part of a timeline fades into the next; less if a part is shorter."""
+
+
+def snowy_forms() -> dict[str, str]:
+    """Return the effects that others turn into in snow, by the names of those. No sound is heard as such a form."""
+    return {each.snowy_form_of: name for name, each in all_effects().items() if each.snowy_form_of}
 
 
 def synonyms(name: str) -> tuple[str, ...]:
@@ -73,8 +74,9 @@ def class_of(word: str, classes: Iterable[str]) -> str:
     """Return the class that a word means, by its name or a common word for it."""
     known = {_plain(name): name for name in classes}
     words = {_plain(other): name for name in known.values() for other in synonyms(name)} | known
-    if SNOW in known.values():  # models that do not know wind by itself
-        words = dict.fromkeys(map(_plain, synonyms(WIND)), SNOW) | words
+    for plain, snowy in snowy_forms().items():
+        if snowy in known.values():  # some models know only this form
+            words = dict.fromkeys(map(_plain, synonyms(plain)), snowy) | words
     found = words.get(_plain(word))
     if found is None and word in broken_effects():
         find_effect(word)  # raises an error that says why

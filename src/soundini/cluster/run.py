@@ -76,7 +76,8 @@ class ClusterBatch(LocalBatch):
                 self._shared.rmdir()
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        for task, result, ended in self._pool.run([("check", row.edit) for row in rows]):
+        tasks = [("choose" if row.any_models else "check", row.edit) for row in rows]
+        for task, result, ended in self._pool.run(tasks):
             if ended and isinstance(result, Lost):
                 yield replace(rows[task], problem=Message(result.why))
             elif ended:
@@ -144,11 +145,14 @@ class Worker:
         self._last_step = None
         return step
 
-    def do(self, task: tuple[Literal["check", "edit"], EditRequest]) -> dict[str, object] | Outcome:
+    def do(
+        self, task: tuple[Literal["check", "choose", "edit"], EditRequest]
+    ) -> dict[str, object] | Outcome:
         """Check or edit a row.
 
         Args:
             task: the kind of task, and the request with its paths on the machine that started the batch.
+                ``choose`` is a check that may choose other models.
 
         Returns:
             The checked fields of the row, or the outcome of the edit.
@@ -161,9 +165,13 @@ class Worker:
             request = request.with_paths(
                 lambda name: str(place.root / Path(name).relative_to(self._root))
             )
-        if kind == "check":
-            row = check_row(Row("", "", request), place, self._models)
-            return {name: getattr(row, name) for name in ("problem", "finished", "frames")}
+        if kind != "edit":
+            row = check_row(Row("", "", request, any_models=kind == "choose"), place, self._models)
+            chosen = task[1].with_recipes(row.edit.recipes)
+            checked = {name: getattr(row, name) for name in ("problem", "finished", "frames")}
+            if row.edit.models != request.models:
+                checked["request"] = chosen.model_copy(update={"models": row.edit.models})
+            return checked
         jobs = self._jobs or jobs_folder()
         jobs.mkdir(parents=True, exist_ok=True)
         work = attempt(request, place, self._models, jobs, LOCK_TIMEOUT)

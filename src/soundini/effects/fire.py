@@ -33,18 +33,19 @@ NEAR_GLOW = 0.033  # width of the light close to the flames, picture heights
 FAR_GLOW = 0.14
 BY_DAY = 0.3  # brightness of a picture from which the light of a fire looks weaker
 SHINE = 15.0  # light on what is close to the flames, in multiples of its own
-RIM_LIGHT = 0.03  # on the side of people that faces them
-BLOOM = 1.0  # brightness of the halo around them
+RIM_LIGHT = 0.05  # on the side of people that faces them
+BLOOM = 1.15  # brightness of the halo around them
+SHEEN = 0.022  # fraction of the light that even black things throw back
 SCORCH = 0.55  # fraction of the light that is lost behind the flames
 CHAR = (0.085, 0.42)  # height and width of the black ground at a flame's foot, relative to it
 POOL = (0.3, 0.8)  # the same for the ground that it lights
 CHAR_OPACITY = 0.82
 EMBERS = 0.45  # glow of the brightest embers there
 MIRRORED = 0.9  # brightness of flames that water mirrors
-SMOKE = 0.62  # its opacity
+SMOKE = 0.72  # its opacity
 SOOT = 0.9  # the same for a burning vehicle
 
-FLAMES = 12  # of one fire
+FLAMES = 14  # of one fire
 DEPTH = 0.16  # of the burning ground, relative to the flames' height
 SMALLEST = 0.06  # height below which a flame is not drawn, picture heights
 SPACING = (20.0, 30.0)  # rows and columns from one possible flame in a region to the next, units
@@ -95,8 +96,8 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
 def _light_scene(
     scene: Scene[FireSettings], canvas: Canvas, flames: Flames, glow: np.ndarray
 ) -> None:
-    """Draw the light of the fire, its smoke and its halo. All fields are coarse."""
-    color = recolor(LIGHT, FIRE, scene.settings.color) ** 1.6
+    """Draw the light of the fire, its smoke and its halo. The glow is coarse."""
+    color = recolor(LIGHT, FIRE, scene.settings.color) ** 1.8
     region = scene.coarse(scene.soft_matte)
     small = scene.coarse(scene.picture)
     mean = float(small.mean())
@@ -109,20 +110,25 @@ def _light_scene(
     light = SHINE * flicker * _falling_light(scene, flames, near, far) * (1.25 - grey(small))
     scorched = smoothstep(near, 0.05, 0.3) * (1 - scene.coarse_parts("sky", *LIVING))
 
-    lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
-    smoke, daylight = rising_smoke(scene, glow, lean)
-    thickest = scene.settings.smoke * (SOOT if is_on_vehicle(scene) else SMOKE)
-    smoke = np.minimum(scene.amount * thickest * region * smoke * (1 - 0.65 * living), 1)
-    added = tint(smoke * flicker * (near + 2 * far), color)
-    added += tint(smoke * (0.04 + (0.15 + 0.4 * mean) * daylight), 0.8 + 0.25 * color)
+    kept = scale(lit_by(small, tint(light, color)), 1 - SCORCH * region * scorched)
     # The halo lies over people too, so that the light wraps around them.
     halo = BLOOM * region * bloom(glow * (1 - living)) + MIRRORED * mirrored_heat(
         scene, flames, glow
     )
+    halo += SHEEN * np.minimum(light, 4)
+
+    lean = flames.lean + scene.draws("breeze").between(-0.7, 0.7)
+    smoke, daylight = rising_smoke(scene, glow, lean)
+    thickest = scene.amount * scene.settings.smoke * (SOOT if is_on_vehicle(scene) else SMOKE)
+    fields = [thickest * region * (1 - 0.65 * living), flicker * (near + 2 * far), halo]
+    thickest, shone, halo = cv2.split(cv2.resize(cv2.merge(fields), smoke.shape[::-1]))
+    smoke = np.minimum(thickest * smoke, 1)
+    added = tint(smoke * shone, color)
+    added += tint(smoke * (0.04 + (0.15 + 0.45 * mean) * daylight), 0.8 + 0.25 * color)
     clear = 1 - tint(np.minimum(halo, 1), color)
-    kept = scale(lit_by(small, tint(light, color)), (1 - SCORCH * region * scorched) * (1 - smoke))
+    kept = scale(cv2.resize(kept, smoke.shape[::-1]) * clear, 1 - smoke)
     added = scene.enlarged(1 - clear * (1 - np.minimum(added, 1)))
-    canvas.picture = cv2.accumulateProduct(scene.picture, scene.enlarged(kept * clear), added)
+    canvas.picture = cv2.accumulateProduct(scene.picture, scene.enlarged(kept), added)
 
 
 def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
@@ -134,7 +140,7 @@ def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarr
     grows, brightens = (
         cv2.Sobel(each, cv2.CV_32F, 1, 0) for each in (blur(front, 1), np.sqrt(far))
     )
-    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky") - 0.65 * front)
+    light = (0.5 * near + 1.5 * far) * (1 - scene.coarse_parts("sky") - 0.45 * front)
     light += 0.5 * pool * scene.coarse_parts("ground")
     return np.maximum(light, 0) + RIM_LIGHT * len(far) * front * np.maximum(-grows * brightens, 0)
 

@@ -1,9 +1,8 @@
-"""A river: it crosses the low ground, wets its banks and falls over ledges."""
+"""A river: it crosses the low ground, wets its banks and breaks over hidden stones."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -26,37 +25,48 @@ from soundini.kit import (
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
 from soundini.kit.pixels import grey, scale, tint
 from soundini.kit.scene import lattice, read_lattice
-from soundini.kit.water import BROAD_STEP, Basin
-from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
+from soundini.kit.water import Basin
+from soundini.kit.water_light import (
+    EYE_LEVEL,
+    Daylight,
+    Surface,
+    froth,
+    shaded,
+    through_water,
+    wash,
+    wet_bank,
+)
+from soundini.kit.waves import foam_texture, project_tile, waves
 from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
-DEEP = (0.17, 0.18, 0.13)  # deep water, relative to daylight
-CLEAR = 13.0  # depth at which a third of the ground's light is left, units
-WET = 0.42  # fraction of the light that wet banks absorb
-DAMP = 36.0  # how far above the water they are wet at most, units
-HOLLOWS = 70.0  # depth of black specks in white ground, units
-LAPPING = 3.0  # how far waves run up the banks, units
+DEEP = (0.16, 0.18, 0.12)  # deep water, relative to daylight
+MILKY = (0.42, 0.46, 0.38)  # water that is full of bubbles
+CLEAR = 15.0  # depth at which a third of the ground's light is left, units
+DAMP = 34.0  # how far above the water its banks are wet at most, units
+HOLLOWS = 60.0  # depth of black specks in white ground, units
+BANK = 22.0  # height of the far bank close to the camera, units
+LAPPING = 1.5  # how far waves run up the banks, units
+WADING = 0.1  # how far it rises on what stands in it, relative to its depth
+ROUGHNESS = 0.35  # see shaded
 SPEED = 4.0  # of the water, relative to the effect's movement
 NARROWEST = 0.22  # width at a small amount, relative to that at 1
 STEEP = 0.3  # slope of the banks
 BANK_STEP = 4  # pixels between the points at which their shape is computed
 TURNS = (1.6, 0.1)  # Course.turn of a river that runs towards the camera, and aside
 STEEPEST = 50.0  # and of one that runs straight ahead
-DRAWN_OUT = 3.0  # how much wider than deep running ripples and foam are, to look like streaks
 
 # Lengths are picture heights, as seen at its foot.
 WIDTH = 0.8  # half the width at 1
 STARTS = (0.5, 0.7, 1.0, 1.4)  # distances at which it can cross the middle of the picture
 WINDING = (0.12, 0.45)  # how far it winds, and the length of a bend
 UNEVEN = (0.14, 0.22)  # the same for its banks
-WAVE_HEIGHT = 0.012
-STANDING = (1.3, 0.35)  # length and strength of waves that stand in the stream
-RUNNING = (0.42, 0.42)  # and of ripples that run with it
-FOAM = 0.5  # length of its pattern
-RAPIDS = 7.0  # length of their pattern
-LEDGES = (0.6, 0.07)  # their distance and height
-FALL = 0.6  # how far the water on a ledge falls in a second
+STANDING = (3.6, 0.08)  # length and slope of waves that stand in the stream
+RUNNING = (0.95, 0.075)  # and of ripples that run with it
+FOAM = 0.4  # length of its pattern
+WAVE_HEIGHT = 0.009
+RAPIDS = (0.6, 0.3)  # length and width of a patch of white water
+STREAKS = (1.1, 0.04)  # and of a streak of foam
 
 
 class RiverSettings(Settings):
@@ -69,7 +79,7 @@ class RiverSettings(Settings):
     foam: Factor = 1.0
     """Factor on the foam."""
     stones: bool = True
-    """Whether the water falls over ledges of stone."""
+    """Whether the water breaks over stones in its bed."""
 
 
 @dataclass(frozen=True)
@@ -113,45 +123,129 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     """Let a river run through the scene, from a brook to white water."""
     opacity = min(1.0, 6 * scene.amount)
     # Banks must not move with the loudness.
-    basin = water.find_basin(replace(scene, amount=opacity))
+    basin = water.find_basin(replace(scene, amount=opacity), EYE_LEVEL)
     first = basin.first
     count = scene.size[0] - first
     if count < 4:
         return
-    light = water.daylight(scene)
     plane = Plane(scene, basin.near[:count], scene.layers.step)
     course = course_of(scene, basin)
-    depth = channel(scene, basin, course, plane)
-    right, down = scene.moment.heading or (0.0, 1.0)
-    downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
-    lift, surface = _running(scene, plane, course, downstream)
-    seen = _seen_rows(scene, basin, lift, depth)
-    surface = water.as_seen(surface, seen)
-    _add_falls(scene, surface, seen)
-    depth = water.as_seen(depth, seen) / scene.unit
+    depth = channel(scene, basin, course, plane) / scene.unit
+    fields, lift = _surface(scene, plane, course, depth)
+    rows = np.arange(count, dtype=np.float32)[:, None]
+    if not basin.own and not basin.in_front:
+        lift += WADING * scene.unit * np.maximum(depth, 0)
+    lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # nothing rises from below
+    seen = rows + lift * plane.near[:, None]
+    raised, down, right, white, lace, rapids = (water.as_seen(field, seen) for field in fields)
+
     # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
     bed = grey(scene.picture[first:])[:, :: scene.layers.step]
-    depth += HOLLOWS * (cv2.blur(bed, (9, 9)) - bed) + LAPPING * surface[..., 0]
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 6))
+    stains = scene.noise("stains", (20 * scene.unit, 70 * scene.unit))
+    stains = cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
+    if basin.in_front:
+        depth += DAMP * (stains - 0.5)
+    hollows = HOLLOWS / np.sqrt(plane.near[:, None]) * (cv2.blur(bed, (9, 9)) - bed)
+    depth += hollows + LAPPING * raised
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 2.5))
+    damp = 0.5 * smoothstep(depth + DAMP * stains, 3, 6) + 0.5 * smoothstep(depth, -10, 4)
+    damp += _far_bank(scene, depth, plane.near) * (0.3 + stains)
+    soaks = 1 - scene.layers.front - scene.layers.sky if basin.in_front else scene.ground
+    damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount) * soaks[first:, :: scene.layers.step]
 
-    size = cover.shape[::-1]
-    stains = scene.noise("stains", (20 * scene.unit, 60 * scene.unit))
-    soaked = depth + DAMP * cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
-    damp = WET * scene.amount * (0.6 * smoothstep(soaked, -4, 2) + 0.4 * smoothstep(depth, -20, 4))
-    ground = scale(scene.picture[first:], 1 - cv2.resize(damp, size) * scene.ground[first:])
-    look = _shaded(scene, ground, depth, surface, light, cover)
-    canvas.picture[first:] = blend(ground, cv2.resize(look, size), opacity * cover)
+    light = Daylight.of(scene)
+    settings = scene.settings
+    white += 0.45 * scene.amount * wash(scene, cover, white.shape)
+    white *= settings.foam
+    deep, milky = (
+        light.white * recolor(each, WATER, settings.color, glows=False) ** 2
+        for each in (DEEP, MILKY)
+    )
+    bubbles = smoothstep(white, 0.05, 1.1)
+    murk = (1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
+    body = tint(1 + 3 * down, deep) + tint(bubbles, milky)
+    body = through_water(scene, first, (down, right), body, murk)
+    surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
+    look = cv2.resize(shaded(scene, basin, surface, cover, light, ROUGHNESS), cover.shape[::-1])
+    canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, opacity * cover)
 
 
-def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) -> np.ndarray:
-    """Return the row of the surface that each pixel shows when waves lift it. All fields are ``[r, w]``."""
-    count = len(lift)
-    lift = lift * smoothstep(depth / scene.unit, 0, 45)
-    if not basin.own and not basin.in_front:
-        lift += 0.12 * np.maximum(depth, 0)
-    rows = np.arange(count, dtype=np.float32)[:, None]
-    lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
-    return water.nearest_points(rows - lift * basin.near[:count, None])
+def _far_bank(scene: Scene, depth: np.ndarray, near: np.ndarray) -> np.ndarray:
+    """Return the shade of the bank that faces the camera, and is higher than it is wide: ``[r, w]`` in [0, 1]."""
+    wet = smoothstep(depth, 0, 3)
+    rows = max(1, round(BANK * scene.unit))
+    below = cv2.blur(wet, (3, rows), anchor=(1, 0))
+    return (1 - wet) * smoothstep(below - np.maximum(0.75 - 1.3 * near[:, None], 0), 0, 0.45)
+
+
+def _surface(
+    scene: Scene, plane: Plane, course: Course, depth: np.ndarray
+) -> tuple[list[np.ndarray], np.ndarray]:
+    """Compute the waves and foam of a river of some depth in units.
+
+    Returns:
+        Six fields ``[r, w]``, and how far waves lift it in pixels of the lowest row. The fields are their height
+        around 0, their slopes down and right, the amount of foam, its pattern, and where the rapids are.
+    """
+    height = scene.size[0]
+    right, down = scene.moment.heading or (0.0, 1.0)
+    downstream = float(np.copysign(1, right if abs(right) > abs(down) else -course.turn))
+    run = downstream * SPEED * float(np.hypot(*scene.moment.moved))
+    stretch = float(np.hypot(1, course.turn))
+    moved = run / stretch, -course.turn * run / stretch
+    tile = waves(scene.seed, 0.5 * scene.moment.time)
+
+    def spread(tile: np.ndarray, length: float, moved: tuple[float, float]) -> np.ndarray:
+        return project_tile(tile, plane, (length * height, length * height), moved)
+
+    rapids, streaks = _rapids(scene, plane, course, run)
+    inside = smoothstep(depth, 2, 40)
+    rapids *= inside
+    heave = STANDING[1] * spread(tile, STANDING[0], (0.0, 0.0))
+    heave += RUNNING[1] * spread(tile, RUNNING[0], moved)
+    rough = (0.35 + 0.65 * scene.amount) * (0.35 + 0.5 * inside + 0.5 * streaks + 1.3 * rapids)
+    raised, down, right = cv2.split(scale(heave, rough))
+    raised /= STANDING[1]
+    white = rapids * (0.95 + 0.05 * raised) + 0.42 * scene.amount * streaks * inside - 0.05
+    lace = spread(foam_texture(scene.seed), FOAM, moved)
+    lift = WAVE_HEIGHT * height * inside * raised
+    return [raised, down, right, white, lace, rapids], lift
+
+
+def _rapids(
+    scene: Scene, plane: Plane, course: Course, run: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return where the water breaks over stones, and the streaks of foam that it carries along: ``[r, w]`` in [0, 1].
+
+    Args:
+        run: how far it has run to the right along its course, pixels of the lowest row.
+    """
+    height = scene.size[0]
+    across = plane.across[::2, ::2]
+    away = plane.away[::2, None]
+    stretch = np.float32(height * np.hypot(1, course.turn))
+    along = (across + np.float32(course.turn) * away) / stretch
+    aside = (away - course.away(across)) / stretch
+    downstream = along - np.float32(run / height)
+
+    def noise(
+        name: str, at: np.ndarray, aside: np.ndarray, cell: tuple[float, float]
+    ) -> np.ndarray:
+        return read_lattice(lattice(scene.seed, name, 0), at / cell[0], aside / cell[1]) - 0.5
+
+    eddies = noise("eddies", downstream, aside, (0.2, 0.14))
+    aside += 0.05 * eddies
+    streaks = noise("streaks", downstream, aside, STREAKS)
+    stones = noise("stones", along, aside, RAPIDS) + 0.25 * eddies + 0.3 * streaks
+    rapids = scene.settings.stones * smoothstep(stones + 0.58 * scene.amount, 0.48, 1.12)
+    resolved = smoothstep(
+        plane.near[::2, None], 0.08, 0.25
+    )  # far away, they are finer than a pixel
+    fields = cv2.merge(
+        [rapids * resolved, smoothstep(streaks + 0.4 * eddies, -0.1, 0.6) * resolved]
+    )
+    rapids, streaks = cv2.split(cv2.resize(fields, plane.across.shape[::-1]))
+    return rapids, streaks
 
 
 def channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
@@ -170,117 +264,6 @@ def channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndar
     depth = np.clip(wide[:, None] - aside, -0.4, 0.35) * (STEEP * height)
     depth -= water.rim_height(scene, basin)
     return depth.astype(np.float32)
-
-
-def _running(
-    scene: Scene, plane: Plane, course: Course, downstream: float
-) -> tuple[np.ndarray, np.ndarray]:
-    """Compute the waves and foam of a river.
-
-    Args:
-        downstream: 1 if it runs to the right, -1 if it runs to the left.
-
-    Returns:
-        The height of the waves in pixels of the lowest row, ``[r, w]``, and the surface, ``[r, w, 4]``. Its channels are the
-        slopes downwards and to the right, the amount of foam, and the pattern of foam.
-    """
-    height = scene.size[0]
-    run = downstream * SPEED * float(np.hypot(*scene.moment.moved) / np.hypot(1, course.turn))
-    moved = run, -course.turn * run
-    tile = waves(scene.seed, 0.4 * scene.moment.time)
-
-    def size(length: float, stretch: float = 1.0) -> tuple[float, float]:
-        return length * height, stretch * length * height
-
-    standing = STANDING[1] * project_tile(tile, plane, size(STANDING[0]))
-    running = RUNNING[1] * project_tile(tile, plane, size(RUNNING[0], DRAWN_OUT), moved)
-    pattern = project_tile(foam_texture(scene.seed), plane, size(FOAM, DRAWN_OUT), moved)
-    coarse = Plane(scene, plane.near, BROAD_STEP * plane.step)
-    rapids = project_tile(_bed(scene.seed), coarse, size(RAPIDS))
-    rapids = cv2.resize(rapids, pattern.shape[::-1])
-    rough = 0.3 + 0.7 * scene.amount
-    ledges, boiling = _ledges(scene, plane, course, rapids)
-    lift = WAVE_HEIGHT * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
-    raised, down, right = cv2.split(rough * (standing + running))
-    white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.55
-    return lift + ledges, cv2.merge((down, right, white + boiling, pattern))
-
-
-def _ledges(
-    scene: Scene, plane: Plane, course: Course, bed: np.ndarray
-) -> tuple[np.ndarray, np.ndarray]:
-    """Let a river that comes towards the camera fall over ledges.
-
-    Args:
-        bed: uneven heights of the river's bed, around 0.
-
-    Returns:
-        How far the water is raised, in pixels of the lowest row, and the foam below the ledges. Both are ``[r, w]``.
-    """
-    height = scene.size[0]
-    apart, high = LEDGES
-    behind = plane.away[:, None] / np.float32(apart * height) + 0.3 * bed + 0.55
-    behind -= np.floor(behind)
-    # Far ledges are finer than a pixel.
-    size = scene.amount * min(1.0, abs(course.turn)) * smoothstep(plane.near, 0.15, 0.3)[:, None]
-    size = scene.settings.stones * size * smoothstep(bed, -1.0, 0.6)
-    raised = smoothstep(behind, 0, 0.16) * (1 - behind)
-    boiling = np.maximum(smoothstep(behind, 0.45, 0.95), smoothstep(behind, 0.2, 0.02))
-    return high * height * size * raised, 0.75 * size * boiling
-
-
-def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
-    """Turn the foam into falling threads where the surface is steep, in place. See :func:`_running`."""
-    steep = smoothstep(cv2.Sobel(seen, cv2.CV_32F, 0, 1, scale=1 / 8), 0.55, 0.25)
-    points = np.indices(seen.shape, np.float32)
-    rows = points[0] - (len(seen) + FALL * scene.size[0] * scene.moment.time)
-    columns = scene.layers.step * points[1] - scene.moment.camera[0]
-    threads = upright_foam(scene, 0.4 * rows, 0.9 * columns + 3 * scene.unit * surface[..., 1])
-    surface[..., 3] += 0.7 * steep * (threads - surface[..., 3])
-
-
-@lru_cache(maxsize=8)
-def _bed(seed: int) -> np.ndarray:
-    """Return a tile with the heights of a river's bed. The water is white where it is high."""
-    return waves(seed + 1, 0)[..., 0].copy()
-
-
-def _shaded(
-    scene: Scene,
-    ground: np.ndarray,
-    depth: np.ndarray,
-    surface: np.ndarray,
-    light: np.ndarray,
-    cover: np.ndarray,
-) -> np.ndarray:
-    """Return the colour of a river, ``[r, w, 3]``.
-
-    Args:
-        ground: the picture that is seen through shallow water, ``[r, W, 3]``.
-        depth: units at the picture's foot.
-        surface: see :func:`_running`.
-        cover: how much of each pixel is water.
-    """
-    down, _, white, pattern = cv2.split(surface)
-    near = np.linspace(0, 1, len(depth), dtype=np.float32)[:, None]
-    murk = 1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)
-    deep = tint(
-        1 + 0.3 * down,
-        water.sunlight(light) * recolor(DEEP, WATER, scene.settings.color, glows=False),
-    )
-    look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
-    mirrored = water.reflection(scene, cover, surface[..., :2], light)
-    mirrored = blend(
-        mirrored,
-        light * light / max(float(light.max()), 0.01),
-        0.4 + 0.55 * smoothstep(down, -0.2, 0.6),
-    )
-    gloss = 0.1 + 0.8 * smoothstep(down - 0.4 * near, -0.9, 0.55)
-    gloss *= 0.5 + 0.5 * murk
-    white += 0.5 * scene.amount * water.wash(scene, cover, white.shape) - 0.5 * (1 - murk)
-    return water.with_foam(
-        blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light
-    )
 
 
 def _uneven(scene: Scene, plane: Plane) -> np.ndarray:

@@ -26,29 +26,41 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
-from soundini.kit.pixels import scale, tint
+from soundini.kit.pixels import tint
 from soundini.kit.water import BROAD_STEP, Basin
-from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
+from soundini.kit.water_light import (
+    EYE_LEVEL,
+    Daylight,
+    Surface,
+    froth,
+    shaded,
+    through_water,
+    wash,
+    wet_bank,
+)
+from soundini.kit.waves import foam_texture, project_tile, waves
 
 WATER = "#29b0f0"  # its natural colour
-DEEP = (0.06, 0.27, 0.37)  # deep water, relative to daylight
-CLEAR = (0.3, 0.6, 0.56)  # thin water that light shines through, such as crests
-WET = 0.35  # fraction of the light that wet ground absorbs
+DEEP = (0.07, 0.25, 0.29)  # deep water, relative to daylight
+CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crests
+MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
-SLANT = 0.25  # how much nearer a wave is for each step to the right
+SLANT = 0.2  # how much nearer a wave is for each step to the right
+FACE = 0.22  # fraction of a wave's length that is its face
 PERIOD = 3.4  # seconds from one wave to the next
 
 # Lengths are picture heights, as seen at its foot. Pairs are away from the camera and to the right.
-FLOOD = 0.16  # the greatest depth
+FLOOD = 0.13  # the greatest depth
 EBB = 0.4  # distance from the foot over which it falls to the ground
-WAVELENGTH = 1.5
+WAVELENGTH = 2.0
 WAVE_HEIGHT = 0.2
-UNEVEN = (16.0, 13.0)  # length of the pattern by which waves differ
-CHOP = (2.2, 2.2)  # of the waves between
-RIPPLES = 0.55  # of the finest waves
+UNEVEN = (22.0, 24.0)  # length of the pattern by which waves differ
+RIPPLES = (0.8, 0.15)  # length and slope of the finest waves
+WIND_SEA = (3.0, 0.17)  # and of larger ones
+CHOP_HEIGHT = 0.011  # of those
+SPRAY = 0.05  # how far white water is thrown up
 FOAM = 0.6  # of the pattern of foam
-TUMBLE = 0.08  # how far the foam of breakers falls in a second
 
 
 class SeaSettings(Settings):
@@ -75,44 +87,39 @@ class SeaSettings(Settings):
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
-    height, width = scene.size
-    basin = water.find_basin(scene)
+    height = scene.size[0]
+    basin = water.find_basin(scene, EYE_LEVEL)
     first = basin.first
     count = height - first
     if count < 4:
         return
-    light = water.daylight(scene)
-    color = scene.settings.color
-    deep = light * recolor(DEEP, WATER, color, glows=False)
-    if basin.own:
-        still = FLOOD * height * water.own_water(scene, basin)
-        own = blur(scene.coarse(scene.picture), 1)
-        deep = cv2.resize(
-            lerp(deep, own, 0.75 if color == WATER else 0.25), (still.shape[1], height)
-        )[first:]
-    else:
-        still = _bay(scene, basin)
+    still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
-    depth, *fields = rolling(scene, basin, still, plane, tile)
+    depth, fields = _roll(scene, basin, still, plane, tile)
     rows = np.arange(len(depth), dtype=np.float32)[:, None]
     if basin.own or basin.in_front:
         lift = depth - still
     else:  # nothing rises from below the picture
         lift = np.maximum(depth, 0) * np.minimum((count - 1 - rows) / (EBB * height), 1)
     seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
-    fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
+    fields = [depth / (FLOOD * height), *fields]
+    boiling = froth(scene, seen.shape)
+    seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
+    fields = [water.as_seen(field, seen) for field in fields]
 
-    size = width, count
-    depth = fields[..., 0]
+    depth = fields[0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
-    look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
+    light = Daylight.of(scene)
+    # Ripples that lay on a wave's face as on the plane would be drawn out.
+    plane = plane.seen_at(lerp(rows[:count], seen, 0.35))
+    surface = _surface(scene, basin, plane, tile, light, fields, boiling, cover)
+    look = cv2.resize(shaded(scene, basin, surface, cover, light, roughness=1), cover.shape[::-1])
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)
-    filled = canvas.picture
-    wet = WET * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
-    ground = scale(filled[first:], 1 - cv2.resize(wet, size) * scene.ground[first:])
-    filled[first:] = blend(ground, cv2.resize(look, size), cover)
+    damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+    damp *= scene.ground[first:, :: plane.step]
+    canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, cover)
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:
@@ -136,108 +143,116 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     return water.with_rows_below(depth, basin)
 
 
-def rolling(
+def _roll(
     scene: Scene, basin: Basin, still: np.ndarray, plane: Plane, tile: np.ndarray
-) -> tuple[np.ndarray, ...]:
-    """Let waves roll over a plane. They have a steep face towards the camera, and are flat behind the crest.
+) -> tuple[np.ndarray, list[np.ndarray]]:
+    """Let waves roll over a plane. They have a steep face towards the camera, and leave foam behind where they break.
 
     Args:
         still: depth of still water, pixels of the lowest row.
 
     Returns:
-        the depth of the water, pixels of the lowest row, the height of the wave in picture heights, how steep its face is, and
-        how white it is, in [0, 1] or more.
-
-    Shape:
-        each is ``[R, w]``.
+        The depth of the water in pixels of the lowest row, and five more fields ``[R, w]``: how much light shines through
+        it, its slopes down and right, the foam that lies on it, and the white water that tumbles down a face.
     """
     amount = scene.amount
     height = scene.size[0]
     flood = FLOOD * height
     near = basin.near[:, None]
-    heights = np.ascontiguousarray(tile[..., 0])
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
     deep, wide = UNEVEN
-    broad = project_tile(
-        heights.T.copy(), coarse, (deep * height, wide * height), scene.moment.moved
-    )
+    broad = project_tile(tile[..., 0].T.copy(), coarse, (deep * height, wide * height))
     broad = cv2.resize(broad, plane.across.shape[::-1])
-    deep, wide = CHOP
-    coarse = Plane(scene, basin.near, 2 * plane.step)
-    chop = project_tile(heights, coarse, (deep * height, wide * height), scene.moment.moved)
-    chop = cv2.resize(chop, plane.across.shape[::-1])
+    length = WIND_SEA[0] * height
+    chop, down, right = cv2.split(project_tile(tile, plane, (length, length), scene.moment.moved))
 
-    behind = 0.2 * broad + 0.02 * chop
+    behind = 0.13 * broad + 0.012 * chop
     behind += plane.across * np.float32(SLANT / (WAVELENGTH * height))
     behind += plane.away[:, None] / np.float32(WAVELENGTH * height)
     behind += np.float32(scene.moment.time / PERIOD % 1)
     behind -= np.floor(behind)
     # Far waves are finer than a pixel.
-    resolved = smoothstep(near, 0.06, 0.15)
-    face = smoothstep(behind, 0.74, 1.0) * resolved
-    high = smoothstep(broad + 0.2 * chop, -2.5, 2.5)
-    high *= 0.9
-    high += 0.1
-    high *= scene.settings.size * WAVE_HEIGHT * height * amount**0.7 * resolved
-    high *= smoothstep(still, -0.1 * flood, 0.7 * flood)
-    raised = high * np.maximum(face, smoothstep(behind, 0.65, 0.0))
-    depth = still + raised
-    depth += high * (0.08 * chop - 0.2)
+    resolved = smoothstep(near, 0.05, 0.15)
+    rising = np.clip((behind - (1 - FACE)) * (1 / FACE), 0, 1)
+    face = rising * rising * resolved
+    high = 0.25 + 0.75 * smoothstep(broad + 0.25 * chop, -2.0, 2.0)
+    deepens = smoothstep(still, -0.1 * flood, 0.7 * flood) * (amount**0.7 * resolved)
+    high *= deepens
+    size = scene.settings.size * height
+    depth = high * (np.maximum(face, smoothstep(behind, 0.6, -0.1)) - 0.2) * (WAVE_HEIGHT * size)
+    depth += still + deepens * chop * (CHOP_HEIGHT * size)
     # Waves run up the shore and back.
     depth += 0.08 * amount * flood * (1 + np.sin(2 * np.pi * behind) + 1.5 * broad)
-    crest = np.maximum(smoothstep(behind, 0.86, 0.95), smoothstep(behind, 0.12, 0.0))
-    white = resolved * np.maximum(1.25 * crest, 0.7 * smoothstep(behind, 0.8, 0.0))
-    white *= smoothstep(broad + 1.4 * near, 0.3 - 1.2 * amount, 1.6 - 1.2 * amount)
-    white *= 1 + 0.25 * chop
-    return depth, raised / height, face + 0.25 * chop, white
+
+    breaks = resolved * smoothstep(
+        broad + 0.3 * chop + near, 0.6 - 1.5 * amount, 2.0 - 1.5 * amount
+    )
+    # The harder a wave breaks, the farther white water comes down its face.
+    tumbling = smoothstep(rising + breaks * (0.55 + 0.07 * chop), 0.88, 1.35)
+    tumbling += breaks * smoothstep(behind, 0.06, 0)
+    white = breaks * smoothstep(behind, 1.1, -0.2) * (0.8 + 0.09 * chop)
+    white += 0.3 * amount * np.maximum(chop - 1.3, 0) - 0.12 * (1 - breaks)
+    down *= WIND_SEA[1]
+    down += 0.04 + 0.55 * high * rising * (1.3 - rising) + 0.25 * high * rising
+    return depth, [high * face, down, WIND_SEA[1] * right, white, tumbling]
 
 
-def _shaded(
+def _with_spray(
+    scene: Scene, basin: Basin, seen: np.ndarray, tumbling: np.ndarray, boiling: np.ndarray
+) -> np.ndarray:
+    """Let white water rise raggedly above the crests, and return which row each pixel shows then. Fields are ``[r, w]``."""
+    rows = np.arange(len(seen), dtype=np.float32)[:, None]
+    thrown = (
+        SPRAY * scene.size[0] * scene.settings.size * scene.amount * basin.near[: len(seen), None]
+    )
+    rows = rows + thrown * cv2.blur(boiling, (3, 3)).clip(0, 1) ** 2
+    columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
+    below = cv2.remap(seen, columns, rows, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
+    return np.where(water.as_seen(tumbling, below) > 0.55, below, seen)
+
+
+def _surface(
     scene: Scene,
+    basin: Basin,
     plane: Plane,
     tile: np.ndarray,
-    light: np.ndarray,
-    deep: np.ndarray,
-    fields: np.ndarray,
+    light: Daylight,
+    fields: list[np.ndarray],
+    boiling: np.ndarray,
     cover: np.ndarray,
-) -> np.ndarray:
-    """Return the colour of the surface, ``[r, w, 3]``.
+) -> Surface:
+    """Add small waves, colours and the pattern of foam to the breakers.
 
     Args:
-        deep: colour of deep water, ``[3]`` or ``[r, w, 3]``.
-        fields: those of :func:`rolling` as each pixel shows them, ``[r, w, 4]``. The depth is relative to that of the flood.
+        fields: those of :func:`_roll` as each pixel shows them. The depth is relative to that of the flood.
+        boiling: see :func:`soundini.kit.water_light.froth`.
         cover: how much of each pixel is water.
     """
     height = scene.size[0]
-    depth, raised, face, white = cv2.split(fields)
-    near = plane.near[:, None]
+    settings = scene.settings
+    depth, thin, down, right, white, tumbling = fields
 
-    def spread_evenly(tile: np.ndarray, length: float) -> np.ndarray:
-        wide = length * height
-        return project_tile(tile, plane, (wide, 1.6 * wide), scene.moment.moved)
+    def spread(tile: np.ndarray, length: float) -> np.ndarray:
+        return project_tile(tile, plane, (length * height, length * height), scene.moment.moved)
 
-    ripples = spread_evenly(tile, RIPPLES)
-    pattern = spread_evenly(foam_texture(scene.seed), FOAM)
-    # A face mirrors little, so that light from inside the wave is seen.
-    facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
-    gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))
-    thin = np.clip(raised / 0.14, 0, 1) ** 1.5 * face.clip(0, 1)
-    thin += 0.5 * np.exp(-4 * np.maximum(depth, 0))
-    if deep.ndim == 1:
-        look = tint(1 - thin, deep)
-    else:
-        look = scale(deep, 1 - thin)
-        white = white + smoothstep(deep[..., 0], 0.55, 0.8)
-    look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
-    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (0.88 - 0.88 * gloss))
-    mirrored = water.reflection(scene, cover, ripples[..., 1:], light)
-    look += scale(mirrored, 0.1 + 0.7 * gloss) + tint(gloss, 0.3 * light)
-    # The foam of a breaker stands upright and tumbles down.
-    rows, columns = np.indices(depth.shape, np.float32)
-    rows -= TUMBLE * height * scene.moment.time + scene.moment.camera[1]
-    columns = plane.step * columns - scene.moment.camera[0]
-    froth = upright_foam(scene, 1.2 * rows, 0.8 * columns)
-    pattern += 0.7 * smoothstep(raised, 0.02, 0.08) * (froth - pattern)
-    white = white + 0.35 * smoothstep(depth, 1.1, 0) + 0.5 * smoothstep(depth, 0.25, 0.05)
-    white += 0.9 * water.wash(scene, cover, white.shape)
-    return water.with_foam(look, scene.settings.foam * white, pattern, light)
+    def shining(color: tuple[float, float, float]) -> np.ndarray:
+        return light.white * recolor(color, WATER, settings.color, glows=False) ** 2
+
+    _, ripples_down, ripples_right = cv2.split(RIPPLES[1] * spread(tile, RIPPLES[0]))
+    down += ripples_down
+    right += ripples_right
+    white = np.maximum(white, 1.1 * tumbling) + 0.1 * tumbling
+    white += 0.5 * smoothstep(depth, 0.3, 0.03) + 0.6 * wash(scene, cover, white.shape)
+    white *= settings.foam
+
+    body = tint(np.clip(1.2 - 1.7 * down, 0.25, 2), shining(DEEP))
+    if basin.own:
+        own = cv2.resize(blur(scene.coarse(scene.picture), 1), (white.shape[1], height))
+        kept = 0.7 if settings.color == WATER else 0.25
+        body += kept * (np.square(own[basin.first :]) - body)
+    body += tint(thin, shining(CLEAR)) + tint(smoothstep(white, 0.05, 1.1), shining(MILKY))
+    murk = 1 - cv2.exp(-6 * np.maximum(depth, 0))
+    body = through_water(scene, basin.first, (down, right), body, murk)
+    return Surface(
+        down, right, body, white, spread(foam_texture(scene.seed), FOAM), tumbling, boiling
+    )

@@ -23,33 +23,25 @@ FLAME_COLUMNS = 128
 FLAME_FOOT = 18  # rows below the foot of the flame
 
 FIRE = "#ff7a1a"  # the natural colour of fire
-RAMP = (
-    (0.10, 0.01, 0.00),
-    (0.62, 0.10, 0.01),
-    (0.98, 0.42, 0.05),
-    (1.00, 0.74, 0.22),
-    (1.00, 0.96, 0.74),
-)
-"""Its colours, from no heat to the most."""
 
 RADIANCE = {
     0.0: (0.0, 0.0, 0.0),
-    0.1: (0.8, 0.055, 0.002),
-    0.25: (4.5, 0.3, 0.008),
-    0.45: (12.0, 0.95, 0.04),
-    0.68: (28.0, 3.6, 0.28),
-    0.85: (55.0, 10.0, 1.1),
-    1.0: (90.0, 26.0, 3.5),
+    0.1: (0.3, 0.022, 0.001),
+    0.25: (2.6, 0.2, 0.006),
+    0.45: (11.0, 0.95, 0.04),
+    0.68: (28.0, 3.8, 0.3),
+    0.85: (55.0, 11.0, 1.3),
+    1.0: (90.0, 28.0, 4.5),
 }
 """Linear light of flames, by how much they glow."""
 
 LEVELS = np.linspace(0, 1, 256)
 SHEETS = 3  # layers of flames, which shine through each other
-FRONT = (0.1, 0.42)  # heat between which gas begins to glow
+FRONT = (0.03, 0.38)  # heat between which gas begins to glow
 FOLDS = (0.3, 0.55)  # heat at which a sheet is seen from its side, as a thin bright line
 FOLD = 0.085  # glow of those lines
-BODY = 0.68  # glow of the hottest gas of one sheet
-OPAQUE = 0.3  # glow from which flames hide what is behind them
+BODY = 0.85  # glow of the hottest gas of one sheet
+OPAQUE = 0.36  # glow from which flames hide what is behind them
 EDDY = (46.0, 20.0)  # height and width of the largest eddies, units
 EDDY_STEP = 3.0  # units between the points at which they are computed
 BEND = (36.0, 22.0)  # how far they carry flames up and aside, units
@@ -89,21 +81,8 @@ def flame_film() -> np.ndarray:
     return film.reshape(FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS)
 
 
-def heat_color(heat: np.ndarray, color: str) -> np.ndarray:
-    """Return the colours of a fire: dark at 0, near ``color`` at a half, nearly white at 1. ``[H, W]`` -> ``[H, W, 3]``."""
-    table = _color_table(color)
-    return table.take(np.clip(heat * (len(table) - 1), 0, len(table) - 1).astype(np.int32), 0)
-
-
 @lru_cache(maxsize=8)
-def _color_table(color: str) -> np.ndarray:
-    steps = np.linspace(0, len(RAMP) - 1, 1024)
-    channels = [np.interp(steps, range(len(RAMP)), channel) for channel in np.transpose(RAMP)]
-    return recolor(np.stack(channels, -1), FIRE, color)
-
-
-@lru_cache(maxsize=8)
-def _emitted(color: str) -> np.ndarray:
+def flame_light(color: str) -> np.ndarray:
     """Return what is recorded of :data:`RADIANCE` in a colour, for 256 levels of glow: ``[256, 3]``."""
     known = np.sqrt(list(RADIANCE.values())).T
     light = np.stack([np.interp(LEVELS, list(RADIANCE), channel) for channel in known], -1) ** 2
@@ -118,7 +97,7 @@ def _glow_table() -> np.ndarray:
         smoothstep(heat, fold - 0.05, fold) * np.exp(-np.maximum(heat - fold, 0) / 0.09)
         for fold in FOLDS
     )
-    return (smoothstep(heat, *FRONT) * (FOLD * folds + BODY * heat**1.7)).astype(np.float32)
+    return (smoothstep(heat, *FRONT) * (FOLD * folds + BODY * heat**1.55)).astype(np.float32)
 
 
 @dataclass(frozen=True)
@@ -158,7 +137,7 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
         cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
     around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
     total += CRISP * (total - cv2.blur(total, around))
-    total = 1 - np.exp(-1.25 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.55), 0))
+    total = 1 - np.exp(-1.3 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.7), 0))
     glow = np.zeros(scene.size, np.float32)
     box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
     glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]
@@ -234,7 +213,9 @@ def draw_flames(
     # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
     kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE)) ** 2
     for columns in _spans(levels):
-        picture[:, columns] = expose(picture[:, columns], levels[:, columns], _emitted(color), kept)
+        picture[:, columns] = expose(
+            picture[:, columns], levels[:, columns], flame_light(color), kept
+        )
 
 
 def _spans(field: np.ndarray) -> list[slice]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
 from soundini.kit.pixels import add_scaled, blur, smoothstep, tint
 from soundini.kit.scene import Scene
@@ -12,6 +13,8 @@ from soundini.parsing.layers import PARTS
 from soundini.parsing.resize import shrink
 
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
+SMOKE_SPACING = 4  # units between the points at which its billows are computed
+HEAD_SIZE = 2  # units for each pixel of their tile
 
 
 class Air:
@@ -138,9 +141,10 @@ def clouds(
 
 
 def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return the opacity of smoke that rises from a source and spreads, and the daylight on it. Fields are coarse, in [0, 1].
+    """Return the opacity of smoke that rises from a source and spreads, and the daylight on it. Both are small, in [0, 1].
 
     Args:
+        source: a coarse field.
         lean: how far it drifts to the right for each step that it rises.
     """
     rising = np.zeros_like(source)
@@ -153,9 +157,19 @@ def rising_smoke(scene: Scene, source: np.ndarray, lean: float) -> tuple[np.ndar
     rows, columns = scene.coarse_grid
     right, down = SMOKE_RISE * np.array(scene.moment.moved, np.float32)
     at = rows - down, columns - right + lean * down
-    puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5)
-    curls = np.abs(2 * scene.noise("curls", 55 * scene.unit, at, period=1.5, octaves=2) - 1)
+    puffs = scene.noise("smoke", 75 * scene.unit, at, period=2.5, octaves=2)
     plume = 1 - np.exp(-rising)
-    thick = plume + 1.2 * (puffs - 0.5) + 0.28 * curls - 0.03
+    thick = plume + 1.1 * (puffs - 0.5) + 0.05
     lit = 0.7 - 0.4 * thick + 0.1 * cv2.Sobel(thick, cv2.CV_32F, 0, 1)
+    size = scene.grid_size(SMOKE_SPACING)
+    plume, thick, lit = cv2.split(cv2.resize(cv2.merge([plume, thick, lit]), size))
+    camera = scene.moment.camera
+    shift = np.array([down + camera[1], right - lean * down + camera[0]]) / (HEAD_SIZE * scene.unit)
+    step = round(SMOKE_SPACING / HEAD_SIZE)
+    top, left = np.round(-shift).astype(int) + scene.seed % TILE
+    relief, shade, wisps = heads_at(
+        top + step * np.arange(size[1]), left + step * np.arange(size[0])
+    )[:3]
+    thick += 0.1 * relief + 0.06 * wisps
+    lit += 0.08 * shade + 0.09 * relief
     return np.minimum(4 * plume, 1) * smoothstep(thick, 0, 1), np.clip(lit, 0, 1)

@@ -15,14 +15,11 @@ import numpy as np
 from soundini.kit.ground import FARTHEST, nearness, nearness_below
 from soundini.kit.layout import WHITE
 from soundini.kit.pixels import (
-    blend,
     distance_inside,
     grey,
     lerp,
-    mirrored_rows,
     read,
     smoothstep,
-    tint,
 )
 from soundini.kit.scene import Scene
 from soundini.parsing.layers import FOREGROUND
@@ -36,9 +33,7 @@ BELOW = 0.22  # from how far below the picture waves can rise into it, picture h
 ABOVE = 0.14  # how far waves reach above the end of water in front, picture heights
 OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to the highlights
 BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
-SHAKE = (0.04, 0.16)  # shift of reflections by waves, far away and near, picture heights
 SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
-WASH = 20.0  # height of the foam in front of what stands in water, units
 WADE = 0.35  # fraction of a person that water covers at most
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
@@ -69,8 +64,12 @@ class Basin:
         return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
-def find_basin(scene: Scene) -> Basin:
-    """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible."""
+def find_basin(scene: Scene, eye_level: float = 0.3) -> Basin:
+    """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible.
+
+    Args:
+        eye_level: how far the horizon is above the end of water in front, picture heights.
+    """
     height = scene.size[0]
     own = _has_water(scene)
     in_front = not own and not _has_ground(scene)
@@ -78,7 +77,7 @@ def find_basin(scene: Scene) -> Basin:
     if in_front:
         rows = scene.box[0]
         line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
-        near = nearness_below(line - 0.3 * height, height)
+        near = nearness_below(line - eye_level * height, height)
         first = min(max(0, int(line - ABOVE * height)), height - 1)
         end = line - first
     else:
@@ -212,55 +211,6 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
             cv2.resize(hidden, size) - cover
         )
     return cover
-
-
-def reflection(scene: Scene, cover: np.ndarray, slopes: np.ndarray, sky: np.ndarray) -> np.ndarray:
-    """Return what stands above the water, upside down and shaken by the waves.
-
-    Shape:
-        ``cover``: ``[r, W]``; ``slopes``: down and right, ``[r, w, 2]``; ``sky``: ``[3]``; returns ``[r, w, 3]``.
-    """
-    picture = shrink(scene.picture, (max(2, scene.size[1] // 4), max(2, scene.size[0] // 4)))
-    height, width = picture.shape[:2]
-    count = max(1, len(cover) // 4)
-    water = np.pad(shrink(cover, (width, count)), ((height - count, 0), (0, 0)))
-    rows = np.where(water[:1] > 0.5, np.float32(-height), mirrored_rows(water))[-count:]
-    rows = cv2.resize(cv2.blur(rows, (width // 24 | 1, 1)), slopes.shape[1::-1])
-    # What is higher than the picture is taken for open sky.
-    fades = np.linspace(1, -3, height, dtype=np.float32).clip(0, 1)[:, None, None]
-    picture = picture + fades * (sky - picture)
-    shake = height * np.linspace(*SHAKE, len(cover), dtype=np.float32)[:, None]
-    rows += shake * slopes[..., 0]
-    columns = np.linspace(0, width - 1, rows.shape[1], dtype=np.float32)
-    columns = columns + 0.2 * shake * slopes[..., 1]
-    return read(picture, rows, columns)
-
-
-def wash(scene: Scene, cover: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Return where water breaks against what stands in it, in [0, 1]: ``[r, W]`` -> a field of some rows and columns."""
-    dry = 1 - shrink(cover, (max(2, size[1] // 2), max(2, size[0] // 2)))
-    side = round(WASH * scene.unit / 2) | 1
-    above = cv2.blur(dry, (side, side), anchor=(side // 2, side - 1))
-    # Foam gathers below the lower end of a thing, not along its sides.
-    ends = np.maximum(above - cv2.blur(dry, (side, 1)), 0)
-    ends = cv2.blur(ends, (2 * side + 1, side // 2 | 1))
-    near = np.linspace(0.5, 5, len(dry), dtype=np.float32)[:, None]
-    return cv2.resize(np.minimum(near * ends, 1), size[::-1])
-
-
-def with_foam(
-    look: np.ndarray, white: np.ndarray, pattern: np.ndarray, light: np.ndarray
-) -> np.ndarray:
-    """Cover water with foam: thin threads where ``white`` is near 0, and a blanket from 1 on.
-
-    Args:
-        pattern: see :func:`soundini.kit.waves.foam_texture`.
-    """
-    bright = np.clip(1.25 * sunlight(light), 0, 1)
-    # Bubbles below the surface make the water milky.
-    milk = 0.25 * np.clip(white, 0, 1)
-    thick = smoothstep(white + pattern, 0.95, 1.6)
-    return blend(look, tint(0.78 + 0.22 * pattern, bright), milk + (0.97 - milk) * thick)
 
 
 def daylight(scene: Scene) -> np.ndarray:

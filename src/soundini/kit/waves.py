@@ -12,7 +12,7 @@ import numpy as np
 
 from soundini.kit.ground import Plane
 from soundini.kit.pixels import blur, read, wrap
-from soundini.kit.scene import Draws, Scene
+from soundini.kit.scene import Draws
 
 TILE = 256
 FOAM_HOLES = (90, 700)  # large and small holes of the foam in a tile
@@ -108,13 +108,6 @@ def foam_texture(seed: int) -> np.ndarray:
         thick += 3 * holes**-0.3 * read(net, y, x, tiled=True)
     ranks = thick.argsort(None).argsort().reshape(thick.shape)
     return (ranks / ranks.size).astype(np.float32)
-
-
-def upright_foam(scene: Scene, rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Read :func:`foam_texture` at rows and columns of the picture, for foam that faces the camera."""
-    x = wrap(columns / scene.unit, TILE)
-    y = wrap(rows / scene.unit, TILE)
-    return read(foam_texture(scene.seed), y, x, tiled=True)
 
 
 def _soft(tile: np.ndarray, sigma: float) -> np.ndarray:

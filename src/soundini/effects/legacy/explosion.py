@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 
 from soundini.effects.explosion import Burst, ExplosionSettings, burst_of
+from soundini.effects.legacy.fire import heat_color
 from soundini.kit import (
     Canvas,
     Scene,
@@ -15,7 +16,7 @@ from soundini.kit import (
     recolor,
 )
 from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, billows
-from soundini.kit.flames import FIRE, heat_color
+from soundini.kit.flames import FIRE
 from soundini.kit.particles import GRAVITY
 from soundini.kit.pixels import grey, scale, tint
 

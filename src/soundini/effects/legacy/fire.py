@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -25,7 +26,6 @@ from soundini.kit.flames import (
     FLAME_STEPS,
     Flames,
     flame_film,
-    heat_color,
 )
 from soundini.kit.pixels import read, scale, tint
 from soundini.parsing.layers import FOREGROUND, LIVING
@@ -45,6 +45,15 @@ SMOKE = 0.35  # its opacity
 SOOT = 0.8  # the same for a burning vehicle
 FLAMES = 9  # of one fire
 VEHICLE_OCCLUSION = 0.12  # fraction of the heat that a vehicle hides, because it burns inside
+
+RAMP = (
+    (0.10, 0.01, 0.00),
+    (0.62, 0.10, 0.01),
+    (0.98, 0.42, 0.05),
+    (1.00, 0.74, 0.22),
+    (1.00, 0.96, 0.74),
+)
+"""Colours of flames, from no heat to the most."""
 
 COOLEST = 0.08  # heat below which a flame is not seen
 BEND = 14.0  # how far the air bends flames, units
@@ -118,6 +127,19 @@ def _charred(scene: Scene, flames: Flames) -> np.ndarray:
     burnt = scene.noise("burnt", cell, octaves=1)
     black = smoothstep(blur(black, 1.5) * (0.4 + 1.2 * burnt), 0.2, 0.8)
     return black * (1 - scene.coarse_parts("sky", "person", "animal", "water"))
+
+
+def heat_color(heat: np.ndarray, color: str) -> np.ndarray:
+    """Return the colours of a fire: dark at 0, near ``color`` at a half, nearly white at 1. ``[H, W]`` -> ``[H, W, 3]``."""
+    table = _color_table(color)
+    return table.take(np.clip(heat * (len(table) - 1), 0, len(table) - 1).astype(np.int32), 0)
+
+
+@lru_cache(maxsize=8)
+def _color_table(color: str) -> np.ndarray:
+    steps = np.linspace(0, len(RAMP) - 1, 1024)
+    channels = [np.interp(steps, range(len(RAMP)), channel) for channel in np.transpose(RAMP)]
+    return recolor(np.stack(channels, -1), FIRE, color)
 
 
 def _heat_of(scene: Scene, flames: Flames) -> np.ndarray:

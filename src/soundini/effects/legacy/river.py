@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 
 from soundini.effects.legacy.props import SHAPES, Stone, wakes
+from soundini.effects.legacy.water import reflection, upright_foam, with_foam
 from soundini.effects.river import WATER, WIDTH, Course, RiverSettings, channel, course_of
 from soundini.kit import (
     Canvas,
@@ -22,7 +23,7 @@ from soundini.kit import (
 from soundini.kit.ground import Plane
 from soundini.kit.pixels import scale, tint
 from soundini.kit.water import BROAD_STEP, Basin
-from soundini.kit.waves import foam_texture, project_tile, upright_foam, waves
+from soundini.kit.waves import foam_texture, project_tile, waves
 from soundini.parsing.resize import shrink
 
 DEEP = (0.25, 0.24, 0.15)  # deep water, relative to daylight
@@ -230,9 +231,7 @@ def _shaded(
         water.sunlight(light) * recolor(DEEP, WATER, scene.settings.color, glows=False),
     )
     look = blend(shrink(ground, depth.shape[::-1]), deep, (0.35 + 0.55 * scene.amount) * murk)
-    mirrored = water.reflection(scene, cover, surface[..., :2], light)
+    mirrored = reflection(scene, cover, surface[..., :2], light)
     mirrored = blend(mirrored, light, 0.15 + 0.7 * smoothstep(down, 0.1, 1.0))
     gloss = 0.1 + 0.7 * smoothstep(down - 0.4 * near, -1.0, 0.7)
-    return water.with_foam(
-        blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light
-    )
+    return with_foam(blend(look, mirrored, gloss), scene.settings.foam * white, pattern, light)

@@ -84,6 +84,7 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     velocity=DriftConfig().explosion,
     strikes=True,
     spot=_spot,
+    strike_gap=0.9,  # a fireball follows the flash
     spreads=True,
     edge="wide",
     settings=ExplosionSettings,

@@ -71,7 +71,7 @@ def test_a_region_has_no_visible_edge(drawn_at):
 def test_the_best_fuel_burns():
     """The hedge burns rather than the sky or a person. It lights the person, and the ground in front of it."""
     redder = np.maximum(blaze() - street()[0], 0)[..., 0]
-    assert redder[HEDGE].mean() > 4 * redder[PERSON].mean() > 0.1
+    assert redder[HEDGE].mean() > 3 * redder[PERSON].mean() > 0.1
     assert redder[HEDGE].mean() > 5 * redder[:20].mean()
     red, _, blue = (blaze() - street()[0])[62:80, 120:].mean((0, 1))
     assert red > blue + 0.02
@@ -167,3 +167,8 @@ def test_flames_trail_behind_a_vehicle_that_the_camera_follows(way):
     rows, columns = np.nonzero(fire(scene)[..., 0] > 0.8)
     high = rows < np.median(rows)
     assert way * (columns[high].mean() - columns[~high].mean()) > 2
+
+
+def test_fire_brightens_more_of_the_picture_than_it_dims():
+    gain = (blaze() - street()[0]).mean(-1)
+    assert (gain > 0.02).mean() > 2 * (gain < -0.02).mean()

@@ -56,7 +56,7 @@ def test_water_flows_and_does_not_flicker(effect):
 def test_water_covers_only_the_feet_of_people(effect):
     pair = seen(effect)
     rows, columns = BODY
-    assert change(pair, slice(rows.start, rows.stop - 15), columns) < 0.01
+    assert change(pair, slice(rows.start, rows.stop - 18), columns) < 0.01
     assert change(pair, slice(rows.stop - 3, rows.stop), columns) > 0.05
 
 
@@ -192,3 +192,30 @@ def test_water_hides_far_things_and_absorbs_red_first():
 def test_a_river_runs_on_below_the_picture():
     wet = seen(river, moment=Moment(1.0, (0.0, 5.0), (1.0, 0.0)))
     assert change(wet, slice(-2, None)) > 0.5 * change(wet, slice(-20, -10))
+
+
+@pytest.mark.parametrize("effect", [sea, river])
+def test_water_mirrors_people_below_their_feet(effect):
+    red, green = (seen(effect, coat=coat)[1] for coat in ((0.9, 0.1, 0.1), (0.1, 0.9, 0.1)))
+    redder = (red - green)[92:112, :, 0]
+    assert redder[:, BODY[1]].mean() > 0.02 + 3 * np.abs(redder[:, :60]).mean()
+
+
+@pytest.mark.parametrize("effect", [sea, river])
+def test_water_takes_its_colour_from_the_sky(effect):
+    def warmth(sky):
+        def painted(shares, picture):
+            picture[:HORIZON] = sky
+            return Layers(shares, picture)
+
+        red, _, blue = seen(effect, parts=painted)[1][HORIZON + 8 :].mean((0, 1))
+        return red - blue
+
+    assert warmth((1.0, 0.6, 0.3)) > warmth((0.4, 0.6, 1.0)) + 0.05
+
+
+def test_a_river_wets_its_banks():
+    """Wet ground is darker, and keeps its colour."""
+    before, after = seen(river)
+    kept = (after / before)[HORIZON:]
+    assert ((np.ptp(kept, axis=-1) < 0.005) & (kept[..., 0] < 0.85)).mean() > 0.03

@@ -197,3 +197,31 @@ def test_indoors_a_storm_is_its_light():
     assert lit.mean() > 1.5 * dark.mean()
     assert np.abs(np.diff(lit, axis=1)).max() < 0.02  # no bolt and no drops
     assert dark.std((0, 1)).max() < 0.01  # no clouds
+
+
+def paved(ground):
+    """Return walls without sky above some rows of ground."""
+    picture = np.full((HEIGHT, WIDTH, 3), 0.3, np.float32)
+    parts = np.full((HEIGHT, WIDTH), PARTS.index("building"))
+    parts[HEIGHT - ground :] = PARTS.index("ground")
+    shares = (np.arange(len(PARTS))[:, None, None] == parts).astype(np.float32)
+    return replace(street(layers=Layers(shares, picture)), picture=picture)
+
+
+def test_a_street_without_sky_gets_rain_but_no_bolt():
+    drawn = thunderstorm(replace(paved(HEIGHT // 3), moment=Moment(age=0.05)))
+    assert 0.02 < np.abs(np.diff(drawn, axis=1)).max() < 0.3
+
+
+def test_a_storm_is_drawn_from_stored_places_that_hold_no_sites():
+    scene = street()
+    stored = replace(scene, shot_layout=replace(scene.layout, sites={"thunderstorm": None}))
+    assert np.array_equal(thunderstorm(stored), thunderstorm(scene))
+
+
+def test_a_bolt_strikes_where_the_user_points_even_without_sky():
+    scene = replace(paved(HEIGHT // 3), moment=Moment(age=0.05))
+    scene = replace(scene, shot_layout=replace(scene.layout, pointed=(0.8, 0.4, 1.0)))
+    row = thunderstorm(scene)[round(0.78 * HEIGHT)].min(-1)
+    assert row.max() > 0.6
+    assert row.argmax() == pytest.approx(0.4 * HEIGHT, abs=0.05 * HEIGHT)

@@ -45,3 +45,13 @@ def test_grain_goes_on_over_what_is_drawn_and_changes_with_time():
     assert 2.5 < first.std() < 5
     assert not np.array_equal(first, second)
     assert with_patch(film(), 220)[PATCH].std() == 0
+
+
+def test_what_is_drawn_is_blurred_along_the_way_of_a_panning_camera():
+    sharp = film()
+    sharp[20:40] = 255
+    panned = cv2.blur(sharp, (13, 1))
+    assert Footage.of(sharp).smear == (0, 0)
+    drawn = with_patch(panned, 220)[..., 0]
+    assert drawn[90, 102] < 205  # inside its left edge
+    assert drawn[62, 150] == 220  # and its upper one

@@ -41,6 +41,7 @@ FRONT = (0.03, 0.38)  # heat between which gas begins to glow
 FOLDS = (0.3, 0.55)  # heat at which a sheet is seen from its side, as a thin bright line
 FOLD = 0.085  # glow of those lines
 BODY = 0.85  # glow of the hottest gas of one sheet
+HOTTEST = 0.84  # and of many sheets behind each other
 OPAQUE = 0.36  # glow from which flames hide what is behind them
 EDDY = (46.0, 20.0)  # height and width of the largest eddies, units
 EDDY_STEP = 3.0  # units between the points at which they are computed
@@ -137,7 +138,7 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
         cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
     around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
     total += CRISP * (total - cv2.blur(total, around))
-    total = 1 - np.exp(-1.3 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.7), 0))
+    total = HOTTEST * (1 - np.exp(-1.5 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.7), 0)))
     glow = np.zeros(scene.size, np.float32)
     box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
     glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]

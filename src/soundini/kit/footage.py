@@ -1,7 +1,8 @@
-"""Make what is drawn look as if the same camera had filmed it: its black and white, its sharpness and its grain."""
+"""Make what is drawn look as if the same camera had filmed it: its black and white, sharpness, motion blur and grain."""
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from functools import cache
 
@@ -18,6 +19,9 @@ DULLEST_WHITE = 240
 KNEE = 0.6  # contrast that is left close to black and white
 UNSEEN = 5  # grey levels by which they may be passed
 SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
+SOFTEST = 1.0  # pixels by which the softest footage widens a point
+SMEARED = (0.8, 0.42)  # steepness along one axis, relative to the other, between which blur sets in
+LONGEST_SMEAR = 12  # pixels
 PATCH = 16  # pixels in which grain is measured
 FLATTEST = 0.01  # fraction of the patches that show nothing but grain
 GRAIN = (1.0, 6.0)  # deviation below which grain is not seen, and above which it is texture
@@ -33,12 +37,14 @@ class Footage:
         black: its darkest grey level.
         white: its brightest.
         softness: from 0 for sharp edges to 1.
+        smear: length of its motion blur to the right and down, pixels.
         grain: deviation of its noise, grey levels.
     """
 
     black: int
     white: int
     softness: float
+    smear: tuple[float, float]
     grain: float
 
     @classmethod
@@ -48,16 +54,22 @@ class Footage:
         share = cv2.calcHist([rows.reshape(len(rows), -1)], [0], None, [256], [0, 256]).cumsum()
         black, white = np.searchsorted(share, share[-1] * np.array([EXTREME, 1 - EXTREME])).tolist()
         light = cv2.cvtColor(rows, cv2.COLOR_RGB2GRAY).astype(np.float32)
+        columns = np.ascontiguousarray(picture[:, ::ROW_STEP, 1].T, np.float32)
+        across, down = _steepness(light, 2, 10), _steepness(columns, 2, 10)
+        smear = LONGEST_SMEAR * smoothstep(np.array([across / down, down / across]), *SMEARED)
         return cls(
-            min(black, GREYEST_BLACK), max(white, DULLEST_WHITE), _softness(light), _grain(light)
+            black=min(black, GREYEST_BLACK),
+            white=max(white, DULLEST_WHITE),
+            softness=float(smoothstep(_steepness(light, 1, 4), *SHARP)),
+            smear=(float(smear[0]), float(smear[1])),
+            grain=_grain(light),
         )
 
     def filmed(self, source: np.ndarray, drawn: np.ndarray, time: float) -> np.ndarray:
         """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays."""
-        if self.softness > 0:
-            drawn = cv2.addWeighted(
-                _no_sharper(source, drawn), self.softness, drawn, 1 - self.softness, 0
-            )
+        lengths = [1 + max(SOFTEST * self.softness, smear) for smear in self.smear]
+        if max(lengths) > 1.1:
+            drawn = _no_sharper(source, drawn, [_box(length) for length in lengths])
         # Values near black and white go back towards the source's, but not beyond them.
         if self.black > UNSEEN:
             toe = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.black)
@@ -79,10 +91,19 @@ class Footage:
         return drawn
 
 
-def _softness(light: np.ndarray) -> float:
-    """Judge rows of a picture by how much of their strongest edges lies between two neighbouring pixels."""
-    near, far = (np.square(np.square(light[:, gap:] - light[:, :-gap])).sum() + 1 for gap in (1, 4))
-    return float(smoothstep(float(near / far) ** 0.25, *SHARP))
+def _steepness(light: np.ndarray, short: int, long: int) -> float:
+    """Return how much of the strongest edges in some rows lies within a short gap of pixels, relative to a long one."""
+    near, far = (
+        np.square(np.square(light[:, gap:] - light[:, :-gap])).sum() + 1 for gap in (short, long)
+    )
+    return float(near / far) ** 0.25
+
+
+def _box(length: float) -> np.ndarray:
+    """Return the kernel that averages over a length, which need not be whole."""
+    reach = math.ceil((length - 1) / 2)
+    weights = np.clip((length + 1) / 2 - np.abs(np.arange(-reach, reach + 1)), 0, 1)
+    return (weights / weights.sum()).astype(np.float32)
 
 
 def _grain(light: np.ndarray) -> float:
@@ -97,10 +118,10 @@ def _grain(light: np.ndarray) -> float:
     )
 
 
-def _no_sharper(source: np.ndarray, drawn: np.ndarray) -> np.ndarray:
-    """Blur what is drawn, but keep as much fine structure as the source has at each pixel."""
-    own = cv2.absdiff(source, cv2.GaussianBlur(source, (3, 3), 0))
-    soft = cv2.GaussianBlur(drawn, (3, 3), 0)
+def _no_sharper(source: np.ndarray, drawn: np.ndarray, kernels: list[np.ndarray]) -> np.ndarray:
+    """Blur what is drawn along both axes, but keep as much fine structure as the source has at each pixel."""
+    own = cv2.absdiff(source, cv2.sepFilter2D(source, -1, kernels[0], kernels[1]))
+    soft = cv2.sepFilter2D(drawn, -1, kernels[0], kernels[1])
     return cv2.min(cv2.max(drawn, cv2.subtract(soft, own)), cv2.add(soft, own))
 
 

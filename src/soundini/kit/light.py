@@ -7,6 +7,7 @@ import numpy as np
 
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.pixels import blur, read, smoothstep
+from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.waves import TILE, caustics, project_tile
 
@@ -14,11 +15,8 @@ STRIKE_PLACES = 15  # columns that a bolt can strike
 FADES = ((0.6, 0.1), (0.4, 0.5))  # fractions of its light, and seconds until a third is left
 SMALL_SKY = 0.12  # fraction of the picture below which the sky is too small for what flies in it
 BOLT_FADE = (0.35, 0.7)  # seconds after a strike between which its bolt vanishes
-BOLT_WIDTH = 2.8  # units
 BOLT_REACH = 0.12  # of its branches on either side, picture heights
-LEAN = 0.06  # deviation of its top from the column that it strikes, picture heights
 HIGHEST_FOOT = 0.62  # row that it comes down to at least, picture heights
-HALOS = ((0.9, 0.8), (1.8, 4.0))  # brightness, and width in coarse cells of a picture of 540 rows
 
 
 def flash_at(age: float) -> float:
@@ -29,32 +27,10 @@ def flash_at(age: float) -> float:
     return sum(weight * float(np.exp(-age / seconds)) for weight, seconds in FADES)
 
 
-def strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Draw the current strike, from the clouds to the horizon. It is seen in front of a backdrop, ``[H, W]`` in [0, 1].
-
-    Shape:
-        the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
-    """
-    height = scene.size[0]
-    rng = scene.draws("strike", scene.moment.strike).rng
-    column = _column(scene, rng)
-    foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
-    bolt = np.zeros(scene.size, np.float32)
-    visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
-    if visible > 0:
-        top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
-        canvas = np.zeros(scene.size, np.uint8)
-        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
-        bolt = _with_halo(scene, canvas * np.float32(visible / 255), backdrop)
-    rows, columns = scene.coarse_grid
-    below = np.clip(rows - foot, 0, None) / (0.45 * height)
-    aside = (columns - column) / (0.24 * height)
-    glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
-    return bolt, scene.enlarged(glow.astype(np.float32)), _side_light(scene, column)
-
-
-def _column(scene: Scene, rng: np.random.Generator) -> float:
-    """Choose where a bolt strikes: where the view was open at that moment. It stays there in the scene."""
+def strike_column(scene: Scene, rng: np.random.Generator) -> float:
+    """Choose where a bolt strikes: where the user points, or where the view was open at that moment. It stays there."""
+    if point := pointed(scene):
+        return point[1]
     height, width = scene.size
     moved = scene.moment.camera_since_onset[0]
     positions = (np.arange(STRIKE_PLACES) + rng.uniform(0.2, 0.8, STRIKE_PLACES)) / STRIKE_PLACES
@@ -65,17 +41,7 @@ def _column(scene: Scene, rng: np.random.Generator) -> float:
     return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
 
 
-def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:
-    """Hide a bolt behind things, and add its halo. The wide part of the halo shines over them."""
-    bolt *= backdrop
-    coarse = scene.coarse(bolt)
-    halo = sum(light * blur(coarse, sigma * scene.unit) for light, sigma in HALOS)
-    bolt *= 2
-    bolt += scene.enlarged(np.asarray(halo))
-    return bolt
-
-
-def _side_light(scene: Scene, column: float) -> np.ndarray:
+def side_light(scene: Scene, column: float) -> np.ndarray:
     """Return how far a bolt lights the scene. What faces it is lit, the other side of things is not."""
     width = scene.size[1]
     _, columns = scene.coarse_grid
@@ -88,37 +54,6 @@ def _side_light(scene: Scene, column: float) -> np.ndarray:
     lit = 0.4 + 2.4 * np.exp(-np.abs(columns - column) / (0.5 * width))
     lit *= np.clip(1 - 1.4 * away * turned, 0.2, 1.9)
     return scene.enlarged(lit.astype(np.float32))
-
-
-def _draw_bolt(
-    canvas: np.ndarray,
-    start: complex,
-    end: complex,
-    thickness: float,
-    light: float,
-    rng: np.random.Generator,
-    depth: int = 0,
-) -> None:
-    """Draw a jagged line and its branches, each thinner and dimmer than its parent. Points are column + i row."""
-    points = np.array([start, end])
-    way = end - start
-    for halving in range(6):
-        aside = rng.normal(0, 0.075 * 0.52**halving * abs(way), (2, len(points) - 1))
-        points = np.repeat(points, 2)[:-1]
-        points[1::2] = (points[:-1:2] + points[2::2]) / 2 + aside[0] + 1j * aside[1]
-    corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
-    for part in range(0, len(points) - 1, 8):
-        taper = 1 - (0.75 if depth else 0.55) * part / len(points)
-        level = light * taper * min(1.0, thickness * taper)
-        width = max(1, round(thickness * taper))
-        cv2.polylines(canvas, [corners[part : part + 9]], False, level, width, cv2.LINE_AA, 3)
-    if depth == 2:
-        return
-    for _ in range(int(rng.integers(1, 3) if depth else rng.integers(3, 7))):
-        fork = complex(points[rng.integers(len(points) // 8, 7 * len(points) // 8)])
-        turn = rng.choice([-1, 1]) * rng.uniform(0.3, 0.9)
-        tip = fork + way * rng.uniform(0.15, 0.45) * complex(np.exp(1j * turn))
-        _draw_bolt(canvas, fork, tip, 0.6 * thickness, 0.85 * light, rng, depth + 1)
 
 
 def light_shafts(scene: Scene) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from soundini.effects.thunderstorm import StormSettings
@@ -13,7 +14,14 @@ from soundini.kit import (
     rgb,
     smoothstep,
 )
-from soundini.kit.light import SMALL_SKY, flash_at, strike
+from soundini.kit.light import (
+    BOLT_FADE,
+    HIGHEST_FOOT,
+    SMALL_SKY,
+    flash_at,
+    side_light,
+    strike_column,
+)
 from soundini.kit.volumes import clouds, steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -25,6 +33,9 @@ DROPS = (
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
 LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
+BOLT_WIDTH = 2.8  # units
+LEAN = 0.06  # deviation of its top from the column that it strikes, picture heights
+HALOS = ((0.9, 0.8), (1.8, 4.0))  # brightness, and width in coarse cells of a picture of 540 rows
 UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
@@ -41,7 +52,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
     air = canvas.air(AIR)
     bolt = glow = np.zeros((1, 1), np.float32)
     if flash > 0:
-        bolt, glow, lit = strike(scene, _backdrop(scene, sky))
+        bolt, glow, lit = _strike(scene, _backdrop(scene, sky))
         air.brighten(1 + flash * lit)
     canvas.fog(AIR, 0.15, brightness=0.14 * day * (1 + 1.5 * flash))
     if float(sky.max()) > 0.1:
@@ -105,3 +116,68 @@ def _backdrop(scene: Scene, sky: np.ndarray) -> np.ndarray:
     if scene.layout.sky >= SMALL_SKY and float(behind[::8, ::8].mean()) >= 0.01:
         return behind
     return scene.matte * (1 - scene.layers.front)
+
+
+def _strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Draw the current strike, from the clouds to the horizon. It is seen in front of a backdrop, ``[H, W]`` in [0, 1].
+
+    Shape:
+        the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
+    """
+    height = scene.size[0]
+    rng = scene.draws("strike", scene.moment.strike).rng
+    column = strike_column(scene, rng)
+    foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
+    bolt = np.zeros(scene.size, np.float32)
+    visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
+    if visible > 0:
+        top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
+        canvas = np.zeros(scene.size, np.uint8)
+        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
+        bolt = _with_halo(scene, canvas * np.float32(visible / 255), backdrop)
+    rows, columns = scene.coarse_grid
+    below = np.clip(rows - foot, 0, None) / (0.45 * height)
+    aside = (columns - column) / (0.24 * height)
+    glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
+    return bolt, scene.enlarged(glow.astype(np.float32)), side_light(scene, column)
+
+
+def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:
+    """Hide a bolt behind things, and add its halo. The wide part of the halo shines over them."""
+    bolt *= backdrop
+    coarse = scene.coarse(bolt)
+    halo = sum(light * blur(coarse, sigma * scene.unit) for light, sigma in HALOS)
+    bolt *= 2
+    bolt += scene.enlarged(np.asarray(halo))
+    return bolt
+
+
+def _draw_bolt(
+    canvas: np.ndarray,
+    start: complex,
+    end: complex,
+    thickness: float,
+    light: float,
+    rng: np.random.Generator,
+    depth: int = 0,
+) -> None:
+    """Draw a jagged line and its branches, each thinner and dimmer than its parent. Points are column + i row."""
+    points = np.array([start, end])
+    way = end - start
+    for halving in range(6):
+        aside = rng.normal(0, 0.075 * 0.52**halving * abs(way), (2, len(points) - 1))
+        points = np.repeat(points, 2)[:-1]
+        points[1::2] = (points[:-1:2] + points[2::2]) / 2 + aside[0] + 1j * aside[1]
+    corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
+    for part in range(0, len(points) - 1, 8):
+        taper = 1 - (0.75 if depth else 0.55) * part / len(points)
+        level = light * taper * min(1.0, thickness * taper)
+        width = max(1, round(thickness * taper))
+        cv2.polylines(canvas, [corners[part : part + 9]], False, level, width, cv2.LINE_AA, 3)
+    if depth == 2:
+        return
+    for _ in range(int(rng.integers(1, 3) if depth else rng.integers(3, 7))):
+        fork = complex(points[rng.integers(len(points) // 8, 7 * len(points) // 8)])
+        turn = rng.choice([-1, 1]) * rng.uniform(0.3, 0.9)
+        tip = fork + way * rng.uniform(0.15, 0.45) * complex(np.exp(1j * turn))
+        _draw_bolt(canvas, fork, tip, 0.6 * thickness, 0.85 * light, rng, depth + 1)

@@ -56,7 +56,10 @@ def test_water_flows_and_does_not_flicker(effect):
 def test_water_covers_only_the_feet_of_people(effect):
     pair = seen(effect)
     rows, columns = BODY
-    assert change(pair, slice(rows.start, rows.stop - 18), columns) < 0.01
+    assert (
+        change(pair, slice(rows.start, rows.stop - 15), slice(columns.start + 1, columns.stop - 1))
+        < 0.01
+    )
     assert change(pair, slice(rows.stop - 3, rows.stop), columns) > 0.05
 
 

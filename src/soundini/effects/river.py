@@ -31,6 +31,7 @@ from soundini.kit.water_light import (
     Daylight,
     Surface,
     froth,
+    own_light,
     shaded,
     through_water,
     wash,
@@ -47,6 +48,7 @@ DAMP = 34.0  # how far above the water its banks are wet at most, units
 HOLLOWS = 60.0  # depth of black specks in white ground, units
 BANK = 22.0  # height of the far bank close to the camera, units
 LAPPING = 1.5  # how far waves run up the banks, units
+OWN_DEPTH = 3.0  # factor on the depth of the scene's own water, which has no shallow banks
 WADING = 0.1  # how far it rises on what stands in it, relative to its depth
 ROUGHNESS = 0.35  # see shaded
 SPEED = 4.0  # of the water, relative to the effect's movement
@@ -131,6 +133,8 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     plane = Plane(scene, basin.near[:count], scene.layers.step)
     course = course_of(scene, basin)
     depth = channel(scene, basin, course, plane) / scene.unit
+    if basin.own:
+        depth *= OWN_DEPTH
     fields, lift = _surface(scene, plane, course, depth)
     rows = np.arange(count, dtype=np.float32)[:, None]
     if not basin.own and not basin.in_front:
@@ -164,6 +168,8 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     bubbles = smoothstep(white, 0.05, 1.1)
     murk = (1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
     body = tint(1 + 3 * down, deep) + tint(bubbles, milky)
+    if basin.own and settings.color == WATER:
+        body += 0.4 * own_light(scene, first, white.shape[1])
     body = through_water(scene, first, (down, right), body, murk)
     surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
     look = cv2.resize(shaded(scene, basin, surface, cover, light, ROUGHNESS), cover.shape[::-1])

@@ -18,7 +18,6 @@ from soundini.kit import (
     Settings,
     Size,
     blend,
-    blur,
     effect,
     lerp,
     recolor,
@@ -33,6 +32,7 @@ from soundini.kit.water_light import (
     Daylight,
     Surface,
     froth,
+    own_light,
     shaded,
     through_water,
     wash,
@@ -46,6 +46,10 @@ CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crest
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
+TONGUES = (
+    0.4,
+    0.4,
+)  # width of the water's tongues on it, picture heights, and their relative reach
 SLANT = 0.2  # how much nearer a wave is for each step to the right
 FACE = 0.22  # fraction of a wave's length that is its face
 PERIOD = 3.4  # seconds from one wave to the next
@@ -137,8 +141,13 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
     line = round(begin + (rows.stop - begin) * reach) - basin.first
     beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])
     shore = 1 / (basin.near[min(max(0, line), len(basin.near) - 1)] + beyond)
-    beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
-    depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
+    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
+    at = np.full_like(across, scene.moment.camera[1]), across
+    shore = shore * (
+        1 + TONGUES[1] * (scene.noise("tongues", TONGUES[0] * height, at, period=PERIOD) - 0.5)
+    )
+    beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first, None] - shore)
+    depth = np.clip(beach, -flood, flood)
     depth -= water.rim_height(scene, basin)
     return water.with_rows_below(depth, basin)
 
@@ -247,9 +256,9 @@ def _surface(
 
     body = tint(np.clip(1.2 - 1.7 * down, 0.25, 2), shining(DEEP))
     if basin.own:
-        own = cv2.resize(blur(scene.coarse(scene.picture), 1), (white.shape[1], height))
-        kept = 0.7 if settings.color == WATER else 0.25
-        body += kept * (np.square(own[basin.first :]) - body)
+        own = own_light(scene, basin.first, white.shape[1])
+        white += settings.foam * smoothstep(own[..., 0], 0.25, 0.65)  # its own spray stays white
+        body += (0.7 if settings.color == WATER else 0.25) * (np.minimum(own, 0.3) - body)
     body += tint(thin, shining(CLEAR)) + tint(smoothstep(white, 0.05, 1.1), shining(MILKY))
     murk = 1 - cv2.exp(-6 * np.maximum(depth, 0))
     body = through_water(scene, basin.first, (down, right), body, murk)

@@ -20,7 +20,8 @@ KNEE = 0.6  # contrast that is left close to black and white
 UNSEEN = 5  # grey levels by which they may be passed
 SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
 SOFTEST = 1.0  # pixels by which the softest footage widens a point
-SMEARED = (0.8, 0.42)  # steepness along one axis, relative to the other, between which blur sets in
+SMEARED = (0.45, 0.3)  # steepness along an axis between which motion blur sets in
+ONE_SIDED = (0.8, 0.42)  # the same, relative to the other axis
 LONGEST_SMEAR = 12  # pixels
 PATCH = 16  # pixels in which grain is measured
 FLATTEST = 0.01  # fraction of the patches that show nothing but grain
@@ -55,8 +56,9 @@ class Footage:
         black, white = np.searchsorted(share, share[-1] * np.array([EXTREME, 1 - EXTREME])).tolist()
         light = cv2.cvtColor(rows, cv2.COLOR_RGB2GRAY).astype(np.float32)
         columns = np.ascontiguousarray(picture[:, ::ROW_STEP, 1].T, np.float32)
-        across, down = _steepness(light, 2, 10), _steepness(columns, 2, 10)
-        smear = LONGEST_SMEAR * smoothstep(np.array([across / down, down / across]), *SMEARED)
+        steep = np.array([_steepness(each, 2, 10) for each in (light, columns)])
+        smear = LONGEST_SMEAR * smoothstep(steep / steep[::-1], *ONE_SIDED)
+        smear *= smoothstep(steep, *SMEARED)
         return cls(
             black=min(black, GREYEST_BLACK),
             white=max(white, DULLEST_WHITE),

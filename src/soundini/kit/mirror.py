@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blend, lerp, read, smoothstep, tint
+from soundini.kit.pixels import blend, lerp, read, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin
 from soundini.parsing.layers import FOREGROUND
@@ -68,8 +68,8 @@ def _without_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
     hidden = np.minimum(2 * cv2.dilate(scene.coarse_parts(*FOREGROUND), np.ones((3, 3))), 1)
     known = 1.001 - hidden
     side = len(known) // 2 | 1, 3
-    beside = cv2.blur(cv2.resize(small, known.shape[::-1]) * known[..., None], side)
-    beside /= cv2.blur(known, side)[..., None]
+    beside = cv2.blur(scale(cv2.resize(small, known.shape[::-1]), known), side)
+    beside = scale(beside, 1 / cv2.blur(known, side))
     size = small.shape[1::-1]
     return blend(small, cv2.resize(beside, size), cv2.resize(hidden, size))
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from soundini.kit.ground import FOCAL_LENGTH
 from soundini.kit.mirror import mirror_image, seen_in_waves
-from soundini.kit.pixels import blend, lerp, read, scale, smoothstep, tint
+from soundini.kit.pixels import blend, blur, lerp, read, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, daylight, sunlight
 from soundini.parsing.resize import shrink
@@ -193,6 +193,12 @@ def through_water(
     bed = cv2.multiply(bed, bed, scale=(1 - WET) ** 2)
     deep[part] = blend(bed, deep[part], murk)
     return deep
+
+
+def own_light(scene: Scene, first: int, width: int) -> np.ndarray:
+    """Return the linear light of the scene's own water without its ripples, ``[r, w, 3]``."""
+    own = blur(np.square(scene.coarse(scene.picture)), 1)
+    return cv2.resize(own, (width, scene.size[0]))[first:]
 
 
 def wet_bank(picture: np.ndarray, wetness: np.ndarray) -> np.ndarray:

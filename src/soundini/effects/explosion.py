@@ -154,7 +154,7 @@ def _draw_dust(scene: Scene, canvas: Canvas, burst: Burst, row: float, glow: np.
     if canvas.amount * float(dust.max()) > 0.004:
         right, down = scene.moment.camera  # the noise follows the camera, as the burst does already
         puffs = scene.noise("dust", (0.08, 0.17), (below + 0.1 * age + down, aside + right))
-        dusty = 0.08 + 0.45 * float(scene.picture[::8, ::8].mean()) + 0.4 * glow * glow
+        dusty = 0.14 + 0.5 * float(scene.picture[::8, ::8].mean()) + 0.4 * glow * glow
         canvas.paint(DUST * dust * smoothstep(puffs + 0.4 * dust, 0.35, 1.0), dusty, row=row)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.billows import COLUMNS, ROWS, billows
+from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_TOP, COLUMNS, ROWS, billows
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.flames import flame_light
 from soundini.kit.pixels import read, scale, smoothstep, tint
@@ -13,6 +13,7 @@ from soundini.kit.pixels import read, scale, smoothstep, tint
 FINER = 3  # pixels of the picture along a voxel
 BULGE = 1.6  # pixels by which fine billows carry the coarse fields outwards, at a slope of 1
 SOOTY = 0.5  # fraction of a billow's heat that the soot on top of it hides
+FOOT = (0.14, -0.12)  # rows between which it rises out of the dust, in sizes of the cloud
 ROLL = 26.0  # pixels a second that they rise
 SOOT = np.array([1.1, 1.0, 0.92], np.float32)
 GLOW_LEVEL = 45  # of the flames' light that shines inside the smoke
@@ -60,6 +61,8 @@ def fireball(
     cover += crisp * (
         smoothstep(cover * (1 + 0.25 * relief + 0.3 * wisps * (1 - cover)), 0.06, 0.7) - cover
     )
+    above = CLOUD_TOP + rows[:, None] * ((CLOUD_BOTTOM - CLOUD_TOP) / len(whole))
+    cover *= smoothstep(above, *FOOT)
     # The heads of hot billows are brightest. Once they cool, soot closes over them and their creases glow on.
     heat += relief * np.clip(0.45 * (heat - 0.45), -0.05, 0.1) * np.minimum(6 * heat, 1)
     sooty = smoothstep(0.07 * lit - 0.1 * relief + 0.13 * wisps - heat, -0.95, -0.1)

@@ -151,6 +151,7 @@ def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
     film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         wide = high * FLAME_COLUMNS / FLAME_ROWS * (0.8 + 0.4 * random[3])
+        wide *= 1 + 0.5 * abs(flames.lean)  # or it would be sheared to a thread
         trail = flames.lean * high
         high /= SMEAR * np.hypot(1, 0.6 * flames.lean)
         tip = row / SMEAR - high * (1 - FLAME_FOOT / FLAME_ROWS)

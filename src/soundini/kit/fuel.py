@@ -23,7 +23,7 @@ NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire ne
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
 FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
 TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
-LEAN = 0.95  # see Flames.lean, at the highest speed
+LEAN = 0.7  # see Flames.lean, at the highest speed
 
 
 @dataclass(frozen=True)

@@ -5,10 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.effects.thunderstorm import StormSettings
+from soundini.effects.thunderstorm import AIR, DROPS, GUST_BEND, UNSEEN_FLASH, WIND, StormSettings
 from soundini.kit import (
     Canvas,
-    Particles,
     Scene,
     blur,
     rgb,
@@ -24,19 +23,10 @@ from soundini.kit.light import (
 )
 from soundini.kit.volumes import clouds, steady
 
-AIR = (0.84, 0.93, 1.10)
-DROPS = (
-    Particles("far", 5.5, 21, 0.34, speed=0.6, opacity=0.16, hidden=0.95),
-    Particles("middle", 15, 49, 0.5, speed=0.9, opacity=0.24, hidden=0.75),
-    Particles("near", 55, 99, 0.8, speed=1.3, opacity=0.27),
-)
-WIND = 0.55
-GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
 LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
 BOLT_WIDTH = 2.8  # units
 LEAN = 0.06  # deviation of its top from the column that it strikes, picture heights
 HALOS = ((0.9, 0.8), (1.8, 4.0))  # brightness, and width in coarse cells of a picture of 540 rows
-UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:

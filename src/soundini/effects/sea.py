@@ -46,10 +46,7 @@ CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crest
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
-TONGUES = (
-    0.4,
-    0.4,
-)  # width of the water's tongues on it, picture heights, and their relative reach
+TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
 SLANT = 0.2  # how much nearer a wave is for each step to the right
 FACE = 0.22  # fraction of a wave's length that is its face
 PERIOD = 3.4  # seconds from one wave to the next

@@ -37,10 +37,7 @@ GLOOM = np.array([0.27, 0.33, 0.39])  # factors on the daylight
 FLASH = np.array([0.33, 0.35, 0.43])  # the same during a flash, which is whiter
 BOLT = np.array([0.9, 0.88, 1.1])
 BOLT_WIDTH = 0.4  # with its branches, picture heights
-CONTRAST = (
-    1.55,
-    0.9,
-)  # indoors, where light comes from windows, and under clouds, which hide the sun
+CONTRAST = (1.55, 0.9)  # in the light from a window, and under clouds that hide the sun
 SHINE = 0.8  # light of a flash on the scene
 HAZE = 0.42  # of the rain, at the horizon
 LINGERS = 0.6  # how far the weather outlasts a clap, from 0 to 1

@@ -42,7 +42,7 @@ from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
 DEEP = (0.16, 0.18, 0.12)  # deep water, relative to daylight
-MILKY = (0.42, 0.46, 0.38)  # water that is full of bubbles
+MILKY = (0.36, 0.42, 0.33)  # water that is full of bubbles
 CLEAR = 15.0  # depth at which a third of the ground's light is left, units
 DAMP = 34.0  # how far above the water its banks are wet at most, units
 HOLLOWS = 60.0  # depth of black specks in white ground, units
@@ -66,7 +66,7 @@ UNEVEN = (0.14, 0.22)  # the same for its banks
 STANDING = (3.6, 0.08)  # length and slope of waves that stand in the stream
 RUNNING = (0.95, 0.075)  # and of ripples that run with it
 FOAM = 0.4  # length of its pattern
-WAVE_HEIGHT = 0.009
+WAVE_HEIGHT = 0.012
 RAPIDS = (0.6, 0.3)  # length and width of a patch of white water
 STREAKS = (1.1, 0.04)  # and of a streak of foam
 
@@ -212,7 +212,7 @@ def _surface(
     rough = (0.35 + 0.65 * scene.amount) * (0.35 + 0.5 * inside + 0.5 * streaks + 1.3 * rapids)
     raised, down, right = cv2.split(scale(heave, rough))
     raised /= STANDING[1]
-    white = rapids * (0.95 + 0.05 * raised) + 0.42 * scene.amount * streaks * inside - 0.05
+    white = rapids * (0.9 + 0.07 * raised) + 0.42 * scene.amount * streaks * inside - 0.05
     lace = spread(foam_texture(scene.seed), FOAM, moved)
     lift = WAVE_HEIGHT * height * inside * raised
     return [raised, down, right, white, lace, rapids], lift
@@ -243,7 +243,7 @@ def _rapids(
     aside += 0.05 * eddies
     streaks = noise("streaks", downstream, aside, STREAKS)
     stones = noise("stones", along, aside, RAPIDS) + 0.25 * eddies + 0.3 * streaks
-    rapids = scene.settings.stones * smoothstep(stones + 0.58 * scene.amount, 0.48, 1.12)
+    rapids = scene.settings.stones * smoothstep(stones + 0.72 * scene.amount, 0.52, 1.15)
     resolved = smoothstep(
         plane.near[::2, None], 0.08, 0.25
     )  # far away, they are finer than a pixel

@@ -48,14 +48,14 @@ SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
 SLANT = 0.2  # how much nearer a wave is for each step to the right
-FACE = 0.22  # fraction of a wave's length that is its face
+FACE = 0.26  # fraction of a wave's length that is its face
 PERIOD = 3.4  # seconds from one wave to the next
 
 # Lengths are picture heights, as seen at its foot. Pairs are away from the camera and to the right.
 FLOOD = 0.13  # the greatest depth
-EBB = 0.4  # distance from the foot over which it falls to the ground
-WAVELENGTH = 2.0
-WAVE_HEIGHT = 0.2
+EBB = 0.3  # distance from the foot over which it falls to the ground
+WAVELENGTH = 1.45
+WAVE_HEIGHT = 0.19
 UNEVEN = (22.0, 24.0)  # length of the pattern by which waves differ
 RIPPLES = (0.8, 0.15)  # length and slope of the finest waves
 WIND_SEA = (3.0, 0.17)  # and of larger ones
@@ -191,12 +191,12 @@ def _roll(
     depth += 0.08 * amount * flood * (1 + np.sin(2 * np.pi * behind) + 1.5 * broad)
 
     breaks = resolved * smoothstep(
-        broad + 0.3 * chop + near, 0.6 - 1.5 * amount, 2.0 - 1.5 * amount
+        broad + 0.3 * chop + near, 0.6 - 2.1 * amount, 2.0 - 2.1 * amount
     )
     # The harder a wave breaks, the farther white water comes down its face.
     tumbling = smoothstep(rising + breaks * (0.55 + 0.07 * chop), 0.88, 1.35)
     tumbling += breaks * smoothstep(behind, 0.06, 0)
-    white = breaks * smoothstep(behind, 1.1, -0.2) * (0.8 + 0.09 * chop)
+    white = breaks * smoothstep(behind, 1.1, -0.2) * (0.85 + 0.1 * chop)
     white += 0.3 * amount * np.maximum(chop - 1.3, 0) - 0.12 * (1 - breaks)
     down *= WIND_SEA[1]
     down += 0.04 + 0.55 * high * rising * (1.3 - rising) + 0.25 * high * rising

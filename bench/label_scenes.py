@@ -4,7 +4,8 @@
 
 A mask has the name of its photograph, and is not 0 on the object. Masks give the outlines, and networks the names: an object is
 an animal if ImageNet's classifier says so, and otherwise what the parser of the package sees in it. DETR decides where the parser
-is unsure. The parser labels the background. Figures that it sees there, and that the mask leaves out, stay unknown.
+is unsure. The parser labels the background. Figures that it sees there, and that the mask leaves out, stay unknown. If
+they are large, only DETR's boxes stay unknown, so that the parser learns from its mistakes.
 
 DETR needs `pip install transformers`, and is downloaded from huggingface.co. Finished label maps are kept.
 """
@@ -37,6 +38,8 @@ UNSURE = 0.15
 """Mean share of figures in an object below which DETR is not asked."""
 RIM = 9
 """Distance in pixels around a mask within which a figure that the parser sees is its own error."""
+MUCH_UNKNOWN = 0.05
+"""Share of a photograph."""
 OTHER_OBJECTS = 7
 """One in so many photographs is kept whose object is no figure."""
 
@@ -101,8 +104,9 @@ def figure_labels(picture: np.ndarray, mask: np.ndarray, seen: np.ndarray) -> np
     return labels
 
 
-def scenery_labels(shares: np.ndarray, figures: np.ndarray) -> np.ndarray:
+def scenery_labels(picture: np.ndarray, shares: np.ndarray, named: np.ndarray) -> np.ndarray:
     """Label the background. Near a figure, the parts around it are continued up to its outline."""
+    figures = named != NO_FIGURE
     near = cv2.dilate(figures.view(np.uint8), np.ones((2 * RIM + 1, 2 * RIM + 1))).view(bool)
     scenery = shares[SCENERY] * ~near
     scenery += 0.2 * np.stack([cv2.blur(share, (5 * RIM, 5 * RIM)) for share in scenery])
@@ -111,7 +115,13 @@ def scenery_labels(shares: np.ndarray, figures: np.ndarray) -> np.ndarray:
     likely = (shares[FIGURES].max(0) > SURE) & ~near
     likely = cv2.morphologyEx(likely.view(np.uint8), cv2.MORPH_OPEN, np.ones((5, 5)))
     around = cv2.dilate(likely, np.ones((5 * RIM, 5 * RIM))).view(bool)
-    labels[around & (shares[FIGURES].sum(0) > 0.2)] = UNKNOWN
+    unknown = around & (shares[FIGURES].sum(0) > 0.2)
+    labels[unknown & ~near] = NO_FIGURE
+    if set(named[figures]) == {PARTS.index("animal")}:  # photographs of animals have few bystanders
+        return labels
+    if (unknown & ~near).mean() > MUCH_UNKNOWN:
+        unknown &= detected(picture).max(0) > 0.3
+    labels[unknown] = UNKNOWN
     return labels
 
 
@@ -121,7 +131,8 @@ def label_map(picture: np.ndarray, mask: np.ndarray, part: str | None) -> np.nda
         named = np.where(mask, PARTS.index(part), NO_FIGURE).astype(np.uint8)
     else:
         named = figure_labels(picture, mask, shares[FIGURES])
-    return np.where(named == NO_FIGURE, scenery_labels(shares, named != NO_FIGURE), named)
+    scenery = scenery_labels(picture, shares, named)
+    return np.where(named == NO_FIGURE, scenery, named)
 
 
 @torch.inference_mode()

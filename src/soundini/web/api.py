@@ -31,6 +31,7 @@ from soundini.web.replies import (
 from soundini.web.service import EditService
 from soundini.web.uploads import recipe_box
 from soundini.web.views import (
+    ClipView,
     ExampleView,
     FileKind,
     FileView,
@@ -72,6 +73,7 @@ def make_router(service: EditService) -> APIRouter:
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
+    _add_clip_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
     _add_play_route(router, service)
@@ -209,6 +211,24 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
     ) -> FileView:
         """Add a synthetic sound that suits an effect to your files."""
         return service.effect_sound(owner, name, seconds)
+
+
+def _add_clip_routes(router: APIRouter, service: EditService) -> None:
+    @router.get("/clip", tags=["settings"])
+    def clip() -> ClipView:
+        """Say whether CLIP is installed, which a description needs. Without torch, this is an error that says what to install."""
+        return service.clip.view()
+
+    @router.post("/clip/download", status_code=202, tags=["settings"])
+    def download() -> ClipView:
+        """Begin to download CLIP. No other request downloads anything."""
+        service.clip.download()
+        return service.clip.view()
+
+    @router.delete("/clip/download", status_code=204, tags=["settings"])
+    def stop_download() -> None:
+        """Stop that download. The next one goes on where it stopped."""
+        service.clip.cancel()
 
 
 def _add_example_routes(router: APIRouter, service: EditService) -> None:

@@ -17,6 +17,7 @@ from soundini.request.edit import EditRequest, Effect, MaskRequest
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile
+from soundini.weights.store import LIGHT_PACK
 
 _EIGHT = 8
 
@@ -35,24 +36,30 @@ def edit_request(
         files: the files that the form names, by their ids.
         folder: where the output and masks are written.
     """
-    first, *others = (
-        Effect(
-            sound=str(files[alone.sound].path) if alone.sound in files else alone.sound,
-            mask=_mask_request(alone, files, folder),
-            recipe=recipe,
+    effects = []
+    for alone, recipe in zip(form.each, recipes, strict=True):
+        sound = str(files[alone.sound].path) if alone.sound in files else alone.sound
+        effect = Effect(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
+        effects.append(
+            _drawn(effect) if form.is_described and alone.description is None else effect
         )
-        for alone, recipe in zip(form.each, recipes, strict=True)
-    )
+    first, *others = effects
     return EditRequest(
         video=files[form.video].path,
         output=folder / OUTPUT,
         layer=folder / f"edit.{form.layer}" if form.layer and form.scope == "all" else None,
-        models=models,
+        models=LIGHT_PACK if form.is_described else models,
         start=form.start,
         end=form.end,
         also=tuple(others),
         **dict(first),
     )
+
+
+def _drawn(effect: Effect) -> Effect:
+    """Keep the light pack from sampling a sound, and from choosing a region for it."""
+    mask = effect.mask if effect.mask.has_region else MaskRequest(whole_frame=True)
+    return effect.model_copy(update={"mask": mask, "recipe": effect.recipe.replace(method="drawn")})
 
 
 def preview_frames(form: EditForm, part: range) -> range:

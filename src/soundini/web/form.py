@@ -14,6 +14,7 @@ from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
 from soundini.request.edit import preset_for
 from soundini.web.limits import Limits, about
+from soundini.weights.store import LIGHT_PACK
 
 if TYPE_CHECKING:
     from soundini.web.views import VideoFacts
@@ -54,6 +55,8 @@ class FurtherSound(Section):
     strength: float = Field(default=1.0, ge=0, le=4)
     heard_as: str = Field(default="", max_length=2000)
     effect: str = Field(default="", max_length=100)
+    description: str | None = Field(default=None, max_length=500)
+    material: FileId | Literal[""] = ""
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
     """Settings of the section ``sound``, and those of its effect."""
 
@@ -94,6 +97,10 @@ class EditForm(Section):
     ``0s:fire,4.2s:rain``. ``GET /api/v1/sound-classes`` lists the words."""
     effect: str = Field(default="", max_length=100)
     """Effect to draw, whatever the sound is. ``GET /api/v1/effects`` lists them, with their settings."""
+    description: str | None = Field(default=None, max_length=500)
+    """Words for a picture that ``paper-cpu`` samples in place of an effect. If they are empty, it shows the sound."""
+    material: FileId | Literal[""] = ""
+    """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled."""
     strength: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect, as ``effect.amount``: 0.5 gives half the flames."""
     start: Bound | None = None
@@ -144,6 +151,11 @@ class EditForm(Section):
         return len(self.masks) > 1 if self.track is None else self.track
 
     @property
+    def is_described(self) -> bool:
+        """Whether any of its sounds has a description."""
+        return any(alone.description is not None for alone in (self, *self.also))
+
+    @property
     def files(self) -> list[str]:
         """Ids of all files in the form."""
         named = [self.video]
@@ -187,9 +199,14 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
             raise ConfigError(
                 "{text!r}: settings of compute are the server's to choose", text=assignment
             )
-    recipe = override(preset_for(models, form.preset), form.settings)
+    is_described = form.description is not None
+    recipe = override(
+        preset_for(LIGHT_PACK if is_described else models, form.preset), form.settings
+    )
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
+    if is_described:
+        values |= {"guidance.text": form.description, "method": "soundini", "effect.name": None}
     recipe = with_values(
         recipe, {name: v for name, v in values.items() if v not in (None, "", "auto")}
     )

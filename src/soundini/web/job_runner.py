@@ -23,6 +23,7 @@ from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm
 from soundini.web.jobs import SOURCE, WORK, JobStep, WindowShown
+from soundini.web.materials import MATERIAL, MaterialKeeper, Materials, with_materials
 
 _PREVIEW_SIDE = 480
 _PREVIEW_STEP = 6
@@ -30,7 +31,7 @@ _PREVIEW_STEP = 6
 
 
 def run_job(
-    request: EditRequest, form: EditForm, folder: Path, models: ModelCache
+    request: EditRequest, form: EditForm, folder: Path, models: ModelCache, materials: Materials
 ) -> Generator[JobStep, None, None]:
     """Run or resume an edit. Stop iterating to stop it.
 
@@ -46,13 +47,16 @@ def run_job(
     """
     if form.scope != "all":
         edit = yield from preparing_preview(request, form, models)
-        yield from _with_source(edit, run_edit(edit), folder)
+        edit = with_materials(edit, materials)
+        keeper = None if form.description is None else MaterialKeeper(folder / MATERIAL)
+        yield from _with_source(edit, run_edit(edit, keeper), folder)
         return
     with suppress(ConfigError):  # a new edit has no record yet
         started = read_record(folder / WORK).request
         request = request.with_recipes(started.recipes)
     job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
+        edit = with_materials(edit, materials)
         yield from _with_source(edit, job.run(edit), folder)
 
 

@@ -47,6 +47,8 @@ class Limits(Section):
     """MiB of all uploads of one visitor."""
     total_mib: float = Field(default=32768, gt=0)
     """MiB of everything in the server's folder; when it is full, uploads and jobs are refused."""
+    models_mib: float = Field(default=0, ge=0)
+    """MiB of a model that a visitor may have the server download. CLIP takes 578."""
     waiting: int = Field(default=8, ge=1)
     """Edits of one visitor that may wait or run at once."""
     waiting_in_all: int = Field(default=64, ge=1)
@@ -86,6 +88,7 @@ OWN_MACHINE = Limits(
     files=2000,
     storage_mib=64 * 1024,
     total_mib=256 * 1024,
+    models_mib=1024,
     waiting=64,
     requests_a_second=1000,
     burst=10_000,

@@ -10,33 +10,41 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
+from functools import cache
+from itertools import zip_longest
 from pathlib import Path
 
 import numpy as np
 from PIL import Image
 
-from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
-from soundini.editing.files import preparing_edit
-from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
 from soundini.files import write_whole
 from soundini.generators import finish
+from soundini.packs.files import Pack
 from soundini.parsing.parser import KEYFRAME_STEP
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
+from soundini.web.kept_edits import KeptEdits
 from soundini.web.limits import MIB
+from soundini.web.materials import Materials, with_materials
 from soundini.web.uploads import folder_bytes
 
 MAX_SIDE = 800
 """Maximum length of a side of a frame, in pixels."""
 _DETAIL = 640
 """Pixels of a region that effects are drawn with. Fewer take less time."""
-_KEPT_FOOTAGE = 4
-"""Parts of videos whose camera and layouts stay in memory, so that the next change of a setting decodes nothing first."""
+_DRAWN = {"method": "drawn", "effect__exposures": 1}
+_PAINTED = {
+    "window__stride": 3,
+    "compute__chunk": 0,
+    "compute__checkpoint": False,
+    "compute__offload": False,
+}
+"""Settings of a sound that has a material: short windows, and no search for the way to sample that fits into the memory."""
 _MAX_KEPT_BYTES = 256 * MIB
 """Size of all drawn frames of a visitor that are kept on disk."""
 _JPEG_QUALITY = 82
@@ -57,11 +65,13 @@ class Fineness:
     step: int = 1
 
 
-def play_request(request: EditRequest) -> EditRequest:
-    """Return the same edit with settings that only draw, and give the first frames soon."""
+def play_request(request: EditRequest, materials: Materials = ()) -> EditRequest:
+    """Return the same edit with settings that sample nothing, and give the first frames soon."""
     recipes = [
-        r.replace(method="drawn", effect__exposures=1, region__detail=min(_DETAIL, r.region.detail))
-        for r in request.recipes
+        recipe.replace(**_PAINTED if material else _DRAWN).replace(
+            region__detail=min(_DETAIL, recipe.region.detail)
+        )
+        for recipe, material in zip_longest(request.recipes, materials)
     ]
     return request.with_recipes(recipes)
 
@@ -80,13 +90,17 @@ class FramePlayer:
 
     Args:
         observe: called with the seconds and the processor seconds that a sound's effect takes in a frame of the usual size.
+        light_pack: returns the models of an edit with a description, which are too large to be loaded twice.
     """
 
-    def __init__(self, observe: Callable[[float, float], None]) -> None:
+    def __init__(
+        self, observe: Callable[[float, float], None], light_pack: Callable[[EditRequest], Pack]
+    ) -> None:
         self._observe = observe
+        self._light_pack = light_pack
         self._working = threading.Lock()
         self._models = ModelCache()
-        self._footage: dict[tuple[Path, int, int | None], Footage] = {}
+        self._edits = KeptEdits(MAX_SIDE)
 
     def play(
         self,
@@ -94,6 +108,7 @@ class FramePlayer:
         form: EditForm,
         make_request: Callable[[], EditRequest],
         fineness: Fineness,
+        materials: Materials,
     ) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.
 
@@ -105,51 +120,48 @@ class FramePlayer:
             make_request: returns the request of the edit. It is only called if a frame is missing.
         """
         listed = folder / _NUMBERS
-        edit: FileEdit | None = None
-        try:
-            if not listed.is_file():
-                if form.at in (mask.frame for one in form.each if one.tracks for mask in one.masks):
-                    yield from self._still(form, make_request)
-                edit = self._prepare(make_request, fineness.side)
-                write_whole(listed, " ".join(map(str, edit.frames)))
-            numbers = [int(number) for number in listed.read_text().split()]
-            start = numbers.index(form.at) if form.at in numbers else 0
-            step = fineness.step
-            for part in (range(start, len(numbers), step), range(0, start, step)):
-                for done, place in enumerate(part):
-                    path = folder / f"{numbers[place]}.jpg"
-                    if not path.is_file():
-                        edit = edit or self._prepare(make_request, fineness.side)
-                        for number, picture in self._draw(edit, part[done:]):
-                            _keep(picture, folder / f"{number}.jpg")
-                            yield number, picture
-                        break
-                    yield numbers[place], path.read_bytes()
-        finally:
-            if edit is not None:
-                edit.close()
+        request = cache(make_request)
+        edit = cache(lambda: self._prepare(form, request(), fineness.side, materials))
+        if not listed.is_file():
+            keyframes = (mask.frame for one in form.each if one.tracks for mask in one.masks)
+            if form.at in keyframes and not form.is_described:
+                yield from self._still(form, play_request(request()))
+            write_whole(listed, " ".join(map(str, edit().frames)))
+        numbers = [int(number) for number in listed.read_text().split()]
+        start = numbers.index(form.at) if form.at in numbers else 0
+        step = fineness.step
+        for part in (range(start, len(numbers), step), range(0, start, step)):
+            for done, place in enumerate(part):
+                path = folder / f"{numbers[place]}.jpg"
+                if not path.is_file():
+                    for number, picture in self._draw(edit(), part[done:]):
+                        _keep(picture, folder / f"{number}.jpg")
+                        yield number, picture
+                    break
+                yield numbers[place], path.read_bytes()
 
-    def _still(
-        self, form: EditForm, make_request: Callable[[], EditRequest]
-    ) -> Iterator[tuple[int, bytes]]:
+    def _still(self, form: EditForm, request: EditRequest) -> Iterator[tuple[int, bytes]]:
         with suppress(SoundiniError):  # the whole edit reports what is wrong
             with self._working:
+                if self._edits.has(form, request):
+                    return
                 one = form.model_copy(update={"scope": "frame"})
-                request = play_request(make_request())
                 edit = finish(preparing_preview(request, one, self._models, MAX_SIDE))
             with closing(edit):
                 yield from self._draw(edit, range(len(edit.frames)))
 
-    def _prepare(self, make_request: Callable[[], EditRequest], side: int) -> FileEdit:
+    def _prepare(
+        self, form: EditForm, request: EditRequest, side: int, materials: Materials
+    ) -> FileEdit:
+        played = play_request(request, materials)
+        pack = self._light_pack(request) if form.is_described else None
         with self._working:
-            request = play_request(make_request())
-            for key in list(self._footage)[:-_KEPT_FOOTAGE]:
-                del self._footage[key]
-            reading = Reading(side=side, known=self._footage)
-            return finish(preparing_edit(request, self._models.open(request), reading=reading))
+            edit = self._edits.plan(form, played, pack or self._models.open(played), side)
+        return with_materials(edit, materials)
 
     def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
-        chosen = edit.cut(places, neighbours=places.step == 1)
+        paints = any(one.sampler for one in edit.passes)  # on a plane that follows the camera
+        chosen = edit.cut(places, neighbours=paints or places.step == 1)
         numbers = chosen.frames
         is_usual = edit.side == MAX_SIDE and places.step == 1
         spent = np.zeros(2)

@@ -23,6 +23,7 @@ from soundini.web.form import FIELD_SETTINGS, EditForm
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
+from soundini.weights.store import LIGHT_PACK
 
 _NAMES = "names"
 """Key of a recipe under which the visitor's names of its files are stored."""
@@ -72,11 +73,16 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     """
     settings = read_request(path)
     recipe = settings["recipe"]
+    is_described = settings.get("models") == LIGHT_PACK != models and recipe.method != "drawn"
+    models = LIGHT_PACK if is_described else models
     presets = {name: differing(recipe, preset_for(models, name)) for name in preset_names()}
+    description = recipe.guidance.text if is_described else None
     preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
     others = presets[preset]
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out}
+    if is_described:
+        elsewhere.add("guidance.text")
     changed = _assignments({name: others[name] for name in others if name not in elsewhere})
     record = Record.read(path)
     hashes = {} if record is None else record.inputs
@@ -112,6 +118,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     fields: dict[str, Any] = {
         "video": video,
         "sound": sound,
+        "description": description,
         "preset": preset,
         "settings": changed,
         "start": settings.get("start"),

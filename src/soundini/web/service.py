@@ -26,6 +26,7 @@ from soundini.files import home_folder, take_lock, write_error, write_whole
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
+from soundini.web.clip import Clip
 from soundini.web.examples import bring_example, synthetic_sound
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
@@ -38,7 +39,9 @@ if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
+    from soundini.packs.files import Pack
     from soundini.web.effect_pictures import EffectPictures
+    from soundini.web.materials import Materials
     from soundini.web.objects import ObjectFinder
     from soundini.web.overlays import OverlayState
     from soundini.web.playing import FramePlayer
@@ -80,6 +83,7 @@ class EditService:
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
             self._copying = threading.Lock()
+            self.clip = Clip(limits, self._loading)
             self._pace = Pace(models)
             self._overlays: dict[str, OverlayState] = {}
             self._finders: dict[tuple[str, int], ObjectFinder] = {}
@@ -90,6 +94,7 @@ class EditService:
 
     def close(self) -> None:
         """Stop the running edit within a step. The next server can resume it."""
+        self.clip.cancel()
         self.queue.close()
         self._lock.release()
 
@@ -264,7 +269,8 @@ class EditService:
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
         from soundini.web.overlays import OverlayState, drop_old, overlay_name, write_overlay
 
-        form = form.model_copy(update={"sound": SELF, "scope": "all", "layer": None})
+        plain = {"sound": SELF, "scope": "all", "layer": None, "description": None}
+        form = form.model_copy(update=plain)
         refuse_gaps(form)
         frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
@@ -318,6 +324,7 @@ class EditService:
         refuse_gaps(form)
         with about("masks"):
             self._check_masks(owner, form)
+        materials = self._materials(owner, form, of_all=True)
         folder = owner_folder(self.folder, owner) / "plays" / play_name(form, fineness.side)
         if not folder.exists():
             self.uploads.refuse_full()
@@ -328,7 +335,7 @@ class EditService:
         labels = {**self._labels(owner, form), folder: ""}
         with suppress(UnheardError), in_labels(labels):
             yield from self._player.play(
-                folder, form, lambda: self.edit_request(owner, form, folder), fineness
+                folder, form, lambda: self.edit_request(owner, form, folder), fineness, materials
             )
 
     @cached_property
@@ -336,7 +343,28 @@ class EditService:
         from soundini.web.playing import FramePlayer
 
         with self._loading:
-            return FramePlayer(self._pace.observe)
+            return FramePlayer(self._pace.observe, self._open)
+
+    def _materials(self, owner: str, form: EditForm, *, of_all: bool = False) -> Materials:
+        """Check that the descriptions of a form can be carried out, and return the material of each sound.
+
+        Args:
+            of_all: whether every description needs one.
+        """
+        from soundini.web.materials import MATERIAL
+
+        found: list[Path | None] = [None] * len(form.each)
+        with about("description"):
+            if form.is_described:
+                self.clip.require()
+            for number, alone in enumerate(form.each):
+                if alone.description is None or not (alone.material or of_all):
+                    continue
+                with suppress(MissingError):
+                    found[number] = self.queue.find(owner, alone.material).folder / MATERIAL
+                if (path := found[number]) is None or not path.is_file():
+                    raise ConfigError("the picture of this description is not here; make it first")
+        return found
 
     def _labels(self, owner: str, form: EditForm) -> dict[Path, str]:
         files = [self.uploads.find(owner, i) for i in form.files]
@@ -428,6 +456,7 @@ class EditService:
                     labelled_shares(said, (0.0,), self.sound_classes)
         with about("masks"):
             self._check_masks(owner, form)
+        self._materials(owner, form)
         self.uploads.refuse_full()
         return self.queue.enter(owner, form, label)
 
@@ -498,9 +527,10 @@ class EditService:
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}
         with in_labels(labels):
             request = self.edit_request(job.owner, form, job.folder)
-            self._pace.calibrate(self._models.open(request))
+            materials = self._materials(job.owner, form)
+            self._pace.calibrate(self._open(request))
             began = time.monotonic()
-            with closing(run_job(request, form, job.folder, self._models)) as events:
+            with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
                     # previews take most of their time to read the whole part
                     if isinstance(event, EditDone) and form.scope == "all" and job.is_unbroken:
@@ -520,13 +550,15 @@ class EditService:
 
         return ModelCache()
 
+    def _open(self, request: EditRequest) -> Pack:
+        with self._loading:
+            return self._models.open(request)
+
     def _load(self) -> None:
         with suppress(SoundiniError):  # the first job will report it
             recipe = preset_for(self.models, "fast")
             nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
-            with self._loading:
-                pack = self._models.open(nothing)
-            self._pace.calibrate(pack)
+            self._pace.calibrate(self._open(nothing))
 
 
 def _shrunk(picture: np.ndarray, height: int, width: int) -> np.ndarray:

@@ -58,11 +58,14 @@ def analyse_sound(
     classes: list[dict[str, float]] = []
     mean: Mapping[str, float] = {}
     sure = True
+    undrawn = ""
     if aligned is not None and listener is not None:
         track = listen(placed.along(part[0] + moments, part), listener)
         rows = (_drawable(track.heard[[i]].mean) for i in range(len(moments)))
         classes = [{name: round(share, 4) for name, share in row.items()} for row in rows]
         mean = _drawable(track.mean_heard)
+        if (heard := track.main_class) is not None and heard.effect == SAMPLED:
+            undrawn = heard.name
         sure = next(iter(mean), None) != NO_EFFECT and sound_warning(track) is None
     return Heard(
         seconds=seconds,
@@ -72,6 +75,7 @@ def analyse_sound(
         classes=tuple(zip(moments.tolist(), classes, strict=False)),
         mean=mean,
         sure=sure,
+        undrawn=undrawn,
         recording=_waveform(sound),
         recording_seconds=sound.duration,
         loudest=loudest,
@@ -79,7 +83,7 @@ def analyse_sound(
 
 
 def _drawable(shares: dict[str, float]) -> dict[str, float]:
-    """Count what would be sampled as having no effect, since the page only draws."""
+    """Count what would be sampled as having no effect, since the page samples only when it is asked to."""
     if SAMPLED in shares:
         shares[NO_EFFECT] += shares.pop(SAMPLED)
     return dict(sorted(shares.items(), key=lambda item: -item[1]))

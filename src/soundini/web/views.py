@@ -12,6 +12,7 @@ from soundini.web.form import EditForm, Scope
 
 FileKind = Literal["video", "sound", "mask", "recipe"]
 JobState = Literal["queued", "running", "interrupted", "done", "failed", "cancelled"]
+ClipState = Literal["ready", "missing", "downloading", "failed", "forbidden"]
 ENDED: tuple[JobState, ...] = ("interrupted", "done", "failed", "cancelled")
 """States in which a job neither waits nor runs."""
 
@@ -129,6 +130,8 @@ class Heard(View):
     """Mean probability of each class where the effect is visible, the likeliest first."""
     sure: bool = True
     """Whether it is clear what the sound is; an edit warns if it is not."""
+    undrawn: str = ""
+    """What the sound is heard as, if no effect draws that. An empty ``description`` samples it."""
     recording: tuple[float, ...] = ()
     """The waveform of the whole recording, like ``peaks``."""
     recording_seconds: float = 0.0
@@ -146,6 +149,21 @@ class Price(View):
     """Length of the part."""
     seconds: float | None
     """Estimated seconds of the edit on this machine; None before anything is measured."""
+
+
+class ClipView(View):
+    """CLIP, the model that a ``description`` needs."""
+
+    state: ClipState
+    """``failed`` if the last download did; ``forbidden`` if it is missing, and larger than the limit ``models_mib``."""
+    bytes: int
+    """Size of its download."""
+    share: float
+    """Share of the download that has arrived, 0 to 1."""
+    host: str
+    """Where it is downloaded from."""
+    licence: str
+    """Its licence."""
 
 
 class OverlayProgress(View):

@@ -1,6 +1,6 @@
 // Show one frame with several sounds, variants or strengths side by side. A click on a picture takes over its settings.
 import { url } from "./api.js";
-import { change, draft, effectSettingsIn, soundRows, watch } from "./draft.js";
+import { change, draft, effectSettingsIn, NO_EFFECT, soundRows, watch } from "./draft.js";
 import { make, sentence, text, textOr } from "./dom.js";
 import { effects, soundName } from "./effects.js";
 import { classes } from "./hearing.js";
@@ -15,7 +15,7 @@ const KINDS = {
     effects
       .filter(({ name }) => classes.includes(name))
       .slice(0, MOST_SOUNDS)
-      .map(({ name }) => ({ heardAs: name, effectSettings: {} })),
+      .map(({ name }) => ({ ...NO_EFFECT, heardAs: name })),
   seeds: ({ seed }) => [0, 1, 2, 3].map((more) => ({ seed: seed + more })),
   strengths: () => [0.5, 1, 1.5, 2].map((strength) => ({ strength })),
 };
@@ -64,8 +64,8 @@ export const element = make(
   make("span", { class: "hint" }, text("result.compare")),
   ...Object.keys(KINDS).map(option),
 );
-const appear = () => (element.hidden = !draft.video || !draft.sound);
-watch(["video", "sound"], appear);
+const appear = () => (element.hidden = !draft.video || !draft.sound || draft.description !== null);
+watch(["video", "sound", "description"], appear);
 export const start = appear;
 
 // Take over the settings of a picture. If it was made from other files, take over all of its form.

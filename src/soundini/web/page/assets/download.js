@@ -9,6 +9,7 @@ import {
   cancel,
   fileNameOf,
   find,
+  isReady,
   jobs,
   phase,
   refresh,
@@ -78,6 +79,7 @@ const save = (job, kind) =>
 const missing = () => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
+  if (!soundRows().every(isReady)) return ["description", text("need.picture")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
 };
@@ -111,7 +113,8 @@ const take = async (kind) => {
     awaited.set(id, kind);
     return show();
   } catch (error) {
-    if (error.status || error.field) return complain(error.field, error.message) || refuse(error.message);
+    if (error.status || error.field)
+      return (error.field !== "description" && complain(error.field, error.message)) || refuse(error.message);
     asked = kind;
     return refresh(); // reports it until the server is back
   }

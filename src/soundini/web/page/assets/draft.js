@@ -20,6 +20,8 @@ const NOTHING = {
   method: "auto",
   heardAs: "",
   effectSettings: {}, // those of the effect's own that are changed, by name
+  description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
+  material: "", // the job that samples it
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -28,7 +30,12 @@ const NOTHING = {
 };
 
 // A row is a sound, where it acts and how. The fields of the open row are the draft's own.
-const ROW = ["sound", "layers", "track", "strength", "heardAs", "effectSettings", "loop", "offset", "points"];
+const ROW = [
+  ...["sound", "loop", "offset", "points", "strength"],
+  ...["layers", "track", "heardAs", "effectSettings", "description", "material"],
+];
+// What a row holds of its effect, before one is chosen.
+export const NO_EFFECT = { heardAs: "", effectSettings: {}, description: null, material: "" };
 export const MOST_ROWS = 4;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
@@ -183,6 +190,8 @@ export const formOf = (scope, where = {}, row = draft) => ({
   preset: draft.preset,
   strength: row.strength,
   heard_as: row.heardAs,
+  description: row.description,
+  material: row.material,
   settings: [
     `output.audio=${audio()}`,
     ...soundSettings(row),
@@ -246,6 +255,8 @@ const rowFields = (form, first, known) => {
     strength: form.strength,
     heardAs: form.effect || form.heard_as,
     effectSettings: effectSettingsIn(form.settings),
+    description: form.description ?? null,
+    material: form.material ?? "",
     loop: setIn(form.settings, "sound.loop") === "true",
     offset: Number(setIn(form.settings, "sound.offset") ?? 0),
     points: (setIn(form.settings, POINTS) || "")

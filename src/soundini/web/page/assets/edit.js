@@ -4,6 +4,7 @@ import { streamFrames } from "./api.js";
 import { draft, facts, formOf, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { effects } from "./effects.js";
+import { isReady, watchJobs } from "./jobs.js";
 import { wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
 
@@ -42,6 +43,7 @@ let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
 
+const readyRows = () => soundRows().filter(isReady);
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
   for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
@@ -82,7 +84,7 @@ const keep = (number, jpeg, itsLevel) => {
 };
 const drawFrom = async (frame, itsLevel) => {
   stop();
-  if (!facts() || !soundRows().length || held) return report(null);
+  if (!facts() || !readyRows().length || held) return report(null);
   const asked = performance.now();
   const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
   stream = mine;
@@ -129,7 +131,7 @@ const levelFor = (speed, measuredAt) => {
 // Keep drawing ahead of the frame that plays. Once all frames are there, draw them sharp.
 export const playAt = (frame) => {
   playing = frame;
-  if (pending || exhausted || !soundRows().length) return undefined;
+  if (pending || exhausted || !readyRows().length) return undefined;
   const ready = countFrom(frame, isDrawn);
   const lead = (latency + LEAD) * facts().frame_rate;
   if (ready === frameCount()) {
@@ -165,22 +167,24 @@ const drawSoon = debounce(() => {
 }, SETTLE);
 // Draw all frames again after a change of the edit. Opening another row changes nothing.
 const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings"];
-const madeFrom = () => JSON.stringify([draft.video?.id, soundRows(), SHARED.map((name) => draft[name])]);
+const madeFrom = () => JSON.stringify([draft.video?.id, readyRows(), SHARED.map((name) => draft[name])]);
 let drawnFrom = madeFrom();
-watch(null, (names) => {
-  if (names.every((name) => name === "frame")) return;
+const drawAgain = (names = []) => {
+  if (String(names) === "frame") return;
   const now = madeFrom();
   if (now === drawnFrom) return;
   drawnFrom = now;
   stop();
-  if (playing === null || names.includes("video") || !soundRows().length) pictures.clear();
+  if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
   for (const picture of pictures.values()) picture.isOld = true;
   failures = 0;
   exhausted = false;
-  pending = Boolean(facts() && soundRows().length && !held);
+  pending = Boolean(facts() && readyRows().length && !held);
   report(null);
   drawSoon();
-});
+};
+watch(null, drawAgain);
+watchJobs(drawAgain);
 // The server reads all of a video before it draws the first frame. Let it do so while an effect is being chosen.
 const readAhead = debounce(() => {
   if (!facts() || soundRows().length || partSeconds() <= SHORT_PART || !effects.length) return;

@@ -1,7 +1,8 @@
 // The effects to choose from, each on a frame of the visitor's video, and the settings of the chosen one.
 import { url } from "./api.js";
-import { change, draft, facts, frameAt, partSeconds, partStart, watch } from "./draft.js";
+import { change, draft, facts, frameAt, NO_EFFECT, partSeconds, partStart, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, text } from "./dom.js";
+import * as describe from "./describe.js";
 import { isDrawing, watchEdit } from "./edit.js";
 import * as effectSettings from "./effect-settings.js";
 import { effects, isSynthetic, soundName, tinted } from "./effects.js";
@@ -17,13 +18,14 @@ let loading = false;
 
 const choose = (name) => {
   if (draft.sound && !isSynthetic(draft.sound))
-    return name !== draft.heardAs && change({ heardAs: name, effectSettings: {} });
+    return name !== draft.heardAs && change({ ...NO_EFFECT, heardAs: name });
   if (!isChoosing()) playEdit(); // within the click, or Safari would refuse the sound
   return (!draft.sound || name !== draft.heardAs) && takeSynthetic(name);
 };
+const isChosen = () => Boolean(draft.heardAs) || draft.description !== null;
 const asHeard = make(
   "button",
-  { type: "button", class: "chip", onclick: () => draft.heardAs && change({ heardAs: "", effectSettings: {} }) },
+  { type: "button", class: "chip", onclick: () => isChosen() && change(NO_EFFECT) },
   text("heard.as_heard"),
 );
 const hint = make("p", { class: "hint" });
@@ -34,6 +36,7 @@ export const element = make(
   make("div", { class: "effect-head" }, make("h2", {}, text("effect.title")), hint, asHeard),
   grid,
   effectSettings.element,
+  describe.element,
 );
 
 // Load one picture after the other, of the tiles in sight, and only while no edit is being drawn.
@@ -61,9 +64,18 @@ const sight = new IntersectionObserver((entries) => {
   loadSoon();
 });
 
+const heardMark = () => make("span", { class: "tile-mark", hidden: true, "aria-hidden": "true" }, icon(ICONS.sound));
+const describeMark = heardMark();
+const describeTile = make(
+  "button",
+  { type: "button", class: "tile describe-tile", title: text("describe.info"), onclick: () => describe.choose() },
+  make("span", { class: "tile-blank" }, icon(ICONS.rename)),
+  describeMark,
+  make("span", { class: "tile-name" }, text("describe.title")),
+);
 const addTile = ({ name }) => {
   const picture = make("img", { alt: "", draggable: "false" });
-  const mark = make("span", { class: "tile-mark", hidden: true, "aria-hidden": "true" }, icon(ICONS.sound));
+  const mark = heardMark();
   const button = make(
     "button",
     { type: "button", class: "tile", "data-effect": name, onclick: () => choose(name) },
@@ -78,22 +90,26 @@ const addTile = ({ name }) => {
 
 let heard = "";
 let isUnsure = false;
+let isUndrawn = false;
 const showChoice = () => {
-  const chosen = draft.sound ? draft.heardAs || heard : "";
+  const chosen = draft.sound && draft.description === null ? draft.heardAs || heard : "";
   const isOwn = Boolean(draft.sound) && !isSynthetic(draft.sound);
   for (const [name, { button, mark }] of tiles) {
     button.setAttribute("aria-pressed", String(name === chosen));
     mark.hidden = !isOwn || name !== heard;
     button.title = mark.hidden ? soundName(name) : text("effect.heard", { name: soundName(name) });
   }
+  describeTile.setAttribute("aria-pressed", String(draft.description !== null));
+  describeMark.hidden = !isOwn || !isUndrawn;
   asHeard.hidden = !isOwn;
-  asHeard.setAttribute("aria-pressed", String(!draft.heardAs));
+  asHeard.setAttribute("aria-pressed", String(!isChosen()));
   hint.textContent = isOwn ? "" : text("effect.brings");
-  element.classList.toggle("is-asked", isUnsure && !draft.heardAs);
+  element.classList.toggle("is-asked", isUnsure && !isChosen());
   effectSettings.showSettingsOf(chosen);
 };
 // Mark the effect that the sound is heard as. If the models are unsure, the panel asks for a choice.
-export const markHeard = (name = "", sure = true) => {
+export const markHeard = (name = "", sure = true, undrawn = false) => {
+  isUndrawn = undrawn;
   heard = name;
   isUnsure = !sure;
   showChoice();
@@ -118,11 +134,13 @@ watch(["video"], () => {
   showFrame();
 });
 watch(["start", "end"], debounce(showFrame, IDLE));
-watch(["sound", "heardAs"], showChoice);
+watch(["sound", "heardAs", "description"], showChoice);
 watchEdit(loadSoon);
 // Show the effects that these classes of sound name.
 export const start = (classes) => {
   effects.filter(({ name }) => classes.includes(name)).forEach(addTile);
+  grid.append(describeTile);
+  describe.start();
   showFrame();
   showChoice();
 };

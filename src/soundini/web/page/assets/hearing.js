@@ -2,16 +2,16 @@
 import { get, post } from "./api.js";
 import { change, draft, formOf, frameAt, partStart, POINTS, put, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
+import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
-import { soundName } from "./effects.js";
+import { isSynthetic, soundName } from "./effects.js";
 import { complain, problemOf } from "./problems.js";
-import { showHeard, toLoudest } from "./lane.js";
+import { seenFrame, showHeard, toLoudest } from "./lane.js";
 import { ask } from "./stage.js";
 import { lacking } from "./suits.js";
 
 const SILENT = 0.003; // largest sample
 const UNSEEN = 0.02; // strength below which no effect is visible
-const PALE = 0.5; // share of the greatest strength below which the first picture would show little
 export let classes = [];
 let asking = null;
 let kept = null; // the last analysis
@@ -59,21 +59,30 @@ export const element = make(
   problem,
 );
 
+const toDescribe = make(
+  "button",
+  { type: "button", class: "small strong", onclick: () => describe.choose() },
+  text("describe.title"),
+);
+
 const likeliest = (heard) => Object.entries(heard.mean)[0] ?? ["", 0];
 const show = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = classes.includes(draft.heardAs);
-  panel.markHeard(name, heard.sure);
+  panel.markHeard(name, heard.sure, Boolean(heard.undrawn));
+  describe.setNeedsWords((name === "none" && !heard.undrawn) || isSynthetic(draft.sound));
   said.textContent = meant
     ? text("heard.now", { name: soundName(draft.heardAs) })
     : name
-      ? text("heard.is", { name: soundName(name), share: Math.round(100 * share) })
+      ? text("heard.is", { name: heard.undrawn || soundName(name), share: Math.round(100 * share) })
       : "";
   silent.hidden = Math.max(...heard.envelope) > UNSEEN;
   where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const last = heard.peaks.findLastIndex((level) => level > SILENT);
   const ends = (heard.seconds * (last + 1)) / heard.peaks.length;
-  ask(draft.heardAs || heard.sure ? "" : text("heard.unsure"));
+  if (draft.heardAs || draft.description !== null) ask("");
+  else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toDescribe);
+  else ask(heard.sure ? "" : text("heard.unsure"));
   short.hidden = !silent.hidden || draft.loop || heard.seconds - ends <= Math.max(0.3, 0.1 * heard.seconds);
   until.textContent = text("heard.short", { until: ends.toFixed(1), seconds: heard.seconds.toFixed(1) });
 };
@@ -81,7 +90,7 @@ const show = (heard) => {
 // Say which parts of a picture the sound needs.
 const advise = debounce(async () => {
   const name = draft.heardAs || (kept && likeliest(kept)[0]);
-  const needs = draft.sound && name ? await lacking(name) : [];
+  const needs = draft.sound && name && draft.description === null ? await lacking(name) : [];
   advice.textContent = needs.length
     ? text("heard.suits", { parts: needs.map((part) => text(`part.${part}`)).join(", ") })
     : "";
@@ -89,12 +98,8 @@ const advise = debounce(async () => {
 
 // Move to a loud moment of a new sound, so that the first picture shows an effect.
 let fresh = true;
-const standWhereLoud = ({ envelope, times }) => {
-  if (fresh && draft.frame === frameAt(partStart())) {
-    const most = Math.max(...envelope);
-    if (envelope[0] < PALE * most)
-      put({ frame: frameAt(partStart() + times[envelope.findIndex((level) => level > 0.9 * most)]) });
-  }
+const standWhereLoud = () => {
+  if (fresh && draft.frame === frameAt(partStart()) && seenFrame() !== draft.frame) put({ frame: seenFrame() });
   fresh = false;
 };
 
@@ -116,7 +121,7 @@ const hear = debounce(async () => {
     showHeard(heard);
     kept = heard;
     show(heard);
-    standWhereLoud(heard);
+    standWhereLoud();
     advise();
   } catch (error) {
     if (error.name === "AbortError") return undefined;
@@ -132,7 +137,7 @@ const hear = debounce(async () => {
 }, 200);
 
 watch(["video", "sound"], (names) => (fresh = !names.includes("others")));
-watch(["video", "layers", "heardAs"], advise);
+watch(["video", "layers", "heardAs", "description"], advise);
 watch(["sound"], () => {
   kept = null;
   showHeard(null);
@@ -142,8 +147,8 @@ watch(["sound"], () => {
   ask("");
   short.hidden = silent.hidden = true;
 });
-watch(["video", "sound", "start", "end", "settings", "loop", "offset", "preset"], hear);
-watch(["heardAs"], () => {
+watch(["video", "sound", "start", "end", "settings", "loop", "offset", "preset", "description"], hear);
+watch(["heardAs", "description"], () => {
   if (!kept) return;
   showHeard(kept);
   show(kept);

@@ -20,6 +20,8 @@ export const stopping = new Set();
 export const watchJobs = (work) => listeners.push(work);
 const notify = () => listeners.forEach((work) => work());
 export const find = (id) => jobs.find((job) => job.id === id) ?? null;
+// Return whether a row can be played: its effect is drawn, or the picture of its description is made.
+export const isReady = (row) => row.description === null || find(row.material)?.state === "done";
 export const current = () => find(shown);
 // Group all previews of one frame. Every other edit is a group of its own.
 export const sheetKey = (job) => (job.scope === "frame" ? `${job.form.video} ${job.form.at}` : job.id);
@@ -31,7 +33,10 @@ export const titleOf = ({ label, form }) => {
   const [video, ...sounds] = label.split(" + ");
   const called = [form, ...(form.also ?? [])]
     .filter(({ sound }) => sound && sound !== "self")
-    .map(({ heard_as: name }, i) => (/^\w+$/.test(name) ? soundName(name) : stem(sounds[i] ?? "")));
+    .map(
+      ({ heard_as: name, description }, i) =>
+        description || (/^\w+$/.test(name) ? soundName(name) : stem(sounds[i] ?? "")),
+    );
   return sounds.length ? `${called.filter(Boolean).join(" + ")} · ${stem(video)}` : label;
 };
 // Return the name that the server also gives to downloads.

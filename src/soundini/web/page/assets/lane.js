@@ -5,6 +5,8 @@ import { draw, make, seconds, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 
 const SILENT = 0.02;
+const PALE = 0.5; // share of the greatest strength below which a picture shows little
+const LOUD = 0.9;
 const REACH = 0.07; // share of the part that one pull bends on either side
 const GRASP = 14; // pixels from the curve within which the pointer grasps it
 const [TOP, HIGH, VIEW] = [2, 36, 40]; // of the curve in its picture
@@ -138,6 +140,13 @@ const plainAt = (time) =>
   ];
 const within = (level) => Math.min(1, Math.max(0, level));
 export const strengthAt = (time) => within(plainAt(time) + addedAt(soundAt(time)));
+// Return a frame in which the effect is well seen: the current one, or else the first loud one.
+export const seenFrame = () => {
+  const strengths = heard?.times.map(strengthAt) ?? [];
+  const most = Math.max(0, ...strengths);
+  if (!most || strengthAt(stands()) >= PALE * most) return draft.frame;
+  return frameAt(partStart() + heard.times[strengths.findIndex((level) => level > LOUD * most)]);
+};
 const heightOf = (level) => TOP + HIGH * (1 - level);
 
 const pull = (time, level) => {
@@ -251,8 +260,10 @@ export const showHeard = (analysed) => {
   wave.append(waveform(heard.peaks, 20), line);
   drawLine();
   const pieces = [];
+  const described = draft.description === null ? "" : draft.description || text("describe.title");
+  const chosen = /^\w+$/.test(draft.heardAs) ? draft.heardAs : described;
   heard.classes.forEach(([time, named], i) => {
-    const name = plainAt(time) < SILENT ? "" : /^\w+$/.test(draft.heardAs) ? draft.heardAs : Object.keys(named)[0];
+    const name = plainAt(time) < SILENT ? "" : chosen || Object.keys(named)[0];
     const before = i ? (heard.classes[i - 1][0] + time) / 2 : 0;
     const after = i + 1 < heard.classes.length ? (time + heard.classes[i + 1][0]) / 2 : heard.seconds;
     if (pieces.at(-1)?.name === name) pieces.at(-1).end = after;

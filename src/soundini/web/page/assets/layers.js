@@ -2,6 +2,7 @@
 // an edit needs them.
 import { upload, url } from "./api.js";
 import { change, draft, facts, formOf, rows, soundSettings } from "./draft.js";
+import { isReady } from "./jobs.js";
 import { partsOf, SURFACES, thingOf } from "./parts.js";
 
 export const COLOUR = "#ff5a1f";
@@ -205,10 +206,10 @@ export const place = async ({ layers, track } = draft) => {
   for (const layer of layers) masks.push({ frame: layer.frame, file: await fileOf(layer) });
   return masks.length ? { masks, track } : {};
 };
-// Return the form of the edit by all sounds. `changes` apply to the open row.
+// Return the form of the edit by all sounds that can be played. `changes` apply to the open row.
 export const wholeForm = async (scope, changes = {}) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
-  const [first = draft, ...others] = all.filter((row) => row.sound);
+  const [first = draft, ...others] = all.filter((row) => row.sound && isReady(row));
   const also = [];
   for (const row of others) {
     const { masks = [], region = null, track = null } = await place(row);
@@ -219,6 +220,8 @@ export const wholeForm = async (scope, changes = {}) => {
       track,
       strength: row.strength,
       heard_as: row.heardAs,
+      description: row.description,
+      material: row.material,
       settings: soundSettings(row),
     });
   }

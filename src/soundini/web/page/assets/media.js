@@ -8,6 +8,7 @@ import {
   fieldsOf,
   forget,
   MOST_ROWS,
+  NO_EFFECT,
   partSeconds,
   put,
   rows,
@@ -80,7 +81,9 @@ const pill = (kind) => {
 const pills = { video: pill("video"), sound: pill("sound") };
 
 // Settings that a new sound starts with.
-const NEW_SOUND = { heardAs: "", effectSettings: {}, offset: 0, points: [], loop: false };
+const NEW_SOUND = { ...NO_EFFECT, offset: 0, points: [], loop: false };
+// The picture of some words suits any sound.
+const keptWords = () => (draft.description ? { description: draft.description, material: draft.material } : {});
 
 // Cancel running uploads of these kinds, because the latest choice counts.
 const coming = {};
@@ -110,7 +113,7 @@ const own = make(
     "aria-pressed": "false",
     onclick: () => {
       claim("sound");
-      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND });
+      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND, ...keptWords() });
       pills.sound.complain("");
     },
   },
@@ -195,17 +198,17 @@ const took = {
     aboutPart = true;
     return undefined;
   },
-  sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND }),
+  sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND, ...keptWords() }),
 };
 // Take a sound that the server synthesises for an effect. It is as long as the part, or is repeated.
 const LONGEST_SYNTHETIC = 10; // seconds
-export const takeSynthetic = async (name) => {
+export const takeSynthetic = async (name, effect = { heardAs: name }) => {
   const signal = claim("sound");
   const seconds = Math.max(1, Math.min(LONGEST_SYNTHETIC, Math.ceil(partSeconds())));
   try {
     const { id, label } = await post(`/effects/${name}/sound?seconds=${seconds}`, null, signal);
     pills.sound.complain("");
-    change({ sound: { id, label }, ...NEW_SOUND, heardAs: name, loop: true });
+    change({ sound: { id, label }, ...NEW_SOUND, ...effect, loop: true });
   } catch (problem) {
     if (!signal.aborted) pills.sound.complain(problem.message);
   }

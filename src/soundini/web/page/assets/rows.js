@@ -75,7 +75,7 @@ const line = (row, place) => {
     preserveAspectRatio: "none",
     "aria-hidden": "true",
   });
-  const called = /^\w+$/.test(row.heardAs) ? soundName(row.heardAs) : row.sound.label;
+  const called = row.description || (/^\w+$/.test(row.heardAs) ? soundName(row.heardAs) : row.sound.label);
   const button = make(
     "button",
     { type: "button", class: "row-open", title: text("row.open"), onclick: () => openRow(place) },

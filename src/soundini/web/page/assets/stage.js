@@ -50,6 +50,12 @@ export const film = make("video", {
   "aria-label": text("mask.film"),
 });
 export const drawn = make("img", { class: "drawn", alt: text("mask.film"), draggable: "false", hidden: true });
+export const forming = make("canvas", {
+  class: "forming",
+  role: "img",
+  "aria-label": text("result.live"),
+  hidden: true,
+});
 const picture = make("img", { class: "still", alt: "", draggable: "false", hidden: true });
 const mask = make("canvas", { class: "mask", "aria-hidden": "true" });
 const shade = make("canvas", { class: "mask-shade", "aria-hidden": "true" });
@@ -79,6 +85,7 @@ const screen = make(
   edited,
   wipeLine,
   wipe,
+  forming,
   film,
   drawn,
   mask,
@@ -555,7 +562,10 @@ const showVideo = () => {
 const words = make("div", { class: "stage-words" }, hint, chosen);
 const question = make("p", { class: "stage-hint stage-question", role: "status", hidden: true });
 // Ask something on the picture, or nothing.
-export const ask = (asked) => Object.assign(question, { textContent: asked, hidden: !asked });
+export const ask = (asked, ...answers) => {
+  question.replaceChildren(asked, ...answers);
+  question.hidden = !asked;
+};
 const room = make("div", { class: "stage-place" }, bar, screen, words, question);
 export const element = make("section", { class: "canvas", "aria-label": text("step_mask") }, room);
 zoomable(room, screen);

@@ -1,0 +1,91 @@
+"""Tell whether descriptions can be sampled here, and download CLIP for them when a visitor says so."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from contextlib import closing
+from urllib.parse import urlsplit
+
+from soundini.errors import ModelError, SoundiniError, needing_torch
+from soundini.web.limits import MIB, Limits
+from soundini.web.views import ClipState, ClipView
+from soundini.weights.store import LIGHT_PACK, entries
+
+_LOG = logging.getLogger("soundini.web")
+
+
+class Clip:
+    """CLIP on this machine. All visitors share it, and its download.
+
+    Every method raises a :class:`~soundini.errors.ModelError` in the light installation.
+
+    Args:
+        loading: held while torch is imported.
+    """
+
+    def __init__(self, limits: Limits, loading: threading.Lock) -> None:
+        self._entry = next(entry for entry in entries() if LIGHT_PACK in entry.packs)
+        self._limits = limits
+        self._loading = loading
+        self._starting = threading.Lock()
+        self._thread = threading.Thread()
+        self._stop = threading.Event()
+        self._share = 0.0
+        self._has_failed = False
+
+    def view(self) -> ClipView:
+        entry = self._entry
+        return ClipView(
+            state=self._state(),
+            bytes=entry.expected_bytes,
+            share=self._share,
+            host=urlsplit(entry.sources[0].urls[0]).netloc,
+            licence=entry.licence,
+        )
+
+    def require(self) -> None:
+        if self._state() != "ready":
+            raise ModelError("a description needs CLIP, which is not installed; download it first")
+
+    def download(self) -> None:
+        """Begin the download, unless CLIP is there or on its way."""
+        with self._starting:
+            state = self._state()
+            if state == "forbidden":
+                raise ModelError("this server downloads no models; ask its owner to install CLIP")
+            if state in ("missing", "failed"):
+                self._stop.clear()
+                self._has_failed = False
+                self._thread = threading.Thread(target=self._fetch, name="CLIP", daemon=True)
+                self._thread.start()
+
+    def cancel(self) -> None:
+        """Stop the download soon. The next one goes on where it stopped."""
+        self._stop.set()
+
+    def _state(self) -> ClipState:
+        with self._loading, needing_torch():
+            from soundini.weights.importing import converted_file
+
+        if self._thread.is_alive():
+            return "downloading"
+        if converted_file(self._entry.name).is_file():
+            return "ready"
+        if self._entry.expected_bytes > self._limits.models_mib * MIB:
+            return "forbidden"
+        return "failed" if self._has_failed else "missing"
+
+    def _fetch(self) -> None:
+        from soundini.weights.fetching import Arrived, fetching, plan_fetch
+
+        try:
+            with closing(fetching(plan_fetch([self._entry.name]))) as events:
+                for event in events:
+                    if isinstance(event, Arrived):
+                        self._share = event.have / (event.total or self._entry.expected_bytes)
+                    if self._stop.is_set():
+                        return
+        except (SoundiniError, OSError) as error:  # it names folders and proxies of the server
+            _LOG.error("%s", error)
+            self._has_failed = True

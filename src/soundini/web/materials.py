@@ -1,0 +1,47 @@
+"""Keep the material that was sampled for a description, and paint it in other edits without sampling."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import numpy as np
+
+from soundini.editing.edit import FileEdit
+from soundini.files import write_whole
+from soundini.sampling.store import FinishedWindow, RunningWindow
+
+MATERIAL = "material.npy"
+"""File in a job's folder with the latents of a few keyframes."""
+
+Materials = Sequence[Path | None]
+"""The material of each sound of an edit, if it has one."""
+
+
+@dataclass(frozen=True)
+class MaterialKeeper:
+    """A :class:`~soundini.sampling.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
+
+    path: Path
+
+    def load(self, number: int) -> None:
+        return None
+
+    def save(self, number: int, window: FinishedWindow | RunningWindow) -> None:
+        if isinstance(window, FinishedWindow) and window.result.size and not self.path.exists():
+            data = io.BytesIO()
+            np.save(data, window.result)
+            write_whole(self.path, data.getvalue())
+
+
+def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
+    """Return the same edit, in which sounds paint the materials that they have."""
+    passes = list(edit.passes)
+    for number, path in enumerate(materials):
+        if path is not None and (sampler := passes[number].sampler) is not None:
+            from soundini.web.repainting import Repainting
+
+            passes[number] = replace(passes[number], sampler=Repainting.of(sampler, np.load(path)))
+    return replace(edit, passes=tuple(passes))

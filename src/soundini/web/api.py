@@ -171,9 +171,12 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         index: int,
         x: Annotated[float, Query(ge=0, le=1, description="Share of the frame's width.")],
         y: Annotated[float, Query(ge=0, le=1, description="Share of its height.")],
+        smaller: Annotated[
+            bool, Query(description="Find a smaller thing there; all is black if there is none.")
+        ] = False,
     ) -> Response:
         """Find the connected thing at a point of a frame: a small grey picture, white inside."""
-        return picture_reply(service.object_mask(owner, file_id, index, x, y))
+        return picture_reply(service.object_mask(owner, file_id, index, x, y, smaller=smaller))
 
     @router.get("/files/{file_id}/strip.jpg", tags=["files"], response_class=Response)
     def strip(

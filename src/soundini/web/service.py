@@ -135,8 +135,10 @@ class EditService:
         with self._loading:
             return parts_of(picture)
 
-    def object_mask(self, owner: str, file_id: str, index: int, x: float, y: float) -> np.ndarray:
-        """Return the mask of the object at a point of a frame, see :meth:`soundini.web.objects.ObjectFinder.at`."""
+    def object_mask(
+        self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
+    ) -> np.ndarray:
+        """Return the mask of the object at a point of a frame, or of a smaller one, see :mod:`soundini.web.objects`."""
         from soundini.web.objects import ObjectFinder
 
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
@@ -145,7 +147,8 @@ class EditService:
             if frame not in self._finders:
                 finder = ObjectFinder(self.small_frame(owner, file_id, index, _PARSED_SIDE))
                 self._finders = dict([*self._finders.items(), (frame, finder)][-_KEPT_FINDERS:])
-            return self._finders[frame].at(x, y)
+            finder = self._finders[frame]
+            return finder.smaller_at(x, y) if smaller else finder.at(x, y)
 
     def strip(
         self,

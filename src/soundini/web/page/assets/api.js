@@ -42,7 +42,8 @@ export const url = {
   effectPicture: (file, index, name) => `${API}/files/${file}/frames/${index}/effects/${name}.jpg`,
   frame: (file, index, side = 1600) => `${API}/files/${file}/frames/${index}.png?side=${side}`,
   parts: (file, index) => `${API}/files/${file}/frames/${index}/parts.png`,
-  thing: (file, index, [x, y]) => `${API}/files/${file}/frames/${index}/thing.png?x=${x.toFixed(4)}&y=${y.toFixed(4)}`,
+  thing: (file, index, [x, y], smaller) =>
+    `${API}/files/${file}/frames/${index}/thing.png?x=${x.toFixed(4)}&y=${y.toFixed(4)}&smaller=${smaller}`,
   strip: (file, count, height, [start, end]) =>
     `${API}/files/${file}/strip.jpg?count=${count}&height=${height}&start=${start.toFixed(2)}&end=${end.toFixed(2)}`,
   examplePicture: (name) => `${API}/examples/${name}/picture.jpg`,

@@ -71,11 +71,12 @@ const show = (heard) => {
   const meant = classes.includes(draft.heardAs);
   panel.markHeard(name, heard.sure, Boolean(heard.undrawn));
   describe.setNeedsWords((name === "none" && !heard.undrawn) || isSynthetic(draft.sound));
-  said.textContent = meant
-    ? text("heard.now", { name: soundName(draft.heardAs) })
-    : name
-      ? text("heard.is", { name: heard.undrawn || soundName(name), share: Math.round(100 * share) })
-      : "";
+  said.textContent =
+    meant || draft.description
+      ? text("heard.now", { name: draft.description || soundName(draft.heardAs) })
+      : name
+        ? text("heard.is", { name: heard.undrawn || soundName(name), share: Math.round(100 * share) })
+        : "";
   silent.hidden = Math.max(...heard.envelope) > UNSEEN;
   where.textContent = text("heard.silent", { moment: heard.loudest.toFixed(1) });
   const last = heard.peaks.findLastIndex((level) => level > SILENT);

@@ -34,8 +34,9 @@ const putLayer = (frame, layer, more = {}) => {
   const layers = [...others, ...(layer ? [{ ...layer, frame }] : [])].sort((one, other) => one.frame - other.frame);
   change({ layers, ...(layers.length ? more : { track: false }) });
 };
-// Add a clicked thing, a stroke or a shape. Strokes that correct a thing move with it.
-export const addItem = (frame, item) => {
+const isOther = (item, other) => !other || item.name !== other.name || String(item.point) !== String(other.point);
+// Add a clicked thing, a stroke or a shape, perhaps in place of a clicked thing. Strokes that correct a thing move with it.
+export const addItem = (frame, item, replaced = null) => {
   const held = layerAt(frame);
   const { width, height } = facts();
   const all = {
@@ -46,7 +47,7 @@ export const addItem = (frame, item) => {
       [width, height],
     ],
   };
-  const before = held?.items ?? (item.tool === "eraser" ? [all] : []);
+  const before = held?.items.filter((other) => isOther(other, replaced)) ?? (item.tool === "eraser" ? [all] : []);
   const grown = { base: held?.base ?? null, items: [...before, item] };
   putLayer(
     draft.layers.length < 2 ? (held?.frame ?? frame) : frame,
@@ -56,28 +57,32 @@ export const addItem = (frame, item) => {
 };
 export const dropItem = (frame, dropped) => {
   const held = layerAt(frame);
-  const items = held.items.filter((item) => item.name !== dropped.name || String(item.point) !== String(dropped.point));
+  const items = held.items.filter((item) => isOther(item, dropped));
   const left = held.base || items.some((item) => item.tool !== "eraser");
   putLayer(held.frame, left ? { ...held, items } : null);
 };
-// Choose the thing at a point of a frame, or remove it if it was chosen. Returns false if nothing is found there.
-export const toggleAt = async (frame, point) => {
-  const { video } = draft;
-  const name = (await partsOf(video.id, frame))?.at(...point) ?? null;
+// Return what a click at a point of a frame does: the item that it adds, and the one that it drops. The first click takes the smallest
+// thing there, the second all that it belongs to, and the third nothing.
+export const clickAt = async (frame, point) => {
+  const video = draft.video.id;
+  const name = (await partsOf(video, frame))?.at(...point) ?? null;
   const there = clickedIn(layerAt(frame));
-  const things = await Promise.all(
-    there.map((item) => (item.tool === "thing" ? thingOf(video.id, item.frame, item.point) : null)),
-  );
-  const chosen = there.find((item, i) =>
+  const things = await Promise.all(there.map((item) => (item.tool === "thing" ? thingOf(video, item) : null)));
+  const drops = there.find((item, i) =>
     item.tool === "part" ? item.name === name : item.frame === frame && things[i]?.covers(point),
   );
-  const item = SURFACES.includes(name) ? { tool: "part", name, frame } : { tool: "thing", name, point, frame };
-  const found = item.tool === "part" || chosen || (await thingOf(video.id, frame, point));
-  if (draft.video?.id !== video.id) return true;
-  if (chosen) dropItem(frame, chosen);
-  else if (found) addItem(frame, item);
-  return Boolean(found);
+  if (drops && !drops.smaller) return { drops };
+  const smaller = { tool: "thing", name: null, point, frame, smaller: true };
+  if (!drops && (await thingOf(video, smaller))) return { adds: smaller };
+  if (SURFACES.includes(name)) return { drops, adds: { tool: "part", name, frame } };
+  const whole = { tool: "thing", name, point, frame };
+  return { drops, adds: (await thingOf(video, whole)) ? whole : undefined };
 };
+// Return the picture of a clicked item.
+export const pictureOfItem = async (video, item) =>
+  item.tool === "thing"
+    ? (await thingOf(video, item))?.picture
+    : (await partsOf(video, item.frame))?.picture(item.name);
 export const addKey = (frame) => {
   const held = layerAt(frame);
   if (!held || draft.layers.some((layer) => layer.frame === frame)) return;
@@ -158,12 +163,7 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   latest.set(canvas, mine);
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
   const base = layer?.base ? await baseOf(layer.base) : null;
-  const pictures = await Promise.all(
-    items.map(async (item) => {
-      if (item.tool === "thing") return (await thingOf(video, item.frame, item.point))?.picture;
-      return item.tool === "part" ? (await partsOf(video, item.frame))?.picture(item.name) : null;
-    }),
-  );
+  const pictures = await Promise.all(items.map((item) => CLICKED.includes(item.tool) && pictureOfItem(video, item)));
   if (latest.get(canvas) !== mine) return;
   const pen = canvas.getContext("2d");
   pen.globalCompositeOperation = "source-over";

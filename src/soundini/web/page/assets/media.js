@@ -478,15 +478,13 @@ const dropHere = make(
 const first = make("div", { class: "first" }, dropHere);
 // In the first view, the edit of an example is playing over its source.
 const showcase = make("div", { class: "showcase", hidden: true });
+const WIPED = 35; // percent of it that show the source
 const playShowcase = (name) => {
-  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true);
+  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true, WIPED);
   for (const film of screen.querySelectorAll("video")) {
     film.muted = true;
     film.addEventListener("loadedmetadata", () => film.play().catch(() => {}), { once: true });
   }
-  const wipe = screen.querySelector(".wipe");
-  wipe.value = 35;
-  wipe.dispatchEvent(new Event("input"));
   const waiting = make("p", { class: "stage-hint", role: "status" }, text("example.drawing"));
   for (const event of ["loadedmetadata", "error"])
     screen.querySelector(".of-edit").addEventListener(event, () => waiting.remove());

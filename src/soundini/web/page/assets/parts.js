@@ -80,7 +80,8 @@ const readThing = (image) => {
   pen.putImageData(picture, 0, 0);
   const covers = ([x, y]) =>
     data[4 * (Math.floor(y * (canvas.height - 1)) * canvas.width + Math.floor(x * (canvas.width - 1))) + 3] > 127;
-  return { picture: canvas, covers };
+  return data.some((value, i) => value && i % 4 === 3) ? { picture: canvas, covers } : null;
 };
-// Return the connected thing at a point of a frame, given in shares of the frame.
-export const thingOf = (video, index, point) => kept(things, url.thing(video, index, point), readThing);
+// Return the connected thing at a point of a frame, given in shares of the frame, or the smaller one there. Null if there is none.
+export const thingOf = (video, { frame, point, smaller = false }) =>
+  kept(things, url.thing(video, frame, point, smaller), readThing);

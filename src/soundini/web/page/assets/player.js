@@ -1,11 +1,11 @@
 // Play source and edit in one picture, with a wipe between them.
 import { icon, ICONS, make, seconds, text } from "./dom.js";
+import { wipeOf } from "./wipe.js";
 
-const LONG_PRESS = 350; // milliseconds
 const DRIFT = 0.06; // seconds by which the films may be apart
 
 // Return the picture, its controls and a line for problems. A still has no controls.
-export const player = (sourceAddress, editAddress, still = false) => {
+export const player = (sourceAddress, editAddress, still = false, wiped = 0) => {
   const film = (name, address, classes) =>
     make("video", {
       src: address,
@@ -18,32 +18,14 @@ export const player = (sourceAddress, editAddress, still = false) => {
   const source = film("source", sourceAddress, "of-source");
   const edited = film("edited", editAddress, "of-edit");
   source.muted = true;
-  const wipe = make("input", {
-    type: "range",
-    class: "wipe",
-    min: "0",
-    max: "100",
-    step: "1",
-    value: 0,
-    "aria-label": text("result.wipe"),
-  });
-  const screen = make(
-    "div",
-    { class: "screen" },
-    source,
-    edited,
-    make("div", { class: "wipe-line", "aria-hidden": "true" }),
+  const screen = make("div", { class: "screen" }, source, edited);
+  const { handle, line, button: hold } = wipeOf(screen, wiped);
+  screen.append(
+    line,
     make("span", { class: "tag left" }, text("result.source")),
     make("span", { class: "tag right" }, text("result.edited")),
-    wipe,
+    handle,
   );
-  const cut = (share) => {
-    screen.style.setProperty("--cut", `${share}%`);
-    screen.classList.toggle("shows-source", share >= 8);
-    screen.classList.toggle("shows-edit", share <= 92);
-  };
-  wipe.addEventListener("input", () => cut(Number(wipe.value)));
-  cut(0);
   edited.addEventListener("loadedmetadata", () =>
     screen.style.setProperty("--ratio", edited.videoWidth / edited.videoHeight),
   );
@@ -51,33 +33,6 @@ export const player = (sourceAddress, editAddress, still = false) => {
   const problem = make("p", { class: "problem", role: "alert", hidden: true }, text("result.unplayable"));
   for (const video of [source, edited]) video.addEventListener("error", () => (problem.hidden = !video.isConnected));
 
-  // A click switches between source and edit. A long press shows the source until it ends.
-  const hold = make(
-    "button",
-    {
-      type: "button",
-      class: "small",
-      "aria-pressed": "false",
-      title: text("result.hold"),
-      "aria-label": text("result.hold"),
-    },
-    text("result.source"),
-  );
-  const showSource = (on) => {
-    hold.setAttribute("aria-pressed", String(on));
-    cut(on ? 100 : Number(wipe.value));
-  };
-  let pressed = 0;
-  hold.addEventListener("pointerdown", () => {
-    pressed = Date.now();
-    if (hold.getAttribute("aria-pressed") === "false") showSource(true);
-    else pressed = -LONG_PRESS;
-  });
-  hold.addEventListener("click", (event) => {
-    const byKey = event.detail === 0;
-    if (byKey) showSource(hold.getAttribute("aria-pressed") === "false");
-    else if (Date.now() - pressed > LONG_PRESS) showSource(false);
-  });
   if (still) return [screen, make("div", { class: "transport" }, hold), problem];
 
   const play = make("button", { type: "button", class: "round", "aria-label": text("result.play") }, icon(ICONS.play));

@@ -7,6 +7,7 @@ import {
   addItem,
   addKey,
   clear,
+  clickAt,
   clickedIn,
   dropItem,
   dropKey,
@@ -14,17 +15,17 @@ import {
   layerAt,
   onlyParts,
   paintLayer,
-  toggleAt,
+  pictureOfItem,
 } from "./layers.js";
-import { partsOf, SURFACES, thingOf } from "./parts.js";
 import { load } from "./playable.js";
+import { wipeOf } from "./wipe.js";
 import { button as zoomButton, zoomable, zoomByKey, zoomTo } from "./zoom.js";
 
 const DRAGGED = 6; // pixels from which a press is a stroke and not a click
+const AIMED = 40; // pixels that the pointer may move before the tint of what it rested on goes
 let tool = "choose";
 let pressed = null; // where the press began
-let parts = null; // of this frame; loaded when the pointer enters
-let thing = null; // under the pointer
+let aimed = null; // {place, picture, name}: what a click would choose where the pointer rested
 let notice = ""; // about the last click
 let stroke = null;
 let cursor = null;
@@ -60,38 +61,16 @@ const picture = make("img", { class: "still", alt: "", draggable: "false", hidde
 const mask = make("canvas", { class: "mask", "aria-hidden": "true" });
 const shade = make("canvas", { class: "mask-shade", "aria-hidden": "true" });
 const edited = make("canvas", { class: "edited", role: "img", "aria-label": text("result.edited"), hidden: true });
-const wipe = make("input", {
-  type: "range",
-  class: "wipe",
-  min: "0",
-  max: "100",
-  step: "1",
-  value: 0,
-  hidden: true,
-  "aria-label": text("result.wipe"),
-});
-const wipeLine = make("div", { class: "wipe-line", "aria-hidden": "true", hidden: true });
 const above = make("canvas", {
   class: "above",
   tabindex: "0",
   role: "application",
   "aria-label": text("paint.canvas"),
 });
-const screen = make(
-  "div",
-  { class: "stage" },
-  source,
-  picture,
-  edited,
-  wipeLine,
-  wipe,
-  forming,
-  film,
-  drawn,
-  mask,
-  shade,
-  above,
-);
+const screen = make("div", { class: "stage" });
+const { handle: wipe, line: wipeLine, button: compareButton } = wipeOf(screen);
+export { compareButton };
+screen.append(source, picture, edited, wipeLine, wipe, forming, film, drawn, mask, shade, above);
 
 // Show the edit of a frame. Until it is drawn, the previous picture stays, or the source plays.
 let requested = 0;
@@ -121,26 +100,6 @@ export const showEdit = async (frame) => {
 watchEdit((frame) => {
   if (source.paused && (frame === null || frame === draft.frame)) showEdit(draft.frame);
 });
-const cut = (share) => screen.style.setProperty("--cut", `${share}%`);
-wipe.addEventListener("input", () => {
-  cut(Number(wipe.value));
-  compareButton.setAttribute("aria-pressed", String(wipe.value === "100"));
-});
-export const compareButton = make(
-  "button",
-  {
-    type: "button",
-    class: "small",
-    "aria-pressed": "false",
-    title: text("result.hold"),
-    "aria-label": text("result.hold"),
-    onclick: () => {
-      wipe.value = wipe.value === "100" ? 0 : 100;
-      wipe.dispatchEvent(new Event("input"));
-    },
-  },
-  text("result.source"),
-);
 
 const tools = {};
 const toolButton = (name, path, work, pressed) =>
@@ -344,18 +303,11 @@ const aim = () => {
 const shareOf = ([x, y]) => [x / mask.width, y / mask.height].map((share) => Math.min(1, Math.max(0, share)));
 // Tint what a click would choose, and write its name next to the pointer.
 const point = (pen, unit) => {
-  const name = parts?.at(...shareOf(cursor)) ?? null;
-  const surface = SURFACES.includes(name);
-  if (!surface && !thing?.covers(shareOf(cursor))) {
-    findThing();
-    return;
-  }
-  const isChosen = clickedIn(layerAt(draft.frame)).some((item) =>
-    surface ? item.name === name : item.point && item.frame === draft.frame && thing.covers(item.point),
-  );
-  pen.globalAlpha = isChosen ? 0 : 0.3;
-  pen.drawImage(surface ? parts.picture(name) : thing.picture, 0, 0, above.width, above.height);
+  if (!aimed || Math.hypot(cursor[0] - aimed.place[0], cursor[1] - aimed.place[1]) > AIMED * unit) return;
+  pen.globalAlpha = 0.3;
+  pen.drawImage(aimed.picture, 0, 0, above.width, above.height);
   pen.globalAlpha = 1;
+  const { name } = aimed;
   if (!name) return;
   pen.font = `600 ${14 * unit}px system-ui, sans-serif`;
   const words = text(`part.${name}`);
@@ -368,26 +320,24 @@ const point = (pen, unit) => {
   pen.fillStyle = "#fff";
   pen.fillText(words, left, top);
 };
-const look = async () => {
-  const { video, frame } = draft;
-  const found = await partsOf(video.id, frame);
-  if (draft.video?.id !== video.id || draft.frame !== frame) return;
-  parts = found;
+const look = debounce(async () => {
+  const [place, { video, frame }] = [cursor, draft];
+  if (!place || tool !== "choose" || !source.paused) return;
+  const { adds } = await clickAt(frame, shareOf(place));
+  const picture = adds && (await pictureOfItem(video.id, adds));
+  if (cursor !== place || draft.video !== video || draft.frame !== frame) return;
+  aimed = picture ? { place, picture, name: adds.name } : null;
   aim();
-};
-const findThing = debounce(async () => {
-  if (!cursor || !parts || !source.paused) return;
+}, 100);
+const click = async (place) => {
   const { video, frame } = draft;
-  const found = await thingOf(video.id, frame, shareOf(cursor));
-  if (draft.video?.id !== video.id || draft.frame !== frame) return;
-  thing = found;
-  if (cursor && thing?.covers(shareOf(cursor))) aim();
-}, 150);
-const clickAt = async (place) => {
   notice = text("loading");
   showTools();
-  const found = await toggleAt(draft.frame, shareOf(place));
-  notice = found ? "" : text("part.none");
+  const { adds, drops } = await clickAt(frame, shareOf(place));
+  if (draft.video?.id !== video.id) return;
+  if (adds) addItem(frame, adds, drops);
+  else if (drops) dropItem(frame, drops);
+  notice = adds?.smaller ? text("part.more") : adds || drops ? "" : text("part.none");
   showTools();
 };
 const begin = (place) => {
@@ -423,7 +373,7 @@ above.addEventListener("pointermove", (event) => {
     begin(pressed.place);
     pressed = null;
   }
-  if (tool === "choose" && !parts && source.paused) look();
+  look();
   if (stroke) {
     stroke.points.push(cursor);
     redraw();
@@ -431,7 +381,7 @@ above.addEventListener("pointermove", (event) => {
   aim();
 });
 above.addEventListener("pointerup", () => {
-  if (pressed) clickAt(pressed.place);
+  if (pressed) click(pressed.place);
   pressed = null;
   finish();
 });
@@ -460,7 +410,7 @@ above.addEventListener("keydown", (event) => {
     if (stroke) stroke.points.push(cursor);
   } else if (event.key === " " || event.key === "Enter") {
     cursor = cursor ?? middle;
-    if (tool === "choose") clickAt(cursor);
+    if (tool === "choose") click(cursor);
     else if (stroke) finish();
     else begin(cursor);
   } else if (event.key === "Escape" && stroke) stroke = null;
@@ -468,7 +418,7 @@ above.addEventListener("keydown", (event) => {
   else if (event.ctrlKey || event.metaKey || !zoomByKey(event.key)) return;
   event.preventDefault();
   byKeys = true;
-  if (tool === "choose" && !parts) look();
+  look();
   redraw();
   aim();
 });
@@ -573,7 +523,8 @@ watch(["video"], showVideo);
 watch(["video", "frame"], showFrame);
 watch(["video", "frame", "layers", "track"], (names) => {
   notice = "";
-  if (names.includes("video") || names.includes("frame")) parts = thing = null;
+  aimed = null;
+  aim();
   if (onlyParts() && !names.includes("layers")) redrawSoon();
   else redraw();
   showTools();

@@ -120,6 +120,7 @@ class ShotLayout:
             are frame heights at the picture's foot.
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
+        pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
     """
 
     horizon: float
@@ -132,6 +133,23 @@ class ShotLayout:
     travel: tuple[float, float] = (0.0, 0.0)
     sites: Mapping[str, Any] = field(default_factory=dict)
     rise: float = 0.0
+    pointed: tuple[float, float, float] | None = None
+
+
+@dataclass(frozen=True)
+class Spot:
+    """Where an effect stands in a frame, and how large it is at its full amount. Lengths are frame heights.
+
+    Args:
+        row: with ``column``, the point that the user can choose.
+        is_foot: whether the effect rises from that point. Otherwise it lies around it.
+    """
+
+    row: float
+    column: float
+    height: float
+    width: float
+    is_foot: bool = False
 
 
 @dataclass(frozen=True)
@@ -141,11 +159,14 @@ class Shot:
     Args:
         views: up to eight parsed frames, spread evenly.
         length: number of frames, which ``len`` gives too.
+        pointed: row, column and scale in each frame of the point that the user chose, as :meth:`track` returns them. It is
+            empty if there is none, and for an effect that declares no ``spot``.
     """
 
     views: Sequence[View]
     length: int = 1
     ground_motion: GroundMotion = lambda frame, row, column: (0.0, 0.0, 0.0)
+    pointed: Sequence[tuple[float, float, float]] = ()
 
     def __len__(self) -> int:
         return self.length

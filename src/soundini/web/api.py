@@ -3,8 +3,8 @@
 import asyncio
 import struct
 from collections import Counter
-from collections.abc import AsyncIterator
-from typing import Annotated, Literal
+from collections.abc import AsyncIterator, Callable, Generator
+from typing import Annotated, Literal, TypeVar
 
 from fastapi import APIRouter, Header, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
@@ -37,6 +37,7 @@ from soundini.web.views import (
     FileView,
     Heard,
     JobView,
+    Marks,
     OverlayProgress,
     Price,
     Restored,
@@ -50,6 +51,12 @@ _POLL_SECONDS = 0.1
 """Seconds between two checks for new events."""
 _KEEP_ALIVE_SECONDS = 15.0
 """Seconds without an event after which a stream sends a comment, so that no proxy closes it."""
+
+Item = TypeVar("Item")
+Draft = Annotated[
+    bool,
+    Query(description="Do not wait until a long part is read, but let its camera stand still."),
+]
 
 
 class OverlayView(View):
@@ -76,7 +83,7 @@ def make_router(service: EditService) -> APIRouter:
     _add_clip_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
-    _add_play_route(router, service)
+    _add_play_routes(router, service)
     _add_job_routes(router, service)
     _add_result_routes(router, service)
     _add_events_route(router, service)
@@ -296,7 +303,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
         return film_reply(service.overlay(owner, name))
 
 
-def _add_play_route(router: APIRouter, service: EditService) -> None:
+def _add_play_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/plays", tags=["looking first"], response_class=StreamingResponse)
     async def play(
         owner: Owner,
@@ -305,28 +312,56 @@ def _add_play_route(router: APIRouter, service: EditService) -> None:
             int | None, Query(ge=64, description="Most pixels of a side, if fewer than usual.")
         ] = None,
         step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
+        draft: Draft = False,
     ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         """
-        frames = service.play(owner, form, side, step)
-        first = await run_in_threadpool(next, frames, None)  # so that errors have a status
-
-        async def stream() -> AsyncIterator[bytes]:
-            frame = first
-            try:
-                while frame is not None:
-                    number, picture = frame
-                    yield struct.pack(">II", number, len(picture)) + picture
-                    frame = await run_in_threadpool(next, frames, None)
-            finally:
-                frames.close()
-
-        return StreamingResponse(
-            stream(), media_type="application/octet-stream", headers=_UNBUFFERED
+        return await _streamed(
+            service.play(owner, form, side, step, draft=draft),
+            lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
+            "application/octet-stream",
         )
+
+    @router.post("/readings", tags=["looking first"], response_class=StreamingResponse)
+    async def read(owner: Owner, form: EditForm) -> StreamingResponse:
+        """Read the part of a form ahead, and stream the share that is done, one number a line.
+
+        The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop.
+        """
+        shares = service.read(owner, form)
+        return await _streamed(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
+
+    @router.post("/marks", tags=["looking first"])
+    def marks(
+        owner: Owner,
+        form: EditForm,
+        sound: Annotated[int, Query(ge=0, description="Number of the sound, from 0.")] = 0,
+        handle: Annotated[bool, Query(description="Also find its place in frame `at`.")] = True,
+        draft: Draft = False,
+    ) -> Marks:
+        """Say when the effect of a sound hits and where it stands: what ``times`` and ``place`` change."""
+        return service.marks(owner, form, sound, handle=handle, draft=draft)
+
+
+async def _streamed(
+    items: Generator[Item, None, None], encode: Callable[[Item], bytes], media_type: str
+) -> StreamingResponse:
+    """Stream what a generator yields in other threads. It is closed with the connection."""
+    first = await run_in_threadpool(next, items, None)  # so that errors have a status
+
+    async def stream() -> AsyncIterator[bytes]:
+        item = first
+        try:
+            while item is not None:
+                yield encode(item)
+                item = await run_in_threadpool(next, items, None)
+        finally:
+            items.close()
+
+    return StreamingResponse(stream(), media_type=media_type, headers=_UNBUFFERED)
 
 
 def _add_job_routes(router: APIRouter, service: EditService) -> None:

@@ -8,15 +8,19 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.errors import ConfigError
+from soundini.editing.source import open_source
+from soundini.errors import ConfigError, MaskError
 from soundini.files import write_whole
 from soundini.masks.masks import read_mask_image
-from soundini.masks.pictures import mask_png
+from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
+from soundini.media.photograph import Photograph
+from soundini.parsing.resize import shrink
 from soundini.request.edit import EditRequest, Effect, MaskRequest
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile
+from soundini.web.views import VideoFacts
 from soundini.weights.store import LIGHT_PACK
 
 _EIGHT = 8
@@ -44,7 +48,7 @@ def edit_request(
             _drawn(effect) if form.is_described and alone.description is None else effect
         )
     first, *others = effects
-    return EditRequest(
+    request = EditRequest(
         video=files[form.video].path,
         output=folder / OUTPUT,
         layer=folder / f"edit.{form.layer}" if form.layer and form.scope == "all" else None,
@@ -54,6 +58,28 @@ def edit_request(
         also=tuple(others),
         **dict(first),
     )
+    facts = files[form.video].facts
+    if facts is None or not facts.is_photograph:
+        return request
+    with open_source(request) as film:
+        return request.model_copy(update={"end": str(min(len(film), facts.frames))})
+
+
+def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFacts) -> None:
+    """Raise an error if a painted mask has another size than the video, or a shape is outside it."""
+    for kind, text in _drawn_shapes(form).items():
+        shape_mask(kind, text, facts.size)
+    for file in (files[mask.file] for alone in form.each for mask in alone.masks):
+        width, height = picture_size(file.path)
+        if (width, height) != (facts.width, facts.height) and not facts.is_photograph:
+            raise MaskError(
+                "{file} is {width}x{height}, the video {across}x{down}; paint it on a frame of this video",
+                file=file.label,
+                width=width,
+                height=height,
+                across=facts.width,
+                down=facts.height,
+            )
 
 
 def _drawn(effect: Effect) -> Effect:
@@ -89,14 +115,18 @@ def _mask_request(
         return MaskRequest(whole_frame=True)
     if form.region is not None:
         return MaskRequest(region=form.region)
-    drawn = drawn_shapes(form)
+    drawn = _drawn_shapes(form)
     if not form.masks and len(drawn) < 2:
         return MaskRequest.model_validate(drawn)
     painted = {mask.frame: files[mask.file].path for mask in form.masks}
+    video = files[form.video]
+    assert video.facts is not None
+    size = video.facts.size
+    if video.facts.is_photograph:  # masks have its own size, and not that of its film
+        taken = Photograph(video.path).as_taken().info
+        size = taken.height, taken.width
+        painted = {frame: _resized(path, size) for frame, path in painted.items()}
     if drawn:
-        facts = files[form.video].facts
-        assert facts is not None
-        size = facts.size
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])
         if not painted:  # they are drawn on the first frame of the part
             return MaskRequest(paths=(_write_mask(shapes, folder / "mask-0.png"),))
@@ -108,10 +138,21 @@ def _mask_request(
     return MaskRequest(paths=tuple(f"{frame}={painted[frame]}" for frame in sorted(painted)))
 
 
-def drawn_shapes(form: EditForm) -> dict[ShapeKind, str]:
+def _drawn_shapes(form: EditForm) -> dict[ShapeKind, str]:
     """Return the shapes of a form in the notation of ``soundini edit``, as shares of the frame."""
     shapes: dict[ShapeKind, tuple[float, ...] | None] = {"box": form.box, "ellipse": form.ellipse}
     return {kind: ",".join(f"{n:.12f}" for n in shape) for kind, shape in shapes.items() if shape}
+
+
+def _resized(path: Path, size: tuple[int, int]) -> Path:
+    """Return a copy of a mask at some height and width. It is written once, next to the upload."""
+    width, height = picture_size(path)
+    if (height, width) == size:
+        return path
+    copy = path.with_name(f"{size[1]}x{size[0]}.png")
+    if not copy.is_file():
+        _write_mask(shrink(read_mask_image(path, (height, width)), size[::-1]), copy)
+    return copy
 
 
 def _write_mask(mask: np.ndarray, path: Path) -> str:

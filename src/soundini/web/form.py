@@ -31,8 +31,11 @@ FIELD_SETTINGS = {
     "track": "region.track",
     "heard_as": "sound.heard_as",
     "effect": "effect.name",
+    "place": "effect.place",
+    "times": "sound.times",
 }
 """Fields of a form that are settings of a recipe; one that is None, empty or ``auto`` leaves the preset's value."""
+_OF_ONE_SOUND = ("sound.", "effect.name", "effect.place", "effect.settings")
 Bound = Annotated[str, Field(pattern=r"^[0-9]{1,9}(\.[0-9]{1,9}s|s)?$")]
 
 
@@ -55,6 +58,8 @@ class FurtherSound(Section):
     strength: float = Field(default=1.0, ge=0, le=4)
     heard_as: str = Field(default="", max_length=2000)
     effect: str = Field(default="", max_length=100)
+    place: str = Field(default="", max_length=20_000)
+    times: str = Field(default="auto", max_length=200_000)
     description: str | None = Field(default=None, max_length=500)
     material: FileId | Literal[""] = ""
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
@@ -97,6 +102,10 @@ class EditForm(Section):
     ``0s:fire,4.2s:rain``. ``GET /api/v1/sound-classes`` lists the words."""
     effect: str = Field(default="", max_length=100)
     """Effect to draw, whatever the sound is. ``GET /api/v1/effects`` lists them, with their settings."""
+    place: str = Field(default="", max_length=20_000)
+    """Where a fire, an explosion or a bolt stands, as ``effect.place``: ``0.3,0.8``, or ``0.3,0.8@48`` in frame 48."""
+    times: str = Field(default="auto", max_length=200_000)
+    """Seconds of the video at which the effect hits, as ``sound.times``: ``1.5,3``, ``none``, or ``auto`` as heard."""
     description: str | None = Field(default=None, max_length=500)
     """Words for a picture that ``paper-cpu`` samples in place of an effect. If they are empty, it shows the sound."""
     material: FileId | Literal[""] = ""
@@ -151,6 +160,11 @@ class EditForm(Section):
         return len(self.masks) > 1 if self.track is None else self.track
 
     @property
+    def has_fixed_masks(self) -> bool:
+        """Whether all masks are known without looking at a frame."""
+        return not any(one.tracks or one.region or one.description is not None for one in self.each)
+
+    @property
     def is_described(self) -> bool:
         """Whether any of its sounds has a description."""
         return any(alone.description is not None for alone in (self, *self.also))
@@ -168,9 +182,7 @@ class EditForm(Section):
         """The forms of edits by each sound alone, in their order."""
         first = self.model_copy(update={"also": ()})
         shared = tuple(
-            line
-            for line in self.settings
-            if not line.lstrip().startswith(("sound.", "effect.name", "effect.settings"))
+            line for line in self.settings if not line.lstrip().startswith(_OF_ONE_SOUND)
         )
         nowhere = {"box": None, "ellipse": None, "whole_frame": False}
         others = (

@@ -12,10 +12,12 @@ import numpy as np
 from PIL import Image
 
 from soundini.config.recipe import RegionConfig
+from soundini.editing.source import open_source
 from soundini.errors import MaskError
 from soundini.masks.requested import make_masks
 from soundini.masks.shapes import overlay
-from soundini.media.video import Video, VideoFrame
+from soundini.media.photograph import Photograph
+from soundini.media.video import VideoFrame
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_bounds
@@ -78,7 +80,7 @@ class OverlayState:
 
 def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None:
     """Write a small MP4 of a part with its mask drawn on it, for browsers."""
-    with Video(request.video) as reader:
+    with open_source(request) as reader:
         first, stop = part_bounds(reader, request.start, request.end)
         state.first = first
         info = reader.info
@@ -94,7 +96,8 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 waiting[number] = replace(frame, rgb=shrunk(frame.rgb))
                 yield frame.rgb
 
-        masks = make_masks(request.mask, request.recipe.region, reader, frames(), first, stop)
+        of_masks = reader.as_taken() if isinstance(reader, Photograph) else reader
+        masks = make_masks(request.mask, request.recipe.region, of_masks, frames(), first, stop)
         like = replace(info, width=width, height=height, sample_aspect_ratio=Fraction(1))
         began: Fraction | None = None
         with VideoWriter(path, like, crf=23, preset="veryfast") as writer:

@@ -18,20 +18,25 @@ import numpy as np
 from PIL import Image
 
 from soundini.editing.edit import FileEdit
+from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
+from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
 from soundini.files import write_whole
 from soundini.generators import finish
+from soundini.media.video import Video
 from soundini.packs.files import Pack
 from soundini.parsing.parser import KEYFRAME_STEP
 from soundini.request.edit import EditRequest
+from soundini.web.footage import key_of, reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
-from soundini.web.kept_edits import KeptEdits
+from soundini.web.kept_edits import KeptEdits, PlayedEdit
 from soundini.web.limits import MIB
 from soundini.web.materials import Materials, with_materials
 from soundini.web.uploads import folder_bytes
+from soundini.web.views import HandleView, Marks
 
 MAX_SIDE = 800
 """Maximum length of a side of a frame, in pixels."""
@@ -65,21 +70,36 @@ class Fineness:
     step: int = 1
 
 
+@dataclass(frozen=True)
+class Played:
+    """An edit that a visitor plays.
+
+    Args:
+        is_draft: whether it does not wait for its part to be read, see :mod:`soundini.web.footage`.
+    """
+
+    form: EditForm
+    request: EditRequest
+    materials: Materials
+    is_draft: bool
+
+    def name(self, side: int) -> str:
+        """Return the name of its drawn frames. It changes with every setting that changes them."""
+        settings = self.form.model_dump_json(exclude={"scope", "at", "layer", "method"})
+        return hashlib.sha256(f"{side} {self.is_draft} {settings}".encode()).hexdigest()[:32]
+
+
 def play_request(request: EditRequest, materials: Materials = ()) -> EditRequest:
     """Return the same edit with settings that sample nothing, and give the first frames soon."""
-    recipes = [
-        recipe.replace(**_PAINTED if material else _DRAWN).replace(
-            region__detail=min(_DETAIL, recipe.region.detail)
-        )
-        for recipe, material in zip_longest(request.recipes, materials)
-    ]
+    recipes = []
+    for recipe, material in zip_longest(request.recipes, materials):
+        changes: dict[str, object] = {"region__detail": min(_DETAIL, recipe.region.detail)}
+        changes |= _PAINTED if material else _DRAWN
+        said = recipe.sound.heard_as
+        if not material and not recipe.effect.name and said in all_effects():
+            changes["effect__name"] = said  # then the sound is not listened to
+        recipes.append(recipe.replace(**changes))
     return request.with_recipes(recipes)
-
-
-def play_name(form: EditForm, side: int) -> str:
-    """Return the name of a form's drawn frames. It changes with every setting that changes them."""
-    settings = form.model_dump_json(exclude={"scope", "at", "layer", "method"})
-    return hashlib.sha256(f"{side} {settings}".encode()).hexdigest()[:32]
 
 
 class FramePlayer:
@@ -99,17 +119,27 @@ class FramePlayer:
         self._observe = observe
         self._light_pack = light_pack
         self._working = threading.Lock()
+        self._reading = threading.Lock()
         self._models = ModelCache()
         self._edits = KeptEdits(MAX_SIDE)
 
-    def play(
-        self,
-        folder: Path,
-        form: EditForm,
-        make_request: Callable[[], EditRequest],
-        fineness: Fineness,
-        materials: Materials,
-    ) -> Iterator[tuple[int, bytes]]:
+    def read(self, video: Path, start: str | None, end: str | None) -> Iterator[float]:
+        """Read a part of a video unless that was done, and yield the share that is done. Frames are drawn meanwhile."""
+        with Video(video) as reader:
+            key = key_of(reader, start, end)
+        with closing(reading(key, self._edits.small_frames)) as steps:
+            while not self._edits.has_footage(key):
+                try:
+                    with self._reading:  # all visitors together take one core for it
+                        share = next(steps)
+                except StopIteration as done:
+                    with self._working:
+                        self._edits.add_footage(key, done.value)
+                else:
+                    yield share
+        yield 1.0
+
+    def play(self, folder: Path, played: Played, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.
 
         The first is frame ``form.at``. After the last frame of the part, its first ones follow. Where a mask must be followed
@@ -117,15 +147,16 @@ class FramePlayer:
 
         Args:
             folder: for the frames of this edit.
-            make_request: returns the request of the edit. It is only called if a frame is missing.
         """
+        form = played.form
         listed = folder / _NUMBERS
-        request = cache(make_request)
-        edit = cache(lambda: self._prepare(form, request(), fineness.side, materials))
+        edit = cache(
+            lambda: with_materials(self._plan(played).within(fineness.side), played.materials)
+        )
         if not listed.is_file():
             keyframes = (mask.frame for one in form.each if one.tracks for mask in one.masks)
             if form.at in keyframes and not form.is_described:
-                yield from self._still(form, play_request(request()))
+                yield from self._still(form, play_request(played.request))
             write_whole(listed, " ".join(map(str, edit().frames)))
         numbers = [int(number) for number in listed.read_text().split()]
         start = numbers.index(form.at) if form.at in numbers else 0
@@ -140,30 +171,49 @@ class FramePlayer:
                     break
                 yield numbers[place], path.read_bytes()
 
+    def marks(self, played: Played, sound: int, *, with_handle: bool) -> Marks:
+        """Return when a sound's effect hits, and where it stands in frame ``form.at``."""
+        edit = self._plan(played)
+        one = edit.passes[sound]
+        with self._working:
+            markers = markers_of(edit, sound)
+            is_movable = one.has_place and not one.has_region
+            is_wanted = with_handle and played.form.at in edit.frames
+            handle = handle_of(edit, played.form.at, sound) if is_wanted else None
+        return Marks(
+            times=markers and markers.used,
+            detected=markers and markers.detected,
+            is_movable=is_movable,
+            handle=handle and HandleView.model_validate(vars(handle)),
+        )
+
     def _still(self, form: EditForm, request: EditRequest) -> Iterator[tuple[int, bytes]]:
         with suppress(SoundiniError):  # the whole edit reports what is wrong
             with self._working:
-                if self._edits.has(form, request):
+                if self._edits.has_masks(form, request):
                     return
                 one = form.model_copy(update={"scope": "frame"})
                 edit = finish(preparing_preview(request, one, self._models, MAX_SIDE))
             with closing(edit):
                 yield from self._draw(edit, range(len(edit.frames)))
 
-    def _prepare(
-        self, form: EditForm, request: EditRequest, side: int, materials: Materials
-    ) -> FileEdit:
-        played = play_request(request, materials)
-        pack = self._light_pack(request) if form.is_described else None
+    def _plan(self, played: Played) -> PlayedEdit:
+        request = play_request(played.request, played.materials)
+        pack = self._light_pack(played.request) if played.form.is_described else None
         with self._working:
-            edit = self._edits.plan(form, played, pack or self._models.open(played), side)
-        return with_materials(edit, materials)
+            pack = pack or self._models.open(request)
+            return self._edits.plan(played.form, request, pack, is_draft=played.is_draft)
 
     def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
         paints = any(one.sampler for one in edit.passes)  # on a plane that follows the camera
         chosen = edit.cut(places, neighbours=paints or places.step == 1)
         numbers = chosen.frames
-        is_usual = edit.side == MAX_SIDE and places.step == 1
+        for one in chosen.passes:
+            if one.cues.layouts:  # looked at once, which says nothing of the time of a frame
+                _ = one.cues.layouts[0]
+        is_usual = edit.side == MAX_SIDE and places.step == 1 and not paints
+        is_seen = np.mean([one.cues.strength > 0 for one in chosen.passes], 0)
+        seen_in_all = np.mean([one.cues.strength > 0 for one in edit.passes])
         spent = np.zeros(2)
         with (
             closing(chosen.sources()) as sources,
@@ -178,8 +228,9 @@ class FramePlayer:
                     return
                 if isinstance(event, FrameDone):
                     done = event.index + 1
-                    if is_usual and done % KEYFRAME_STEP == 0:  # so many are drawn together
-                        self._observe(*(spent / done / len(edit.passes)).tolist())
+                    # so many are drawn together
+                    if is_usual and done % KEYFRAME_STEP == 0 and (seen := is_seen[:done].sum()):
+                        self._observe(*(spent / seen * seen_in_all / len(edit.passes)).tolist())
                     yield numbers[event.index], _jpeg(event.rgb)
 
 

@@ -13,13 +13,12 @@ from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.media.video import Video
 from soundini.request.edit import SELF, Effect, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
 from soundini.settings_files import read_json
-from soundini.web.form import FIELD_SETTINGS, EditForm
+from soundini.web.form import FIELD_SETTINGS, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
@@ -32,7 +31,9 @@ _MAX_DILATION = 512.0
 """Pixels that a form can hold."""
 _SHAPES: tuple[ShapeKind, ...] = ("box", "ellipse", "polygon")
 _SHAPE_LABEL = "shape.png"
-_OF_FURTHER = {name: FIELD_SETTINGS[name] for name in ("strength", "track", "heard_as", "effect")}
+_OF_FURTHER = {
+    name: FIELD_SETTINGS[name] for name in FurtherSound.model_fields.keys() & FIELD_SETTINGS
+}
 """Fields of a further sound that are settings of its recipe."""
 _OF_EFFECT = "effect.settings"
 _EVERYWHERE = 0.5
@@ -230,7 +231,7 @@ def _mask_fields(
         drawn = shape_mask(kind, mask[kind], size)
         if drawn.min() > _EVERYWHERE:
             return {"whole_frame": True}, True
-        with Video(uploads.find(owner, video).path) as reader:
+        with uploads.open(owner, video) as reader:
             first, _ = part_bounds(reader, settings.get("start"), None)
         file = uploads.keep(owner, "mask", mask_png(drawn), _SHAPE_LABEL)
         return {"masks": [{"frame": first, "file": file}]}, True

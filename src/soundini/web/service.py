@@ -9,8 +9,8 @@ import os
 import tempfile
 import threading
 import time
-from collections.abc import Generator
-from contextlib import closing, suppress
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -20,7 +20,7 @@ import numpy as np
 from filelock import FileLock
 
 from soundini.config.recipe import Recipe
-from soundini.errors import ConfigError, MaskError, Message, SoundiniError, UnheardError
+from soundini.errors import ConfigError, Message, SoundiniError, UnheardError
 from soundini.events import EditDone, FileDone
 from soundini.files import home_folder, take_lock, write_error, write_whole
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
@@ -28,12 +28,13 @@ from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
 from soundini.web.clip import Clip
 from soundini.web.examples import bring_example, synthetic_sound
+from soundini.web.file_pictures import FilePictures, shrunk
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
-from soundini.web.uploads import ID, Uploads, owner_folder
-from soundini.web.views import FileView, Heard, Price, Restored, Result, VideoFacts
+from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
+from soundini.web.views import FileView, Heard, Marks, Price, Restored, Result, VideoFacts
 
 if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
@@ -42,20 +43,15 @@ if TYPE_CHECKING:
     from soundini.packs.files import Pack
     from soundini.web.effect_pictures import EffectPictures
     from soundini.web.materials import Materials
-    from soundini.web.objects import ObjectFinder
     from soundini.web.overlays import OverlayState
-    from soundini.web.playing import FramePlayer
+    from soundini.web.playing import FramePlayer, Played
 
 
 _EXAMPLES_OWNER = "examples"
 """Owner of the files from which pictures of examples are drawn."""
-_PARSED_SIDE = 512
-"""Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
-_KEPT_FINDERS = 16
-"""Frames whose objects are kept in memory, so that the next click in one of them is answered at once."""
 
 
-class EditService:
+class EditService(FilePictures):
     """Edits videos for visitors, one at a time, in the thread of its ``queue``. Visitors see only their own files and jobs.
 
     Every method but :meth:`close` may be called from any thread. ``owner`` names a visitor's folder, see
@@ -77,16 +73,13 @@ class EditService:
         self.models = models
         self._lock = _lock_folder(folder)
         try:
-            self.uploads = Uploads(folder, limits, lambda: self.queue.needed())
-            # If two threads import diffusers at once, one of them finds it half imported.
-            self._loading = threading.Lock()
+            super().__init__(Uploads(folder, limits, lambda: self.queue.needed()))
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
             self._copying = threading.Lock()
             self.clip = Clip(limits, self._loading)
             self._pace = Pace(models)
             self._overlays: dict[str, OverlayState] = {}
-            self._finders: dict[tuple[str, int], ObjectFinder] = {}
             self.queue = JobQueue(folder, limits, keep, self._load, self._run)
         except BaseException:
             self._lock.release()
@@ -98,27 +91,6 @@ class EditService:
         self.queue.close()
         self._lock.release()
 
-    def frame(self, owner: str, file_id: str, index: int) -> np.ndarray:
-        """Return a frame of a video, ``uint8 [H, W, 3]``."""
-        from soundini.media.video import Video
-
-        frames = self.uploads.facts(owner, file_id).frames
-        if 0 <= index < frames:
-            with Video(self.uploads.find(owner, file_id).path) as reader:
-                for frame in reader.frames(index, index + 1):
-                    return frame.rgb
-        raise ConfigError(
-            "the video has no frame {frame}; choose one from 0 to {last}",
-            frame=index,
-            last=frames - 1,
-        )
-
-    def small_frame(self, owner: str, file_id: str, index: int, side: int) -> np.ndarray:
-        """Return a frame of a video, ``uint8 [H, W, 3]``, made smaller if a side has more than ``side`` pixels."""
-        from soundini.parsing.resize import fit_within
-
-        return fit_within(self.frame(owner, file_id, index), side)
-
     def playable(self, owner: str, file_id: str) -> Path:
         """Return a copy of a video or a sound that every browser plays."""
         from soundini.web.playable import playable_copy
@@ -126,58 +98,6 @@ class EditService:
         file = self.uploads.find(owner, file_id)
         with self._copying, in_labels({file.path: file.label, file.path.parent: ""}):
             return playable_copy(file)
-
-    def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
-        """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
-        from soundini.masks.parts import parts_of
-
-        picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
-        with self._loading:
-            return parts_of(picture)
-
-    def object_mask(
-        self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
-    ) -> np.ndarray:
-        """Return the mask of the object at a point of a frame, or of a smaller one, see :mod:`soundini.web.objects`."""
-        from soundini.web.objects import ObjectFinder
-
-        self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
-        frame = file_id, index
-        with self._loading:
-            if frame not in self._finders:
-                finder = ObjectFinder(self.small_frame(owner, file_id, index, _PARSED_SIDE))
-                self._finders = dict([*self._finders.items(), (frame, finder)][-_KEPT_FINDERS:])
-            finder = self._finders[frame]
-            return finder.smaller_at(x, y) if smaller else finder.at(x, y)
-
-    def strip(
-        self,
-        owner: str,
-        file_id: str,
-        count: int,
-        height: int,
-        start: float = 0.0,
-        end: float | None = None,
-    ) -> np.ndarray:
-        """Return small pictures along a video, side by side, ``uint8 [height, count * width, 3]``.
-
-        In a long video, each is the nearest keyframe.
-
-        Args:
-            start: second from which they are taken.
-            end: second up to which, by default the end of the video.
-        """
-        from soundini.media.video import Video
-
-        facts = self.uploads.facts(owner, file_id)
-        width = max(1, round(height * facts.width / facts.height))
-        strip = np.zeros((height, count * width, 3), np.uint8)
-        seconds = min(facts.seconds, end or facts.seconds) - start
-        moments = [start + (i + 0.5) * max(0.0, seconds) / count for i in range(count)]
-        reader = Video(self.uploads.find(owner, file_id).path, side=4 * height)
-        for place, picture in enumerate(reader.near(moments)):
-            strip[:, place * width : (place + 1) * width] = _shrunk(picture, height, width)
-        return strip
 
     def _read(self, owner: str, form: EditForm) -> tuple[VideoFacts, tuple[float, float], Recipe]:
         """Return the facts of a form's video, the seconds at which the part begins and ends, and the settings."""
@@ -191,13 +111,21 @@ class EditService:
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
         from soundini.web.edit_requests import edit_request
 
-        files = {name: self.uploads.find(owner, name) for name in form.files}
         recipes = [self._read(owner, alone)[2] for alone in form.each]
-        return edit_request(form, recipes, files, folder, self.models)
+        return edit_request(form, recipes, self._files(owner, form), folder, self.models)
+
+    def _with_end(self, owner: str, form: EditForm) -> EditForm:
+        """Let the film of a photograph end with its sounds, unless the form says when."""
+        with about("video"):
+            if form.end is not None or not self.uploads.facts(owner, form.video).is_photograph:
+                return form
+        plain = form.model_copy(update={"box": None, "ellipse": None})
+        with in_labels(self._labels(owner, form)):
+            return form.model_copy(update={"end": self.edit_request(owner, plain, self.folder).end})
 
     def estimate(self, owner: str, form: EditForm) -> Price:
         """Estimate how long an edit takes. The form needs no mask."""
-        facts, (begin, end), recipe = self._read(owner, form)
+        facts, (begin, end), recipe = self._read(owner, self._with_end(owner, form))
         frames = max(1, round((end - begin) * facts.frame_rate))
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, frames * len(form.each), pixels)
@@ -259,7 +187,7 @@ class EditService:
         from soundini.web.sound_analysis import analyse_sound
 
         refuse_gaps(form.model_copy(update={"effect": ""}))
-        facts, part, recipe = self._read(owner, form)
+        facts, part, recipe = self._read(owner, self._with_end(owner, form))
         own = form.sound == SELF
         with about("sound"):
             sound = self.uploads.find(owner, form.video if own else form.sound)
@@ -277,8 +205,7 @@ class EditService:
         refuse_gaps(form)
         frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
-        with about("masks"):
-            self._check_masks(owner, form)
+        self._check_masks(owner, form)
         folder = owner_folder(self.folder, owner) / "overlays"
         folder.mkdir(parents=True, exist_ok=True)
         path = folder / f"{overlay_name(form, region)}.mp4"
@@ -308,38 +235,79 @@ class EditService:
             raise MissingError("there is no such overlay")
         return path
 
+    def read(self, owner: str, form: EditForm) -> Generator[float, None, None]:
+        """Read the part of a form if that takes long, so that its edits play at once, and yield the share that is done."""
+        if self._is_slow_to_read(owner, form):
+            video = self.uploads.find(owner, form.video)
+            with in_labels({video.path: video.label}):
+                yield from self._player.read(video.path, form.start, form.end)
+
     def play(
-        self, owner: str, form: EditForm, side: int | None = None, step: int = 1
+        self,
+        owner: str,
+        form: EditForm,
+        side: int | None = None,
+        step: int = 1,
+        *,
+        draft: bool = False,
     ) -> Generator[tuple[int, bytes], None, None]:
         """Draw the frames of an edit for playing, see :meth:`soundini.web.playing.FramePlayer.play`.
 
-        Frames that were drawn before are not drawn again. The first is frame ``form.at``. A part in which the sound is silent has
-        no frames.
+        Frames that were drawn before are not drawn again. A part in which the sound is silent has no frames.
 
         Args:
             side: most pixels of a side, if frames are to be smaller than usual.
             step: draw only every so many frames.
+            draft: do not wait for a part that takes long to :meth:`read`.
         """
-        from soundini.web.playing import MAX_SIDE, Fineness, drop_old, play_name
+        from soundini.web.playing import MAX_SIDE, Fineness, drop_old
 
         fineness = Fineness(min(side or MAX_SIDE, MAX_SIDE), step)
+        with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
+            folder = owner_folder(self.folder, owner) / "plays" / played.name(fineness.side)
+            if not folder.exists():
+                self.uploads.refuse_full()
+                folder.mkdir(parents=True, exist_ok=True)
+            os.utime(folder)
+            drop_old(folder.parent)
+            yield from self._player.play(folder, played, fineness)
+
+    def marks(
+        self,
+        owner: str,
+        form: EditForm,
+        sound: int = 0,
+        *,
+        handle: bool = True,
+        draft: bool = False,
+    ) -> Marks:
+        """Return when the effect of a sound hits in an edit as it is played, and where it stands in frame ``form.at``."""
+        if sound >= len(form.each):
+            raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
+        with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
+            return self._player.marks(played, sound, with_handle=handle)
+        return Marks()
+
+    @contextmanager
+    def _playing(self, owner: str, form: EditForm, *, draft: bool) -> Iterator[Played]:
+        from soundini.web.playing import Played
+
         form = form.model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
-        with about("masks"):
-            self._check_masks(owner, form)
+        self._check_masks(owner, form)
         materials = self._materials(owner, form, of_all=True)
-        folder = owner_folder(self.folder, owner) / "plays" / play_name(form, fineness.side)
-        if not folder.exists():
-            self.uploads.refuse_full()
-            folder.mkdir(parents=True)
-        os.utime(folder)
-        drop_old(folder.parent)
+        is_draft = draft and form.has_fixed_masks and self._is_slow_to_read(owner, form)
+        with (
+            tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place,
+            in_labels({**self._labels(owner, form), Path(place): "", self.folder: ""}),
+        ):
+            yield Played(form, self.edit_request(owner, form, Path(place)), materials, is_draft)
 
-        labels = {**self._labels(owner, form), folder: ""}
-        with suppress(UnheardError), in_labels(labels):
-            yield from self._player.play(
-                folder, form, lambda: self.edit_request(owner, form, folder), fineness, materials
-            )
+    def _is_slow_to_read(self, owner: str, form: EditForm) -> bool:
+        from soundini.web.footage import is_slow_to_read
+
+        facts, (begin, end), _ = self._read(owner, form)
+        return is_slow_to_read(facts, round((end - begin) * facts.frame_rate))
 
     @cached_property
     def _player(self) -> FramePlayer:
@@ -369,31 +337,17 @@ class EditService:
                     raise ConfigError("the picture of this description is not here; make it first")
         return found
 
+    def _files(self, owner: str, form: EditForm) -> dict[str, StoredFile]:
+        return {name: self.uploads.find(owner, name) for name in form.files}
+
     def _labels(self, owner: str, form: EditForm) -> dict[Path, str]:
-        files = [self.uploads.find(owner, i) for i in form.files]
-        return {file.path: file.label for file in files}
+        return {file.path: file.label for file in self._files(owner, form).values()}
 
     def _check_masks(self, owner: str, form: EditForm) -> None:
-        """Raise an error if a painted mask has another size than the video, or a shape is outside it."""
-        from soundini.masks.pictures import picture_size
-        from soundini.masks.shapes import shape_mask
-        from soundini.web.edit_requests import drawn_shapes
+        from soundini.web.edit_requests import check_masks
 
-        facts = self.uploads.facts(owner, form.video)
-        for kind, text in drawn_shapes(form).items():
-            shape_mask(kind, text, facts.size)
-        painted = (mask.file for alone in form.each for mask in alone.masks)
-        for file in (self.uploads.find(owner, name) for name in painted):
-            width, height = picture_size(file.path)
-            if (width, height) != (facts.width, facts.height):
-                raise MaskError(
-                    "{file} is {width}x{height}, the video {across}x{down}; paint it on a frame of this video",
-                    file=file.label,
-                    width=width,
-                    height=height,
-                    across=facts.width,
-                    down=facts.height,
-                )
+        with about("masks"):
+            check_masks(form, self._files(owner, form), self.uploads.facts(owner, form.video))
 
     def try_example(self, owner: str, name: str) -> EditForm:
         """Add the files of an example to the owner's, each once, and return the form that edits them."""
@@ -457,8 +411,7 @@ class EditService:
             if said := recipe.sound.heard_as:
                 with about("heard_as"):  # refuses what the models do not know
                     labelled_shares(said, (0.0,), self.sound_classes)
-        with about("masks"):
-            self._check_masks(owner, form)
+        self._check_masks(owner, form)
         self._materials(owner, form)
         self.uploads.refuse_full()
         return self.queue.enter(owner, form, label)
@@ -473,7 +426,7 @@ class EditService:
         if height is None:
             return frame.rgb
         full_height, full_width, _ = frame.rgb.shape
-        return _shrunk(frame.rgb, height, max(1, round(height * full_width / full_height)))
+        return shrunk(frame.rgb, height, max(1, round(height * full_width / full_height)))
 
     def result(self, owner: str, job_id: str) -> Result:
         """Return the files of a job that is done."""
@@ -562,12 +515,6 @@ class EditService:
             recipe = preset_for(self.models, "fast")
             nothing = EditRequest(video=Path(), output=Path(), models=self.models, recipe=recipe)
             self._pace.calibrate(self._open(nothing))
-
-
-def _shrunk(picture: np.ndarray, height: int, width: int) -> np.ndarray:
-    import cv2
-
-    return cv2.resize(picture, (width, height), interpolation=cv2.INTER_AREA)
 
 
 def _lock_folder(folder: Path) -> FileLock:

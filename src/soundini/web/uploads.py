@@ -17,7 +17,7 @@ from contextlib import contextmanager, suppress
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import TYPE_CHECKING, Any, BinaryIO
 from uuid import UUID
 
 from pydantic import ConfigDict, Field
@@ -28,6 +28,9 @@ from soundini.media.containers import boxes, read_at
 from soundini.settings_files import MAX_JSON, read_json
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
+
+if TYPE_CHECKING:
+    from soundini.media.video import Video
 
 _BOX = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
 """Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""
@@ -44,6 +47,8 @@ _BLOCK = 2**20
 _MAX_LABEL_CHARS = 120
 _IN_USE_SECONDS = 3600.0
 """Seconds after its last use in which an upload may still be shown on somebody's page."""
+_PHOTOGRAPH_SECONDS = 1200
+"""Longest film of a photograph, unless the limit of videos is lower."""
 _MAX_SAMPLE_RATE = 192_000
 """Maximum sample rate of a sound. Otherwise a small file could become gigabytes of silence."""
 
@@ -252,6 +257,17 @@ class Uploads:
             raise ConfigError("this file is not a video; choose one")
         return facts
 
+    def open(self, owner: str, file_id: str, side: int | None = None) -> Video:
+        """Open a video, or a photograph as its longest film, with at most so many pixels a side."""
+        from soundini.media.photograph import Photograph
+        from soundini.media.video import Video
+
+        facts = self.facts(owner, file_id)
+        path = self.find(owner, file_id).path
+        if facts.is_photograph:
+            return Photograph(path, facts.frames, side=side)
+        return Video(path, side=side)
+
     def by_hash(self, owner: str, sha256: str, kind: FileKind) -> str | None:
         """Return the id of the owner's newest file with a hash, or None."""
         folder = owner_folder(self._root, owner) / "files"
@@ -345,6 +361,25 @@ def _video(path: Path, limits: Limits) -> VideoFacts:
     )
 
 
+def _video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
+    from soundini.media.photograph import Photograph, is_photograph
+
+    if not is_photograph(path):
+        return _video(path, limits)
+    info = Photograph(path).info
+    _check_picture(path, info.width, info.height, limits)
+    frames = math.ceil(min(limits.video_seconds, _PHOTOGRAPH_SECONDS) * info.frame_rate)
+    return VideoFacts(
+        width=info.width,
+        height=info.height,
+        frames=frames,
+        frame_rate=float(info.frame_rate),
+        seconds=float(frames / info.frame_rate),
+        has_sound=False,
+        is_photograph=True,
+    )
+
+
 def _sound(path: Path, limits: Limits) -> None:
     from soundini.media.decoding import decode
     from soundini.media.sound import load_sound, require_audible
@@ -413,7 +448,7 @@ def _check_seconds(path: Path, seconds: Fraction, most: float, what: str) -> Non
 
 
 _CHECKS: dict[FileKind, Callable[[Path, Limits], VideoFacts | None]] = {
-    "video": _video,
+    "video": _video_or_photograph,
     "sound": _sound,
     "mask": _mask,
     "recipe": _recipe,

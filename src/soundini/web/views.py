@@ -81,6 +81,8 @@ class VideoFacts(View):
     """Whether it has a sound track."""
     has_recipe: bool = False
     """Whether it is an edit that carries its recipe."""
+    is_photograph: bool = False
+    """Whether it is one picture. Its frames and seconds are then the most that its film may have."""
 
     @property
     def size(self) -> tuple[int, int]:
@@ -149,6 +151,38 @@ class Price(View):
     """Length of the part."""
     seconds: float | None
     """Estimated seconds of the edit on this machine; None before anything is measured."""
+
+
+class HandleView(View):
+    """Where an effect stands in one frame, in shares of its width and height. It may be outside the frame."""
+
+    effect: str
+    """Its name."""
+    x: float
+    """From the left to the point that ``place`` moves."""
+    y: float
+    """From the top to that point."""
+    box: tuple[float, float, float, float]
+    """Left, top, right and bottom of the effect at its full amount, roughly."""
+    size: float | None
+    """Its setting ``size``, with which the box grows around the point; null if it has none."""
+    frame: int
+    """Number of the frame in the video."""
+    other_places: str
+    """``place`` without the points of this shot. Add ``;x,y@frame`` to move the effect here alone."""
+
+
+class Marks(View):
+    """When and where the effect of a sound is."""
+
+    times: tuple[float, ...] | None = None
+    """Seconds of the video at which it hits; null if it has no hits or beats. Those that flash too fast are left out."""
+    detected: tuple[float, ...] | None = None
+    """The same if ``times`` of the form is ``auto``."""
+    is_movable: bool = False
+    """Whether ``place`` moves it."""
+    handle: HandleView | None = None
+    """Where it stands in frame ``at``."""
 
 
 class ClipView(View):

@@ -60,20 +60,27 @@ export const url = {
   events: (job) => `${API}/jobs/${job}/events`,
 };
 
-// Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
-const HEAD = 8; // bytes before each picture: its number and its size
-export const streamFrames = async (form, { side, step }, take, signal) => {
-  const answer = await fetch(`${API}/plays?side=${side}&step=${step}`, {
+const open = async (path, form, signal) => {
+  const answer = await fetch(API + path, {
     method: "POST",
     signal,
     headers: { "accept-language": language, "content-type": "application/json" },
     body: JSON.stringify(form),
   });
-  if (!answer.ok) {
-    const problem = await answer.json().catch(() => null);
-    throw new Problem(detail(problem), answer.status, problem?.field);
-  }
-  const reader = answer.body.getReader();
+  if (answer.ok) return answer.body.getReader();
+  const problem = await answer.json().catch(() => null);
+  throw new Problem(detail(problem), answer.status, problem?.field);
+};
+// Let the server read the part of a form. `take` is called with the share that is done.
+export const streamReading = async (form, take, signal) => {
+  const reader = await open("/readings", form, signal);
+  for (let part = await reader.read(); !part.done; part = await reader.read())
+    take(Number(new TextDecoder().decode(part.value).trim().split("\n").at(-1)));
+};
+// Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
+const HEAD = 8; // bytes before each picture: its number and its size
+export const streamFrames = async (form, { side, step }, draft, take, signal) => {
+  const reader = await open(`/plays?${new URLSearchParams({ side, step, draft })}`, form, signal);
   let rest = new Uint8Array(0);
   for (;;) {
     const { done, value } = await reader.read();

@@ -3,6 +3,7 @@ const STORE = "soundini-draft";
 const NOTHING = {
   video: null, // {id, label, facts}
   sound: null, // {id, label}; the id is "self" for the video's own
+  filmFrames: 125, // of a photograph's film
   frame: 0,
   layers: [], // [{frame, base, items}], chosen things and painted strokes, by frame; if there are none, the effect finds its place
   track: false,
@@ -20,6 +21,8 @@ const NOTHING = {
   method: "auto",
   heardAs: "",
   effectSettings: {}, // those of the effect's own that are changed, by name
+  place: "", // where the effect stands, as the setting effect.place
+  times: null, // seconds of the video at which it hits; null for those that are heard
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it
   words: "",
@@ -32,10 +35,10 @@ const NOTHING = {
 // A row is a sound, where it acts and how. The fields of the open row are the draft's own.
 const ROW = [
   ...["sound", "loop", "offset", "points", "strength"],
-  ...["layers", "track", "heardAs", "effectSettings", "description", "material"],
+  ...["layers", "track", "heardAs", "effectSettings", "place", "times", "description", "material"],
 ];
 // What a row holds of its effect, before one is chosen.
-export const NO_EFFECT = { heardAs: "", effectSettings: {}, description: null, material: "" };
+export const NO_EFFECT = { heardAs: "", effectSettings: {}, place: "", times: null, description: null, material: "" };
 export const MOST_ROWS = 4;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
@@ -140,7 +143,12 @@ export const dropRow = (place) => {
   });
 };
 
-export const facts = () => draft.video?.facts ?? null;
+export const facts = () => {
+  const known = draft.video?.facts ?? null;
+  return known?.is_photograph
+    ? { ...known, frames: draft.filmFrames, seconds: draft.filmFrames / known.frame_rate }
+    : known;
+};
 export const partStart = () => draft.start ?? 0;
 export const partEnd = () => draft.end ?? facts()?.seconds ?? 0;
 export const partSeconds = () => Math.max(0, partEnd() - partStart());
@@ -179,6 +187,14 @@ export const soundSettings = ({ loop, offset, points, effectSettings }) => [
   ...(offset ? [`sound.offset=${offset}`] : []),
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
 ];
+// Return the fields of a form that say what a row shows.
+export const effectFields = ({ heardAs, place, times, description, material }) => ({
+  heard_as: heardAs,
+  place,
+  times: times === null ? "auto" : String(times) || "none",
+  description,
+  material,
+});
 // The video's own sound is not mixed with itself.
 const audio = () =>
   draft.audio === "mix" && soundRows().some(({ sound }) => sound.id === "self") ? "guide" : draft.audio;
@@ -189,9 +205,7 @@ export const formOf = (scope, where = {}, row = draft) => ({
   ...where,
   preset: draft.preset,
   strength: row.strength,
-  heard_as: row.heardAs,
-  description: row.description,
-  material: row.material,
+  ...effectFields(row),
   settings: [
     `output.audio=${audio()}`,
     ...soundSettings(row),
@@ -199,7 +213,7 @@ export const formOf = (scope, where = {}, row = draft) => ({
     ...lines(),
   ],
   start: draft.start === null ? null : `${draft.start.toFixed(3)}s`,
-  end: draft.end === null ? null : `${draft.end.toFixed(3)}s`,
+  end: draft.end !== null ? `${draft.end.toFixed(3)}s` : facts()?.is_photograph ? String(draft.filmFrames) : null,
   feather: draft.feather === "" ? null : Number(draft.feather),
   dilate: draft.dilate,
   seed: draft.seed,
@@ -219,6 +233,11 @@ const setIn = (settings, name) =>
     .at(-1)
     ?.slice(name.length + 1)
     .replaceAll('"', "");
+// Read seconds such as `1.5,3s,1:10`.
+const timesIn = (written) => {
+  const secondsOf = (time) => time.split(":").reduce((sum, part) => 60 * sum + parseFloat(part), 0);
+  return written.trim().toLowerCase() === "auto" ? null : written.split(",").map(secondsOf).filter(Number.isFinite);
+};
 // Convert a form, or one of its further sounds, to the fields of a row. Shapes become layers.
 const rowFields = (form, first, known) => {
   const shapes = [];
@@ -255,6 +274,8 @@ const rowFields = (form, first, known) => {
     strength: form.strength,
     heardAs: form.effect || form.heard_as,
     effectSettings: effectSettingsIn(form.settings),
+    place: form.place ?? "",
+    times: timesIn(form.times ?? "auto"),
     description: form.description ?? null,
     material: form.material ?? "",
     loop: setIn(form.settings, "sound.loop") === "true",
@@ -280,6 +301,7 @@ export const fieldsOf = (form, known) => {
     audio: setIn(form.settings, "output.audio") ?? "guide",
     start,
     end: bound(form.end, rate),
+    ...(known?.is_photograph && form.end ? { filmFrames: Math.round(bound(form.end, rate) * rate) } : {}),
     feather: form.feather === null ? "" : String(form.feather),
     dilate: form.dilate,
     seed: form.seed,

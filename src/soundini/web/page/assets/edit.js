@@ -1,12 +1,12 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay until new ones replace them.
 import { streamFrames } from "./api.js";
-import { draft, facts, formOf, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
+import { draft, facts, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
-import { effects } from "./effects.js";
 import { isReady, watchJobs } from "./jobs.js";
 import { wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
+import { isRead, watchReading } from "./reading.js";
 
 // From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
 const LEVELS = [
@@ -21,14 +21,17 @@ const SHARP = 0;
 const SPARE = 1.2; // factor by which drawing should be faster than playing
 const MEASURED = [500, 1500]; // least and most milliseconds over which its speed is measured
 const BURST = 60; // milliseconds within which frames arrive that were drawn together
-const LEAD = 0.15; // seconds by which drawing begins ahead, besides the time that its first frame takes
+const LEAD = 0.08; // seconds by which drawing begins ahead, besides the time that its first frame takes
 const LATENCY_GROWTH = 3; // most factor at a time: the first wait is spent on reading the video, which is done once
-const LEAST_LATENCY = 0.3; // seconds
+const LEAST_LATENCY = 0.15; // seconds
 const RESERVE = 1; // seconds of drawn frames with which nothing needs to change
 const SHORT_PART = 4; // seconds; a shorter one comes round before drawing could catch up with it
 const LONG_PART = 15; // seconds; of a longer one, only what is played is drawn
+const AHEAD = [10, 30]; // least and most seconds that are drawn ahead of what plays
+const KEPT = 60; // seconds before and after it of which pictures are kept
+const LARGE = 1e6; // pixels of a video that begins to play at the second level
 const STILL_FRAMES = 6; // drawn frames of it while nothing plays
-const SETTLE = 120; // milliseconds after a change, in which another may follow
+const SETTLE = 50; // milliseconds after a change, in which another may follow
 const TRY_AGAIN = 3000;
 const MAX_FAILURES = 20; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
@@ -102,8 +105,10 @@ const drawFrom = async (frame, itsLevel) => {
   try {
     const form = await wholeForm("all");
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
-    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], take, mine.abort.signal);
-    if (stream === mine) exhausted = itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
+    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], !isRead, take, mine.abort.signal);
+    if (stream === mine)
+      exhausted =
+        partSeconds() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
   } catch (error) {
     if (error.name === "AbortError" || stream !== mine) return undefined;
     exhausted = true;
@@ -128,9 +133,17 @@ const levelFor = (speed, measuredAt) => {
   const found = LEVELS.findIndex(({ cost }) => (speed * LEVELS[measuredAt].cost) / cost >= SPARE);
   return found < 0 ? LEVELS.length - 1 : found;
 };
+const forgetFar = (frame) => {
+  if (partSeconds() <= 2 * KEPT) return;
+  for (const number of pictures.keys()) {
+    const apart = Math.abs(number - frame);
+    if (Math.min(apart, frameCount() - apart) > KEPT * facts().frame_rate) pictures.delete(number);
+  }
+};
 // Keep drawing ahead of the frame that plays. Once all frames are there, draw them sharp.
 export const playAt = (frame) => {
   playing = frame;
+  if (frame % Math.round(facts().frame_rate) === 0) forgetFar(frame);
   if (pending || exhausted || !readyRows().length) return undefined;
   const ready = countFrom(frame, isDrawn);
   const lead = (latency + LEAD) * facts().frame_rate;
@@ -139,7 +152,9 @@ export const playAt = (frame) => {
     return undefined;
   }
   const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), level);
-  if (!stream) return drawAhead();
+  const [least, most] = AHEAD.map((seconds) => (partSeconds() > KEPT ? seconds * facts().frame_rate : Infinity));
+  if (!stream) return ready < least ? drawAhead() : undefined;
+  if (ready > most) return stop();
   const speed = speedOf(stream);
   if (speed === null || ready > lead + RESERVE * facts().frame_rate) return undefined;
   level = levelFor(speed, stream.level);
@@ -166,15 +181,12 @@ const drawSoon = debounce(() => {
   report(null);
 }, SETTLE);
 // Draw all frames again after a change of the edit. Opening another row changes nothing.
-const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings"];
+const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings", "filmFrames"];
 const madeFrom = () => JSON.stringify([draft.video?.id, readyRows(), SHARED.map((name) => draft[name])]);
 let drawnFrom = madeFrom();
 const drawAgain = (names = []) => {
-  if (String(names) === "frame") return;
-  const now = madeFrom();
-  if (now === drawnFrom) return;
-  drawnFrom = now;
   stop();
+  if (names.includes("video")) level = facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP;
   if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
   for (const picture of pictures.values()) picture.isOld = true;
   failures = 0;
@@ -183,15 +195,13 @@ const drawAgain = (names = []) => {
   report(null);
   drawSoon();
 };
-watch(null, drawAgain);
-watchJobs(drawAgain);
-// The server reads all of a video before it draws the first frame. Let it do so while an effect is being chosen.
-const readAhead = debounce(() => {
-  if (!facts() || soundRows().length || partSeconds() <= SHORT_PART || !effects.length) return;
-  const first = new AbortController();
-  const form = { ...formOf("all"), effect: effects[0].name };
-  streamFrames(form, LEVELS.at(-1), () => first.abort(), first.signal).catch(() => {});
-}, SETTLE);
-watch(["video"], readAhead);
+const drawIfChanged = (names) => {
+  if (String(names) === "frame" || madeFrom() === drawnFrom) return;
+  drawnFrom = madeFrom();
+  drawAgain(names);
+};
+watch(null, drawIfChanged);
+watchJobs(drawIfChanged);
+watchReading((isNew) => isNew && drawAgain());
 watch(["frame"], () => playing === null && drawSoon());
 export const start = drawSoon;

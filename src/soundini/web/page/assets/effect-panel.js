@@ -68,10 +68,11 @@ const heardMark = () => make("span", { class: "tile-mark", hidden: true, "aria-h
 const describeMark = heardMark();
 const describeTile = make(
   "button",
-  { type: "button", class: "tile describe-tile", title: text("describe.info"), onclick: () => describe.choose() },
-  make("span", { class: "tile-blank" }, icon(ICONS.rename)),
+  { type: "button", class: "describe-tile", "aria-label": text("describe.title"), onclick: () => describe.choose() },
+  icon(ICONS.rename),
+  text("describe.title"),
+  make("span", { class: "hint" }, text("describe.info")),
   describeMark,
-  make("span", { class: "tile-name" }, text("describe.title")),
 );
 const addTile = ({ name }) => {
   const picture = make("img", { alt: "", draggable: "false" });

@@ -51,14 +51,14 @@ const summary = make("summary", {});
 const fields = make("div", { class: "fields" });
 const reset = make(
   "button",
-  { type: "button", class: "small", onclick: () => change({ effectSettings: {} }) },
+  { type: "button", class: "small", onclick: () => change({ effectSettings: {}, place: "" }) },
   text("effect.reset"),
 );
 export const element = make("details", { class: "more effect-settings", hidden: true, open: true }, summary, fields);
 
 const showValues = () => {
   for (const [, show] of controls) show();
-  reset.disabled = !Object.keys(draft.effectSettings).length;
+  reset.disabled = !Object.keys(draft.effectSettings).length && !draft.place;
 };
 export const showSettingsOf = (name) => {
   if (name === shown) return;
@@ -69,4 +69,4 @@ export const showSettingsOf = (name) => {
   tinted(element, name).hidden = !controls.length;
   showValues();
 };
-watch(["effectSettings"], showValues);
+watch(["effectSettings", "place"], showValues);

@@ -5,8 +5,10 @@ import { debounce, make, text } from "./dom.js";
 import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
 import { isSynthetic, soundName } from "./effects.js";
+import { noteLength } from "./photograph.js";
 import { complain, problemOf } from "./problems.js";
 import { seenFrame, showHeard, toLoudest } from "./lane.js";
+import * as marks from "./marks.js";
 import { ask } from "./stage.js";
 import { lacking } from "./suits.js";
 
@@ -53,6 +55,7 @@ export const element = make(
   "section",
   { class: "heard", hidden: true, "aria-label": text("heard.title") },
   line,
+  marks.element,
   silent,
   short,
   inWords,
@@ -121,6 +124,7 @@ const hear = debounce(async () => {
     element.removeAttribute("aria-busy");
     showHeard(heard);
     kept = heard;
+    noteLength(form.sound, heard.recording_seconds);
     show(heard);
     standWhereLoud();
     advise();
@@ -148,7 +152,7 @@ watch(["sound"], () => {
   ask("");
   short.hidden = silent.hidden = true;
 });
-watch(["video", "sound", "start", "end", "settings", "loop", "offset", "preset", "description"], hear);
+watch(["video", "sound", "start", "end", "settings", "loop", "offset", "preset", "times", "description"], hear);
 watch(["heardAs", "description"], () => {
   if (!kept) return;
   showHeard(kept);
@@ -160,5 +164,6 @@ export const start = async () => {
   inWords.hidden = classes.length > 0;
   words.value = draft.words;
   panel.start(classes);
+  marks.start();
   hear();
 };

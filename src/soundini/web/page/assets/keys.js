@@ -1,11 +1,14 @@
-// Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the part, arrows move by a frame.
+// Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the part, arrows move by a frame,
+// and M adds a marker.
 import { draft, facts, partEnd, partStart, timeOf } from "./draft.js";
+import { addHere } from "./hits.js";
 import { goTo, setPart, toggle } from "./timeline.js";
 
 const second = () => Math.round(facts().frame_rate);
 const WORK = {
   " ": toggle,
   k: toggle,
+  m: addHere,
   j: () => goTo(draft.frame - second()),
   l: () => goTo(draft.frame + second()),
   i: () => setPart(timeOf(draft.frame), Math.max(partEnd(), timeOf(draft.frame + 1))),

@@ -91,7 +91,11 @@ recording.addEventListener("pointermove", (event) => recording.hasPointerCapture
 const slideTo = (offset) => {
   const most = partSeconds() - 0.1;
   const fewest = 0.1 - (Number.isFinite(guide.duration) ? guide.duration : 3600);
-  change({ offset: Number(Math.min(most, Math.max(fewest, offset)).toFixed(2)) });
+  const moved = Number(Math.min(most, Math.max(fewest, offset)).toFixed(2));
+  const times = draft.times
+    ?.map((time) => Number((time + moved - draft.offset).toFixed(3)))
+    .filter((time) => time >= 0);
+  change({ offset: moved, times: times ?? null });
 };
 let slid = null; // where a drag began
 const shift = (pixels) => element.style.setProperty("--slid", `${pixels}px`);

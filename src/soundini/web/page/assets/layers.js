@@ -1,7 +1,7 @@
 // Where an edit acts: lists of things, strokes and shapes. They are drawn on canvases, and uploaded as pictures if
 // an edit needs them.
 import { upload, url } from "./api.js";
-import { change, draft, facts, formOf, rows, soundSettings } from "./draft.js";
+import { change, draft, effectFields, facts, formOf, rows, soundSettings } from "./draft.js";
 import { isReady } from "./jobs.js";
 import { partsOf, SURFACES, thingOf } from "./parts.js";
 
@@ -219,9 +219,7 @@ export const wholeForm = async (scope, changes = {}) => {
       region,
       track,
       strength: row.strength,
-      heard_as: row.heardAs,
-      description: row.description,
-      material: row.material,
+      ...effectFields(row),
       settings: soundSettings(row),
     });
   }

@@ -18,14 +18,13 @@ import {
 import { brief, icon, ICONS, language, make, text } from "./dom.js";
 import { isSynthetic, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
-import { chooseSome } from "./loudest.js";
 import { player } from "./player.js";
 import { problemOf } from "./problems.js";
 import { allowSounds } from "./rows.js";
 import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
-const ACCEPT = { video: "video/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
+const ACCEPT = { video: "video/*,image/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
@@ -98,9 +97,8 @@ const claim = (...kinds) => {
 };
 export const notice = make("p", { class: "notice", role: "status", hidden: true });
 let wrong = false; // whether it reports a problem, which the next file removes
-let aboutPart = false; // whether it says that only a part is chosen
 const say = (words, ...more) => {
-  wrong = aboutPart = false;
+  wrong = false;
   notice.replaceChildren(words, ...more);
   notice.hidden = !words;
 };
@@ -178,7 +176,7 @@ const audioFor = ({ facts: { has_sound: hasSound } }) =>
 const took = {
   video: (file, signal = null) => {
     if (file.facts.has_recipe && signal) return restore(file.id, signal, file);
-    const anywhere = { layers: [], track: false, offset: 0 };
+    const anywhere = { layers: [], track: false, offset: 0, place: "", times: null };
     const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
     const others = draft.others.filter(hasSound).map((row) => ({ ...row, ...anywhere }));
     change({
@@ -192,10 +190,6 @@ const took = {
       row: Math.min(draft.row, others.length),
       ...(hasSound(draft) ? {} : { sound: null }),
     });
-    chooseSome();
-    if (draft.end === null) return undefined;
-    say(text("video.some", { chosen: draft.end, seconds: Math.round(file.facts.seconds) }));
-    aboutPart = true;
     return undefined;
   },
   sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND, ...keptWords() }),
@@ -297,8 +291,13 @@ const isMask = async (file) => {
 };
 const askAbout = (file) => {
   const use = make("button", { type: "button", class: "small", onclick: () => open("mask", file) }, text("photo.mask"));
+  const edit = () => {
+    say("");
+    bring("video", file);
+  };
+  const asFilm = make("button", { type: "button", class: "small", onclick: edit }, text("photo.film"));
   const leave = make("button", { type: "button", class: "small", onclick: () => say("") }, text("photo.leave"));
-  say(text("photo.asked", { name: file.name }), use, leave);
+  say(text("photo.asked", { name: file.name }), asFilm, use, leave);
 };
 const open = async (kind, file) => {
   say("");
@@ -386,7 +385,10 @@ export const lookAfter = async () => {
 const SOUNDS = /\.(aac|ac3|aiff?|amr|caf|flac|m4a|mka|mp3|oga|ogg|opus|wav|wma)$/i;
 const guess = (file, event) => {
   if (/\.json$/i.test(file.name)) return "recipe";
-  if (file.type.startsWith("image/")) return draft.video ? "picture" : null;
+  if (file.type.startsWith("image/")) {
+    const hasVideo = [...event.dataTransfer.files].some(({ type }) => type.startsWith("video/"));
+    return draft.video && !hasVideo ? "picture" : hasVideo ? null : "video";
+  }
   if (file.type.startsWith("audio/") || (!file.type && SOUNDS.test(file.name))) return "sound";
   return event.dataTransfer.files.length === 1 && event.target.closest?.("[data-kind=sound]") ? "sound" : "video";
 };
@@ -463,9 +465,6 @@ const showExamples = async () => {
   );
   examples.parentElement.hidden = !there.length;
 };
-watch(["start", "end"], () => {
-  if (aboutPart && draft.end === null) say("");
-});
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
 const dropHere = make(
@@ -524,7 +523,7 @@ const show = () => {
   pills.video.more.textContent =
     pills.video.sent ||
     (known
-      ? text("video.facts", {
+      ? text(known.is_photograph ? "photo.facts" : "video.facts", {
           width: known.width,
           height: known.height,
           seconds: brief(known.seconds),
@@ -541,7 +540,7 @@ const show = () => {
   own.setAttribute("aria-pressed", String(draft.sound?.id === "self"));
   if (known && held) pills.video.button.focus();
 };
-watch(["video", "sound", "others"], show);
+watch(["video", "sound", "others", "filmFrames"], show);
 export const element = make(
   "section",
   { class: "media", "aria-label": text("step_media"), lang: language },

@@ -10,15 +10,15 @@ export const isUnplayable = (element) => isCopy(element) && Boolean(element.erro
 const takeCopy = ({ target }) => {
   if (files.get(target) && !isCopy(target)) target.src = url.playable(files.get(target));
 };
-// Load a file, or none, and return whether it is another than before.
-export const load = (element, file = null) => {
+// Load a file, or none, and return whether it is another than before. Of a photograph, only the copy plays.
+export const load = (element, file = null, isPhotograph = false) => {
   if (!files.has(element)) {
     element.addEventListener("error", takeCopy);
     // Of a video with an unknown codec, browsers play the sound alone.
     element.addEventListener("loadeddata", (event) => element.videoWidth === 0 && takeCopy(event));
   } else if (files.get(element) === file) return false;
   files.set(element, file);
-  if (file) element.src = url.content(file);
+  if (file) element.src = isPhotograph ? url.playable(file) : url.content(file);
   else element.removeAttribute("src");
   return true;
 };

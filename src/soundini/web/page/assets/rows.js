@@ -5,6 +5,7 @@ import { debounce, draw, icon, ICONS, make, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 import { guide, own, soundAt, waveform } from "./lane.js";
 import { clickedIn } from "./layers.js";
+import { noteLength } from "./photograph.js";
 import { load } from "./playable.js";
 import { complain } from "./problems.js";
 import { source } from "./stage.js";
@@ -65,6 +66,7 @@ const listen = async (row) => {
 const show = async (row, wave, button) => {
   const found = await listen(row);
   if (!found || !button.isConnected) return;
+  noteLength(row.sound.id, found.recording_seconds);
   wave.replaceChildren(waveform(found.peaks, 20));
   tinted(button, row.heardAs || Object.keys(found.mean)[0]);
 };

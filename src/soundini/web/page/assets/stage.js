@@ -3,6 +3,7 @@ import { url } from "./api.js";
 import { change, draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, text } from "./dom.js";
 import { hold, isDrawing, pictureOf, watchEdit } from "./edit.js";
+import { element as spot } from "./handle.js";
 import {
   addItem,
   addKey,
@@ -67,10 +68,10 @@ const above = make("canvas", {
   role: "application",
   "aria-label": text("paint.canvas"),
 });
-const screen = make("div", { class: "stage" });
+export const screen = make("div", { class: "stage" });
 const { handle: wipe, line: wipeLine, button: compareButton } = wipeOf(screen);
 export { compareButton };
-screen.append(source, picture, edited, wipeLine, wipe, forming, film, drawn, mask, shade, above);
+screen.append(source, picture, edited, wipeLine, wipe, spot, forming, film, drawn, mask, shade, above);
 
 // Show the edit of a frame. Until it is drawn, the previous picture stays, or the source plays.
 let requested = 0;
@@ -500,7 +501,7 @@ const showVideo = () => {
   const smaller = Math.min(1, SHADE_SIDE / Math.max(known.width, known.height));
   [shade.width, shade.height] = [known.width, known.height].map((side) => Math.round(side * smaller));
   screen.style.setProperty("--ratio", known.width / known.height);
-  if (load(source, draft.video.id)) {
+  if (load(source, draft.video.id, known.is_photograph)) {
     picture.hidden = true;
     picture.removeAttribute("src");
     delete edited.dataset.frame;
@@ -529,8 +530,11 @@ watch(["video", "frame", "layers", "track"], (names) => {
   else redraw();
   showTools();
 });
-source.addEventListener("play", redraw);
-source.addEventListener("pause", redraw);
+for (const event of ["play", "pause"])
+  source.addEventListener(event, () => {
+    screen.classList.toggle("is-playing", !source.paused);
+    redraw();
+  });
 export const start = () => {
   showVideo();
   redraw();

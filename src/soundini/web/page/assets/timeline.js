@@ -1,14 +1,29 @@
 // The timeline: pictures of the video, its sound, the edited part and the current frame. A short part of a long video fills most of
 // it, and a line above shows the whole.
 import { url } from "./api.js";
-import { change, draft, facts, frameAt, partEnd, partSeconds, partStart, put, timeOf, watch } from "./draft.js";
+import {
+  change,
+  draft,
+  facts,
+  frameAt,
+  partEnd,
+  partSeconds,
+  partStart,
+  put,
+  soundRows,
+  timeOf,
+  watch,
+} from "./draft.js";
 import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
 import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
+import { canMove } from "./handle.js";
+import * as hits from "./hits.js";
 import { element as sounding, guide, recording } from "./lane.js";
 import { isConverting, isUnplayable } from "./playable.js";
 import { complain, problemOf } from "./problems.js";
+import * as reading from "./reading.js";
 import { allowSounds, element as others, silence, sound } from "./rows.js";
-import { choose, chooseButton, compareButton, element as viewer, film, showEdit, source } from "./stage.js";
+import { choose, chooseButton, compareButton, element as viewer, film, screen, showEdit, source } from "./stage.js";
 
 const PICTURES = 14;
 const ZOOMED = 0.25; // share of the video below which its part fills the timeline
@@ -36,7 +51,20 @@ const handle = (name) =>
 const from = handle("from");
 const to = handle("to");
 const drawnPart = make("div", { class: "drawn-part", "aria-hidden": "true" });
-const track = make("div", { class: "track" }, pictures, sounding, ...shade, marks, drawnPart, head, needle, from, to);
+const track = make(
+  "div",
+  { class: "track" },
+  pictures,
+  sounding,
+  ...shade,
+  marks,
+  drawnPart,
+  head,
+  needle,
+  from,
+  to,
+  hits.element,
+);
 const whole = make(
   "button",
   {
@@ -182,7 +210,13 @@ const turn = () => {
 // Say what is missing to show a frame.
 const showWaiting = () => {
   const isMissing = isDrawing() && !isDrawn(plays ? shownFrame : draft.frame);
-  const words = isConverting(source) ? text("time.converting") : isMissing ? text("time.drawing") : "";
+  const isDraft = reading.share !== null && soundRows().length > 0;
+  const drawing = isDraft
+    ? text("time.draft", { percent: Math.floor(100 * reading.share) })
+    : isMissing
+      ? text("time.drawing")
+      : "";
+  const words = isConverting(source) ? text("time.converting") : drawing;
   if (waiting.textContent !== words) waiting.textContent = words;
 };
 const stop = () => {
@@ -214,6 +248,11 @@ const playFrom = (time) => {
 };
 export const toggle = () => (plays ? stop() : playEdit());
 play.addEventListener("click", toggle);
+// An effect is dragged in a frame that stands still.
+screen.addEventListener("click", ({ target }) => plays && canMove() && !target.matches(".wipe") && stop());
+const now = () => (plays ? source.currentTime - least() / 2 : timeOf(draft.frame));
+hits.useClock(now);
+reading.watchReading(showWaiting);
 watchEdit(() => {
   showWaiting();
   showDrawn();
@@ -258,9 +297,9 @@ const showPart = () => {
   const [low, high] = [partStart(), partEnd()];
   shade[0].style.width = share(low);
   shade[1].style.left = share(high);
-  from.style.left = sounding.style.left = share(low);
+  from.style.left = sounding.style.left = hits.element.style.left = share(low);
   to.style.left = share(high);
-  sounding.style.width = `${(100 * (high - low)) / (view[1] - view[0])}%`;
+  sounding.style.width = hits.element.style.width = `${(100 * (high - low)) / (view[1] - view[0])}%`;
   for (const [place, time] of [
     [from, low],
     [to, high],
@@ -340,6 +379,6 @@ watch(["video"], () => {
   stop();
   showVideo();
 });
-watch(["start", "end"], () => (track.querySelector(":active") ? showPart() : look()));
+watch(["start", "end"], () => facts() && (track.querySelector(".handle:active") ? showPart() : look()));
 watch(["frame"], showHead);
 watch(["layers"], showMarks);

@@ -1,0 +1,137 @@
+// The hits or beats that the effect follows, as markers on the timeline. They can be moved, added and deleted.
+import { change, draft, facts, frameAt, lastFrame, partSeconds, partStart, timeOf, watch } from "./draft.js";
+import { icon, ICONS, make, seconds, text } from "./dom.js";
+import { element as sounding } from "./lane.js";
+
+const DRAGGED = 3; // pixels from which a press moves a marker
+const SAME = 0.002; // seconds
+let used = null; // the times that the server follows; null if the effect has no hits
+let isCurrent = false; // whether they are those of the draft
+let chosen = null; // time of the marker that Delete removes
+export const element = make("div", { class: "hits", role: "group", "aria-label": text("hit.title"), hidden: true });
+
+const isSame = (time, other) => other !== null && Math.abs(time - other) < SAME;
+const allTimes = () => draft.times ?? used ?? [];
+const inPart = () => allTimes().filter((time) => time > partStart() - SAME && time < partStart() + partSeconds());
+// A hit is at the beginning of a frame of the part.
+const snapped = (time) => {
+  const frame = Math.min(lastFrame(), Math.max(frameAt(partStart()), frameAt(time)));
+  return Math.ceil(1000 * timeOf(frame) - 1e-6) / 1000;
+};
+// Replace a time by another. Either may be null.
+const replace = (old, time) => {
+  const others = allTimes().filter((other) => !isSame(other, old) && !isSame(other, time));
+  chosen = time;
+  change({ times: [...others, ...(time === null ? [] : [time])].sort((one, other) => one - other) });
+};
+const focusChosen = () => (element.querySelector("[tabindex='0']") ?? addButton).focus({ preventScroll: true });
+const add = (time) => used && replace(null, snapped(time));
+const drop = (time) => {
+  const before = inPart();
+  const place = before.findIndex((other) => isSame(other, time));
+  replace(time, null);
+  chosen = before[place + 1] ?? before[place - 1] ?? null;
+  showMarkers();
+  focusChosen();
+};
+const timeAt = (event) => {
+  const box = element.getBoundingClientRect();
+  return partStart() + ((event.clientX - box.left) / box.width) * partSeconds();
+};
+const put = (marker, time) => (marker.style.left = `${(100 * (time - partStart())) / partSeconds()}%`);
+
+let pressed = null; // {marker, x, isDragged}
+const timeOfMarker = (marker) => Number(marker.getAttribute("aria-valuenow"));
+element.addEventListener("pointerdown", (event) => {
+  if (event.button !== 0 || event.target === element) return;
+  event.target.setPointerCapture(event.pointerId);
+  pressed = { marker: event.target, x: event.clientX, isDragged: false };
+});
+element.addEventListener("pointermove", (event) => {
+  if (!pressed) return;
+  pressed.isDragged ||= Math.abs(event.clientX - pressed.x) > DRAGGED;
+  if (pressed.isDragged) put(pressed.marker, snapped(timeAt(event)));
+});
+const letGo = (event) => {
+  if (!pressed) return;
+  const { marker, isDragged } = pressed;
+  pressed = null;
+  chosen = timeOfMarker(marker);
+  if (isDragged && event.type === "pointerup") replace(chosen, snapped(timeAt(event)));
+  showMarkers();
+  focusChosen();
+};
+for (const end of ["pointerup", "pointercancel"]) element.addEventListener(end, letGo);
+element.addEventListener("dblclick", ({ target }) => target !== element && drop(timeOfMarker(target)));
+sounding.addEventListener("dblclick", (event) => add(timeAt(event)));
+element.addEventListener("keydown", (event) => {
+  const time = timeOfMarker(event.target);
+  const step = event.shiftKey ? 1 : 1 / facts().frame_rate;
+  const moved = { ArrowLeft: time - step, ArrowRight: time + step }[event.key];
+  const neighbour = { ArrowUp: event.target.previousSibling, ArrowDown: event.target.nextSibling }[event.key];
+  if (moved !== undefined) replace(time, snapped(moved));
+  else if (neighbour !== undefined) chosen = timeOfMarker(neighbour ?? event.target);
+  else if (["Delete", "Backspace"].includes(event.key)) drop(time);
+  else return;
+  event.preventDefault();
+  showMarkers();
+  focusChosen();
+});
+
+const tool = (name, path, work) =>
+  make(
+    "button",
+    { type: "button", class: "tool", title: text(`hit.${name}`), "aria-label": text(`hit.${name}`), onclick: work },
+    icon(path),
+  );
+let now = () => timeOf(draft.frame);
+export const useClock = (clock) => (now = clock);
+export const addHere = () => add(now());
+const addButton = tool("add", ICONS.add, addHere);
+const dropButton = tool("drop", ICONS.clear, () => drop(chosen));
+const resetButton = tool("reset", ICONS.undo, () => change({ times: null }));
+export const tools = make(
+  "div",
+  { class: "hit-tools", hidden: true },
+  make("span", { class: "hint" }, text("hit.title")),
+  addButton,
+  dropButton,
+  resetButton,
+);
+
+const newMarker = () =>
+  make("div", { class: "hit", role: "slider", "aria-label": text("hit.one"), "aria-valuemin": "0" });
+// The elements stay, so that the focus does.
+const showMarkers = () => {
+  element.hidden = tools.hidden = used === null;
+  if (pressed || used === null) return;
+  const times = inPart();
+  while (element.children.length > times.length) element.lastChild.remove();
+  while (element.children.length < times.length) element.append(newMarker());
+  const place = times.findIndex((time) => isSame(time, chosen));
+  times.forEach((time, i) => {
+    const marker = element.children[i];
+    const isLeftOut = isCurrent && !used.some((other) => isSame(other, time));
+    put(marker, time);
+    marker.tabIndex = i === Math.max(0, place) ? 0 : -1;
+    marker.title = text(isLeftOut ? "hit.too_soon" : "hit.help");
+    marker.classList.toggle("is-chosen", i === place);
+    marker.classList.toggle("is-left-out", isLeftOut);
+    marker.setAttribute("aria-valuemax", facts().seconds.toFixed(3));
+    marker.setAttribute("aria-valuenow", String(time));
+    marker.setAttribute("aria-valuetext", seconds(time));
+  });
+  dropButton.disabled = place < 0;
+  resetButton.disabled = draft.times === null;
+};
+let detected = null;
+export const show = (marks) => {
+  ({ times: used, detected } = marks);
+  isCurrent = true;
+  showMarkers();
+};
+watch(["times", "start", "end"], () => {
+  isCurrent = false;
+  if (draft.times === null) used = detected;
+  showMarkers();
+});

@@ -1,0 +1,41 @@
+// Ask the server when the open row's effect hits and where it stands, for the markers on the timeline and the handle on the picture.
+import { post } from "./api.js";
+import { draft, facts, soundRows, watch } from "./draft.js";
+import { debounce, make } from "./dom.js";
+import * as handle from "./handle.js";
+import * as hits from "./hits.js";
+import { isReady } from "./jobs.js";
+import { wholeForm } from "./layers.js";
+import { isRead, watchReading } from "./reading.js";
+import { source } from "./stage.js";
+
+const SETTLE = 350; // milliseconds in which the server draws the first frames of a change
+const NONE = { times: null, detected: null, is_movable: false, handle: null };
+export const element = make("div", { class: "mark-tools" }, handle.hint, hits.tools);
+let asking = null;
+
+const show = (marks) => {
+  hits.show(marks);
+  handle.show(marks);
+};
+const ask = debounce(async (mine) => {
+  if (asking !== mine) return;
+  const sound = draft.others.slice(0, draft.row).filter(isReady).length;
+  const asked = new URLSearchParams({ sound, handle: source.paused, draft: !isRead });
+  // Playing reports what is wrong.
+  const marks = await wholeForm("all")
+    .then((form) => post(`/marks?${asked}`, form, mine.signal))
+    .catch(() => NONE);
+  if (asking === mine) show(marks);
+}, SETTLE);
+const refresh = (names = []) => {
+  asking?.abort();
+  asking = null;
+  const hasEffect = facts() && draft.sound && draft.description === null && soundRows().length;
+  if (!hasEffect || names.some((name) => ["video", "sound", "heardAs"].includes(name))) show(NONE);
+  if (hasEffect) ask((asking = new AbortController()));
+};
+watch(null, refresh);
+watchReading((isNew) => isNew && refresh());
+source.addEventListener("pause", () => refresh());
+export const start = refresh;

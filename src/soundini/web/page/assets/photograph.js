@@ -1,0 +1,26 @@
+// A photograph becomes a film that lasts until its last sound ends.
+import { draft, facts, put, soundRows, watch } from "./draft.js";
+
+const SILENT = 5; // seconds of a film without a sound
+const lengths = new Map(); // seconds of sounds, by their ids
+
+const fit = () => {
+  const longest = draft.video?.facts;
+  if (!longest?.is_photograph || !soundRows().every(({ sound }) => lengths.has(sound.id))) return;
+  const ends = soundRows().map(({ sound, offset }) => lengths.get(sound.id) + offset);
+  const seconds = ends.length ? Math.max(...ends) : SILENT;
+  const frames = Math.min(longest.frames, Math.max(1, Math.ceil(seconds * longest.frame_rate - 0.001)));
+  if (frames === facts().frames) return;
+  const inside = (time) => (time !== null && time * longest.frame_rate < frames ? time : null);
+  put({
+    filmFrames: frames,
+    start: inside(draft.start),
+    end: inside(draft.end),
+    frame: Math.min(draft.frame, frames - 1),
+  });
+};
+export const noteLength = (sound, seconds) => {
+  lengths.set(sound, seconds);
+  fit();
+};
+watch(["video", "sound", "others", "offset"], fit);

@@ -1,0 +1,74 @@
+"""Keep small copies of the frames of large videos. Decoding those takes as long as drawing, and more to get to a frame."""
+
+from __future__ import annotations
+
+import threading
+from collections import OrderedDict
+from collections.abc import Generator, Sequence
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from soundini.masks.tracking import FLOW_SIDE
+from soundini.media.photograph import open_again
+from soundini.media.video_info import VideoInfo
+from soundini.parsing.resize import shrink
+from soundini.web.limits import MIB
+
+_LARGE = 500_000
+"""Pixels of a frame from which it is worth keeping."""
+_MOST_BYTES = 256 * MIB
+_JPEG_QUALITY = 90
+
+
+def size_within(info: VideoInfo, side: int) -> tuple[int, int]:
+    """Return the height and width of a video's frames if they have at most so many pixels a side."""
+    scale = min(1.0, side / max(info.width, info.height))
+    return max(1, round(scale * info.height)), max(1, round(scale * info.width))
+
+
+class SmallFrames:
+    """The frames that were decoded last, as JPEG. Any thread may use them."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._pictures: OrderedDict[tuple[Path, int, int], np.ndarray] = OrderedDict()
+        self._bytes = 0
+
+    def keep(self, info: VideoInfo, number: int, rgb: np.ndarray, side: int = FLOW_SIDE) -> None:
+        """Keep a frame that was decoded with at most ``side`` pixels a side."""
+        key = info.path, number, side
+        if not _is_large(info) or key in self._pictures:
+            return
+        # OpenCV takes red for blue, and gives it back so.
+        picture = cv2.imencode(".jpg", rgb, (cv2.IMWRITE_JPEG_QUALITY, _JPEG_QUALITY))[1]
+        with self._lock:
+            if self._pictures.setdefault(key, picture) is picture:
+                self._bytes += picture.nbytes
+            while self._bytes > _MOST_BYTES:
+                self._bytes -= self._pictures.popitem(last=False)[1].nbytes
+
+    def read(
+        self, info: VideoInfo, numbers: Sequence[int], side: int
+    ) -> Generator[np.ndarray, None, None]:
+        """Yield some frames, in rising order. From the first one that is not kept, they are decoded."""
+        kept_side = max(side, FLOW_SIDE) if _is_large(info) else side
+        height, width = size_within(info, side)
+        done = 0
+        for number in numbers:
+            picture = self._pictures.get((info.path, number, kept_side))
+            if picture is None or (rgb := cv2.imdecode(picture, cv2.IMREAD_COLOR)) is None:
+                break
+            yield shrink(rgb, (width, height))
+            done += 1
+        if missing := set(numbers[done:]):
+            with open_again(info, side=kept_side) as reader:
+                for frame in reader.frames(numbers[done], numbers[-1] + 1):
+                    self.keep(info, frame.index, frame.rgb, kept_side)
+                    if frame.index in missing:
+                        yield shrink(frame.rgb, (width, height))
+
+
+def _is_large(info: VideoInfo) -> bool:
+    return info.width * info.height >= _LARGE and not info.is_photograph

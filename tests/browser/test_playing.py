@@ -147,16 +147,30 @@ def test_the_first_sight_is_a_result(visit, width, height):
     assert visitor.trouble == []
 
 
-def test_the_timeline_of_a_long_video_shows_its_part(visit, tmp_path):
-    clip = make.write_video(tmp_path / "long.mp4", 130, size=(48, 64), fps=1)
+def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
+    clip = make.write_video(tmp_path / "long.mp4", 260, size=(48, 64), fps=2)
     visitor = visit()
+    page = visitor.page
+    readings = []
+    page.route("**/api/v1/readings", lambda route: readings.append(route))
     visitor.choose("video", clip)
+    visitor.frame(0)
+    visitor.click("rain", within=".tiles")
+    visitor.drawn()
+    visitor.until(PLAYS)
+    assert page.evaluate(f"[{DRAFT}.start, {DRAFT}.end]") == [None, None]
+    with page.expect_request("**/plays?*draft=false"):
+        while not readings:
+            page.wait_for_timeout(50)
+        readings[0].continue_()
+    page.unroute("**/api/v1/readings")
+    page.get_by_label("To (seconds)").fill("10")
+    page.keyboard.press("Enter")
     visitor.until(f"{DRAFT}.end === 10")
-    visitor.page.get_by_text("10 of its 130 s are chosen").wait_for()
-    handle = visitor.page.locator(".handle.to").bounding_box()
-    track = visitor.page.locator(".track").bounding_box()
+    handle = page.locator(".handle.to").bounding_box()
+    track = page.locator(".track").bounding_box()
     assert handle["x"] - track["x"] > 0.6 * track["width"]
     visitor.click("Show the whole video")
-    handle = visitor.page.locator(".handle.to").bounding_box()
+    handle = page.locator(".handle.to").bounding_box()
     assert handle["x"] - track["x"] < 0.2 * track["width"]
     assert visitor.trouble == []

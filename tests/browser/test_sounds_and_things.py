@@ -97,7 +97,8 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     visitor.save("picture")
     visitor.state("done")
     form = visitor.page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")[0]["form"]
-    assert (form["region"], [more["heard_as"] for more in form["also"]]) == ("sky", ["rain"])
+    # the rain is drawn first, or it would dull the flames
+    assert (form["heard_as"], [more["region"] for more in form["also"]]) == ("rain", ["sky"])
     visitor.click("Remove this sound")
     row.wait_for(state="detached")
     assert visitor.trouble == []

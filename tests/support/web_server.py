@@ -12,7 +12,7 @@ from pathlib import Path
 class Server:
     """``soundini web`` in a process of its own; it can be stopped as by Ctrl-C, and started again at the same address.
 
-    It runs in its folder, and so finds the packages that are there.
+    It runs in its folder, and so finds the packages that are there. It downloads nothing.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -30,7 +30,12 @@ class Server:
             stderr=log,
             text=True,
             cwd=self.folder,
-            env={**os.environ, "SOUNDINI_HOME": str(self.folder), "OMP_NUM_THREADS": "1"},
+            env={
+                **os.environ,
+                "SOUNDINI_HOME": str(self.folder),
+                "OMP_NUM_THREADS": "1",
+                "HF_HUB_OFFLINE": "1",
+            },
         )
         log.close()
         assert self.process.stdout is not None

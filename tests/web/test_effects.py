@@ -43,6 +43,10 @@ for changes in ({}, {"preset": "quality"}, {"scope": "frame"}):
         time.sleep(0.01)
     ends.append(str(service.queue.job(me, job).error) or service.queue.job(me, job).state)
 assert service.estimate(me, form).seconds and service.recipe(me, job)
+try:
+    service.clip.view()
+except soundini.ModelError as error:
+    ends.append(str(error))
 service.close()
 print(json.dumps(ends))
 """

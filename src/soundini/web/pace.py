@@ -2,23 +2,40 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from soundini.config.recipe import Recipe
-from soundini.drawing.stream import DRAWING_SECONDS
 from soundini.request.edit import is_sampled
-from soundini.web.form import steps_of
+from soundini.web.form import EditForm, steps_of
 
 if TYPE_CHECKING:
     from soundini.packs.files import Pack
 
 DOWNLOAD_FACTOR = 1.2
-PIXELS_SECONDS = 0.15
-"""A frame of a download takes that factor more processor time than one that was played, and so much more for a million pixels."""
+"""A frame of a download takes that factor more processor time than one that was played."""
+PLAYED_SECONDS = 0.045
+"""Processor time of a played frame, until one was timed."""
+THREADS_POWER = 0.7
+"""So many threads are as fast as their number to this power."""
+CODING = (0.0, 0.11)
+ENLARGING = (0.0, 0.06)
+PARSING = (0.015, 0.05)
+TRACKING = (0.05, 0.07)
+PAINTING = (0.07, 0.23)
+"""Processor seconds that each takes of a download's frame, and more for a million pixels."""
+VIEW_PRODUCTS = 62
+LOADING_PRODUCTS = 3500
+"""Times of a view in a step of the light pack, and of loading it, in products of two matrices."""
+_MATRIX_SIDE = 512
+_TIMED_SECONDS = 0.1
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
 """Shorter edits say little: most of their time goes into starting."""
+_PLAIN = EditForm()
 
 
 class Pace:
@@ -35,7 +52,7 @@ class Pace:
         """Count the threads, and time the diffusion network on small squares if it is loaded."""
         from soundini.threads import thread_count
 
-        if pack.has_prior and not self._pixel_seconds:
+        if pack.has_prior and pack.with_prior().decoder is None and not self._pixel_seconds:
             from soundini.diffusion.timing import time_network
 
             seconds, side = time_network(pack.with_prior().denoiser)
@@ -49,29 +66,52 @@ class Pace:
                 self._correction = 1.0
             self._played = seconds, processor_seconds
 
-    def learn(self, recipe: Recipe, frames: int, pixels: int, seconds: float) -> None:
+    def learn(
+        self, recipe: Recipe, frames: int, pixels: int, seconds: float, form: EditForm = _PLAIN
+    ) -> None:
         """Correct the estimate by an uninterrupted edit."""
-        expected = self.seconds(recipe, frames, pixels)
+        expected = self.seconds(recipe, frames, pixels, form)
         if expected is not None and frames >= MIN_FRAMES:
             self._correction *= seconds / expected
 
-    def seconds(self, recipe: Recipe, frames: int, pixels: int) -> float | None:
+    def seconds(
+        self, recipe: Recipe, frames: int, pixels: int, form: EditForm = _PLAIN
+    ) -> float | None:
         """Estimate the seconds of an edit, or return None before the models are loaded.
 
         Args:
             frames: number of frames.
             pixels: of each frame.
+            form: tells its sounds and their masks.
         """
         if not self._threads:
             return None
-        drawing = DRAWING_SECONDS * pixels / 1e6 / self._threads
-        if self._played is not None:
-            seconds, processor_seconds = self._played
-            work = DOWNLOAD_FACTOR * processor_seconds + PIXELS_SECONDS * pixels / 1e6
-            drawing = work * seconds / processor_seconds
+        waited, played = self._played or (
+            PLAYED_SECONDS / self._threads**THREADS_POWER,
+            PLAYED_SECONDS,
+        )
+        costs = [CODING]
+        for alone in form.each:
+            is_drawn = alone.description is None
+            costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [PAINTING]
+            costs += [TRACKING] if alone.tracks else [PARSING] if alone.region and is_drawn else []
+        work = sum(each + more * pixels / 1e6 for each, more in costs)
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
-        sampling = pixel_seconds * _sampled_pixels(recipe) * is_sampled(recipe, self._models)
-        return self._correction * frames * (drawing + sampling)
+        samples = is_sampled(recipe, self._models) and not form.is_described
+        sampling = pixel_seconds * _sampled_pixels(recipe) * len(form.each) * samples
+        return self._correction * frames * (work * waited / played + sampling)
+
+    def describing(self, recipe: Recipe) -> float:
+        """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied now."""
+        matrix = np.ones((_MATRIX_SIDE, _MATRIX_SIDE), np.float32)
+        began = time.perf_counter()
+        count = 0
+        while (spent := time.perf_counter() - began) < _TIMED_SECONDS or not count:
+            _ = matrix @ matrix
+            count += 1
+        views = steps_of(recipe) * recipe.guidance.augment.views * recipe.window.frames
+        threads = max(1, self._threads) ** (1 - THREADS_POWER)  # a network gains less by them
+        return (VIEW_PRODUCTS * views + LOADING_PRODUCTS) * threads * spent / count
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

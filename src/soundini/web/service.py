@@ -21,7 +21,7 @@ from filelock import FileLock
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, Message, SoundiniError, UnheardError
-from soundini.events import EditDone, FileDone
+from soundini.events import FileDone, FrameDone
 from soundini.files import home_folder, take_lock, write_error, write_whole
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
@@ -128,7 +128,10 @@ class EditService(FilePictures):
         facts, (begin, end), recipe = self._read(owner, self._with_end(owner, form))
         frames = max(1, round((end - begin) * facts.frame_rate))
         pixels = facts.width * facts.height
-        seconds = self._pace.seconds(recipe, frames * len(form.each), pixels)
+        seconds = self._pace.seconds(recipe, frames, pixels, form)
+        if form.description is not None and not form.material:
+            painting = (seconds or 0.0) if form.scope == "all" else 0.0
+            seconds = painting + self._pace.describing(recipe)
         return Price(frames=frames, part_seconds=end - begin, seconds=seconds)
 
     @cached_property
@@ -485,16 +488,18 @@ class EditService(FilePictures):
             request = self.edit_request(job.owner, form, job.folder)
             materials = self._materials(job.owner, form)
             self._pace.calibrate(self._open(request))
+            # previews take most of their time to read the whole part
+            is_timed = form.scope == "all" and not form.layer and not form.is_described
             began = time.monotonic()
+            frames = 0
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
-                    # previews take most of their time to read the whole part
-                    if isinstance(event, EditDone) and form.scope == "all" and job.is_unbroken:
+                    frames += isinstance(event, FrameDone)
+                    if isinstance(event, FileDone) and is_timed and job.is_unbroken:
                         spent = time.monotonic() - began
                         facts = self.uploads.facts(job.owner, form.video)
                         pixels = facts.width * facts.height
-                        frames = event.frames * len(form.each)
-                        self._pace.learn(request.recipe, frames, pixels, spent)
+                        self._pace.learn(request.recipe, frames, pixels, spent, form)
                     if isinstance(event, FileDone):
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)

@@ -155,7 +155,7 @@ stop.addEventListener("click", () => {
 
 const prepare = async () => {
   if (draft.description === null || !draft.video) return;
-  await attempt(look);
+  attempt(look);
   const asked = { ...formOf("eight"), material: "" };
   price = (await post("/price", asked).catch(() => null))?.seconds ?? null;
   show();

@@ -1,6 +1,6 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { post, Problem, url } from "./api.js";
-import { draft, facts, formOf, partSeconds, soundRows, watch } from "./draft.js";
+import { draft, facts, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
 import {
@@ -163,7 +163,7 @@ const showPrice = debounce(async () => {
   for (const price of Object.values(prices)) price.textContent = "";
   asking = new AbortController();
   try {
-    const { seconds } = await post("/price", formOf("all"), asking.signal);
+    const { seconds } = await post("/price", await wholeForm("all"), asking.signal);
     if (seconds === null) setTimeout(showPrice, MODELS_LOAD);
     else prices.film.textContent = text("save.price", { length: brief(partSeconds()), time: duration(seconds) });
   } catch {

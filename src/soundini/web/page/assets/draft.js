@@ -129,7 +129,11 @@ export const forget = () => change({ ...NOTHING });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
-export const addRow = () => change({ ...rowOf(NOTHING), others: soundRows(), row: soundRows().length });
+// A new row comes before those that `staysLast` is true of.
+export const addRow = (staysLast) => {
+  const others = soundRows();
+  change({ ...rowOf(NOTHING), others, row: others.some(staysLast) ? others.findIndex(staysLast) : others.length });
+};
 export const openRow = (place) => {
   const all = rows();
   const kept = all.filter((row, i) => row.sound || i === place);

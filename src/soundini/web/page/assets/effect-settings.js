@@ -3,6 +3,7 @@ import { change, draft, watch } from "./draft.js";
 import { make, sentence, text } from "./dom.js";
 import { effectOf, soundName, tinted } from "./effects.js";
 
+const GROWTH = { density: 1, size: 0.6 }; // powers of a strength above 1
 const SLIDER_STEPS = 50; // at least so many, each a power of ten
 
 // Return an input for a setting, and functions that read and write its value.
@@ -56,6 +57,21 @@ const reset = make(
 );
 export const element = make("details", { class: "more effect-settings", hidden: true, open: true }, summary, fields);
 
+// A loud sound has all of its effect at a strength of 1. So the effect's density or size rises with a greater strength, unless the
+// visitor has set it. Return the settings for another strength.
+export const settingsAt = (strength) => {
+  const declared = effectOf(shown)?.settings ?? [];
+  const setting = Object.keys(GROWTH)
+    .map((name) => declared.find((one) => one.name === name && one.kind === "number"))
+    .find(Boolean);
+  if (!setting?.default) return draft.effectSettings;
+  const grown = (factor) => setting.default * Math.max(1, factor) ** GROWTH[setting.name];
+  const valueAt = (factor) =>
+    factor > 1 ? Number(Math.min(grown(factor), setting.maximum ?? Infinity).toFixed(2)) : undefined;
+  const { [setting.name]: value, ...others } = draft.effectSettings;
+  if (value !== undefined && value !== valueAt(draft.strength)) return draft.effectSettings;
+  return strength > 1 ? { ...others, [setting.name]: valueAt(strength) } : others;
+};
 const showValues = () => {
   for (const [, show] of controls) show();
   reset.disabled = !Object.keys(draft.effectSettings).length && !draft.place;

@@ -19,4 +19,9 @@ export const tinted = (element, name) => {
   return element;
 };
 
+// Each sound changes the result of those before it, so rain after a fire would dull its flames.
+const GLOWING = ["fire", "explosion", "fireworks", "sparks"];
+export const heardEffects = new Map(); // by the ids of sounds
+export const glows = ({ heardAs, sound }) => GLOWING.includes(heardAs || heardEffects.get(sound.id));
+
 export const isSynthetic = (sound) => Boolean(sound?.label.endsWith("(synthetic).wav"));

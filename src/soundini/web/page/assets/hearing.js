@@ -4,7 +4,7 @@ import { change, draft, formOf, frameAt, partStart, POINTS, put, watch } from ".
 import { debounce, make, text } from "./dom.js";
 import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
-import { isSynthetic, soundName } from "./effects.js";
+import { heardEffects, isSynthetic, soundName } from "./effects.js";
 import { noteLength } from "./photograph.js";
 import { complain, problemOf } from "./problems.js";
 import { seenFrame, showHeard, toLoudest } from "./lane.js";
@@ -124,6 +124,7 @@ const hear = debounce(async () => {
     element.removeAttribute("aria-busy");
     showHeard(heard);
     kept = heard;
+    heardEffects.set(form.sound, likeliest(heard)[0]);
     noteLength(form.sound, heard.recording_seconds);
     show(heard);
     standWhereLoud();

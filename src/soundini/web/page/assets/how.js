@@ -1,6 +1,7 @@
 // The settings. The most important ones are always visible.
 import { change, draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
+import { settingsAt } from "./effect-settings.js";
 import { problemOf } from "./problems.js";
 import { exact } from "./stage.js";
 
@@ -59,7 +60,12 @@ const strength = make("input", {
   "aria-label": text("look.strength"),
 });
 const factor = make("output", {});
-strength.addEventListener("input", () => change({ strength: Number(strength.value) }));
+let isSlid = false; // one pull of the slider is one step of the history
+strength.addEventListener("input", () => {
+  change({ strength: Number(strength.value), effectSettings: settingsAt(Number(strength.value)) }, isSlid);
+  isSlid = true;
+});
+strength.addEventListener("change", () => (isSlid = false));
 shows.push([
   "strength",
   () => {

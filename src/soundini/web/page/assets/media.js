@@ -16,7 +16,7 @@ import {
   watch,
 } from "./draft.js";
 import { brief, icon, ICONS, language, make, text } from "./dom.js";
-import { isSynthetic, soundName, tinted } from "./effects.js";
+import { glows, isSynthetic, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
 import { player } from "./player.js";
 import { problemOf } from "./problems.js";
@@ -136,7 +136,7 @@ const another = make(
     "aria-label": text("sound.another"),
     onclick: () => {
       claim("sound");
-      addRow();
+      addRow(glows);
       pills.sound.button.focus();
     },
   },
@@ -395,7 +395,7 @@ const guess = (file, event) => {
 // Several sounds become several rows.
 const bringSounds = async (files) => {
   for (const file of files) {
-    if (file !== files[0]) addRow();
+    if (file !== files[0]) addRow(glows);
     bring("sound", file);
     await arrived();
   }

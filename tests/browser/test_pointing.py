@@ -1,0 +1,140 @@
+"""A photograph gets a fire at the place, and lightning at the times, that one points at. And a description becomes a picture."""
+
+import json
+
+import pytest
+from PIL import Image
+
+import media_factory as make
+import paper_factory
+from web_visitor import BEYOND, LONG
+
+DRAFT = "JSON.parse(sessionStorage.getItem('soundini-draft'))"
+SCREENS = {
+    "desktop": {"viewport": {"width": 1440, "height": 900}},
+    "phone": {"viewport": {"width": 390, "height": 844}, "has_touch": True, "is_mobile": True},
+}
+BRIEF = ("region.size=64", "guidance.augment.views=1")
+
+
+def drag(visitor, selector, right, down, *, by_touch):
+    """Pull an element by so many pixels."""
+    page = visitor.page
+    element = page.locator(selector).first
+    element.scroll_into_view_if_needed()
+    box = element.bounding_box()
+    x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+    if not by_touch:
+        page.mouse.move(x, y)
+        page.mouse.down()
+        page.mouse.move(x + right, y + down, steps=2)
+        page.mouse.up()
+        return
+    browser = visitor.context.new_cdp_session(page)
+    for kind, share in (("touchStart", 0), ("touchMove", 0.5), ("touchMove", 1)):
+        points = [{"x": x + share * right, "y": y + share * down}]
+        browser.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+    browser.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, screen):
+    Image.fromarray(make.field()).save(tmp_path / "field.png")
+    by_touch = screen == "phone"
+    visitor = visit(**SCREENS[screen])
+    page = visitor.page
+    visitor.drop(tmp_path / "field.png", media[1], onto="#page")
+    page.get_by_text("1.0 s, as long as the sound").wait_for()
+    visitor.click("fire", within=".tiles")
+    visitor.until(f"{DRAFT}.heardAs === 'fire'")
+
+    def place():
+        written = page.evaluate(f"{DRAFT}.place")
+        return [float(share) for share in written.partition("@")[0].split(",")]
+
+    spot = page.locator(".spot")
+    spot.press("ArrowUp")
+    x, y = place()
+    way = -0.2 if x > 0.5 else 0.2
+    stage = page.locator(".stage").bounding_box()
+    drag(visitor, ".spot", way * stage["width"], 0, by_touch=by_touch)
+    visitor.until(f"Math.abs(parseFloat({DRAFT}.place) - {x + way}) < 0.03")
+    assert place()[1] == pytest.approx(y, abs=0.03)
+    drag(visitor, ".spot-corner", 0, -30, by_touch=by_touch)
+    visitor.until(f"{DRAFT}.effectSettings.size > 1")
+    visitor.click("Undo")
+    visitor.until(f"!{DRAFT}.effectSettings.size && {DRAFT}.place")
+    page.get_by_role("slider", name="Strength", exact=True).fill("2")
+    visitor.until(f"{DRAFT}.effectSettings.size > 1")
+
+    visitor.click("thunderstorm", within=".tiles")
+    markers = page.locator(".hit")
+    markers.first.wait_for()
+    for _ in range(markers.count()):
+        markers.first.press("Delete")
+    visitor.until(f"{DRAFT}.times?.length === 0")
+    page.get_by_label("Frame", exact=True).fill("5")
+    visitor.click("Add a hit here (M)")
+    visitor.until(f"String({DRAFT}.times) === '0.2'")
+    drag(
+        visitor, ".hit", 0.4 * page.locator(".track").bounding_box()["width"], 0, by_touch=by_touch
+    )
+    visitor.until(f"String({DRAFT}.times) === '0.6'")
+    markers.first.press("ArrowRight")
+    visitor.until(f"String({DRAFT}.times) === '0.64'")
+    assert page.evaluate(BEYOND) == []
+    if not by_touch:
+        assert visitor.faults(axe) == []
+        visitor.save("film")
+        visitor.state("done")
+        (job,) = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
+        assert (job["form"]["times"], job["summary"]["frames"]) == ("0.64", 25)
+    visitor.click("Delete the chosen hit")
+    markers.wait_for(state="detached")
+    visitor.click("Undo")
+    markers.wait_for()
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_description_becomes_a_picture(visit, server, media, screen):
+    """The server may not use the network, so its download fails, and a tiny CLIP is put in its place."""
+    visitor = visit(**SCREENS[screen])
+    page = visitor.page
+    downloads = []
+    page.on("request", lambda asked: asked.url.endswith("/clip/download") and downloads.append(1))
+
+    def as_hooves(route):
+        heard = route.fetch().json()
+        route.fulfill(json={**heard, "undrawn": "Clip-clop", "sure": False})
+
+    page.route("**/api/v1/heard", as_hooves, times=1)
+    visitor.bring(media)
+    visitor.click("Describe it", within=".stage-question")
+    visitor.set("sampling.steps=900", *BRIEF)
+    page.get_by_text("Takes about").wait_for()
+    page.get_by_label("What should appear?").fill("lava")
+    if json.loads(page.evaluate("fetch('/api/v1/clip').then(a => a.text())"))["state"] != "ready":
+        visitor.click("Make it")
+        page.get_by_text("605 MB from huggingface.co").wait_for()
+        assert downloads == []
+        visitor.click("Download CLIP")
+        page.get_by_text("CLIP could not be downloaded").wait_for()
+        paper_factory.import_tiny_clip(server.folder)
+    visitor.click("Make it")
+    page.locator(".stage .forming").wait_for(timeout=LONG)
+    assert visitor.in_sight(".stage")
+    visitor.click("Cancel", within=".describing")
+    visitor.state("cancelled")
+    visitor.set("sampling.steps=2", *BRIEF)
+    visitor.click("Make it")
+    visitor.until("!document.querySelector('.stage .source').paused")
+    visitor.drawn()
+    with page.expect_response(
+        lambda answer: "/plays" in answer.url and '"strength":0.5' in answer.request.post_data
+    ) as played:
+        page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    assert played.value.ok
+    assert page.locator(".job").count() == 2
+    assert page.evaluate(BEYOND) == []
+    assert visitor.trouble == []

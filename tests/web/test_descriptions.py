@@ -1,0 +1,122 @@
+"""A description is sampled once, by a tiny CLIP with random weights, and CLIP is only downloaded on request."""
+
+import io
+import threading
+import time
+from contextlib import closing
+
+import numpy as np
+import pytest
+from PIL import Image
+
+import media_factory as make
+import paper_factory
+from soundini.demo.sounds import crackle
+from soundini.errors import ConfigError, ModelError
+from soundini.web.form import EditForm
+from soundini.web.limits import OWN_MACHINE
+from soundini.web.service import EditService
+from soundini.weights import fetching
+
+from .conftest import ME, YOU, frames_of, serving, wait
+
+BRIEF = ("sampling.steps=2", "region.size=64", "guidance.augment.views=1")
+
+
+@pytest.fixture
+def service(tmp_path):
+    with closing(EditService(tmp_path / "own", OWN_MACHINE)) as service:
+        yield service
+
+
+@pytest.fixture
+def form(service, tmp_path):
+    clip = make.write_video(tmp_path / "field.mp4", [make.field()] * 10, fps=10)
+    sound = make.write_sound(tmp_path / "fire.wav", crackle(1.0).samples, 44_100)
+    files = {"video": clip, "sound": sound}
+    ids = {
+        kind: service.uploads.keep(ME, kind, p.read_bytes(), p.name) for kind, p in files.items()
+    }
+    return EditForm(**ids, description="lava", settings=BRIEF, at=4)
+
+
+@pytest.fixture
+def fetches(monkeypatch, home):
+    """Stand in for the network: a download stays half done until ``goes_on`` is set, and then installs the tiny CLIP."""
+    asked = []
+    goes_on = threading.Event()
+
+    def pretend(plan):
+        asked.append([need.entry.name for need in plan.needs])
+        while not goes_on.wait(0.005):
+            yield fetching.Arrived("clip", 1, 2)
+        paper_factory.import_tiny_clip(home)
+
+    monkeypatch.setattr(fetching, "fetching", pretend)
+    return asked, goes_on
+
+
+def until(condition):
+    end = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < end
+        time.sleep(0.01)
+
+
+def test_clip_is_downloaded_only_when_somebody_asks(service, service_in, form, fetches, visitor):
+    asked, goes_on = fetches
+    with pytest.raises(ModelError, match="needs CLIP"):
+        service.submit(ME, form)
+    assert service.estimate(ME, form.model_copy(update={"scope": "eight"})).seconds > 0
+    shared = service_in().clip
+    assert shared.view().state == "forbidden"
+    with pytest.raises(ModelError, match="downloads no models"):
+        shared.download()
+    with serving(service) as address:
+        client = visitor(address)
+        assert client.get("/api/v1/clip").json()["state"] == "missing"
+        assert asked == []
+        for _ in range(2):
+            assert client.post("/api/v1/clip/download").json()["state"] == "downloading"
+        until(lambda: service.clip.view().share == 0.5)
+        assert asked == [["clip_vit_b32"]]
+        client.delete("/api/v1/clip/download").raise_for_status()
+        until(lambda: service.clip.view().state == "missing")
+    goes_on.set()
+    service.clip.download()
+    until(lambda: service.clip.view().state == "ready")
+    assert shared.view().state == "ready"
+
+
+@pytest.mark.long
+def test_a_material_is_painted_again_without_sampling(service, form, home, monkeypatch):
+    paper_factory.import_tiny_clip(home)
+    with pytest.raises(ConfigError, match="make it first"):
+        next(service.play(ME, form))
+    sampled = wait(service, ME, service.submit(ME, form.model_copy(update={"scope": "eight"})))
+    assert (sampled.state, sampled.steps) == ("done", 2)
+    monkeypatch.delattr("soundini.sampling.latent.LatentWindow.sample")
+    form = form.model_copy(update={"material": sampled.id})
+
+    def change(**fields):
+        jpeg = dict(service.play(ME, form.model_copy(update=fields), step=2))[4]
+        return np.abs(np.asarray(Image.open(io.BytesIO(jpeg))) - make.field().astype(int)).mean()
+
+    assert change() > 2 * change(strength=0.2)
+    assert change() > 2 * change(settings=(*BRIEF, "sound.offset=0.7"))
+    rain = {"sound": form.sound, "heard_as": "rain"}
+    both = EditForm.model_validate({**dict(form), "also": [rain], "end": "6"})
+    job = wait(service, ME, service.submit(ME, both))
+    assert (job.state, job.steps) == ("done", 6)
+    assert (
+        np.abs(frames_of(service.result(ME, job.id).video)[4] - make.field().astype(int)).mean() > 5
+    )
+
+    recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
+    restored = service.restored(YOU, recipe)
+    assert (restored.form.description, restored.form.material) == ("lava", "")
+    assert "models" not in restored.left_out
+    video = service.uploads.find(ME, form.video).path.read_bytes()
+    theirs = {"video": service.uploads.keep(YOU, "video", video, "a.mp4"), "sound": "self"}
+    with pytest.raises(ConfigError, match="make it first"):
+        service.submit(YOU, form.model_copy(update=theirs))

@@ -1,0 +1,128 @@
+"""Places and times of effects, the things that a click finds, photographs, and drafts of long parts."""
+
+import io
+import json
+from contextlib import closing
+
+import numpy as np
+import pytest
+from PIL import Image
+
+import media_factory as make
+from soundini.demo.sounds import crackle
+from soundini.errors import ConfigError
+from soundini.masks.pictures import mask_png
+from soundini.media.video import Video
+from soundini.web import footage, small_frames
+from soundini.web.form import EditForm
+from soundini.web.limits import Limits
+from soundini.web.objects import ObjectFinder
+from soundini.web.service import EditService
+
+from .conftest import ME, YOU, frames_of, wait
+
+
+@pytest.fixture(scope="module")
+def service(tmp_path_factory):
+    with closing(EditService(tmp_path_factory.mktemp("web"), Limits(video_seconds=2))) as service:
+        yield service
+
+
+def keep(service, kind, path):
+    return service.uploads.keep(ME, kind, path.read_bytes(), path.name)
+
+
+@pytest.fixture(scope="module")
+def form(service, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("media")
+    clip = make.write_video(folder / "field.mp4", [make.field() // 3] * 12, fps=12)
+    sound = make.write_sound(folder / "fire.wav", crackle(0.4).samples, 44_100)
+    ids = {"video": keep(service, "video", clip), "sound": keep(service, "sound", sound)}
+    return EditForm(**ids, heard_as="fire", at=2)
+
+
+def first_picture(frames):
+    with closing(frames):
+        return np.asarray(Image.open(io.BytesIO(next(frames)[1]))).astype(int)
+
+
+def test_an_effect_is_where_and_when_the_form_says(service, form):
+    storm = {"sound": form.sound, "heard_as": "thunderstorm", "times": "0.25,0.3,0.75"}
+    both = EditForm.model_validate({**dict(form), "place": "0.8,0.9@2", "also": [storm]})
+    fire = service.marks(ME, both)
+    assert fire.times is None
+    assert (fire.handle.x, fire.handle.y) == pytest.approx((0.8, 0.9), abs=0.02)
+    assert service.marks(ME, both, 1, handle=False).times == (0.25, 0.75)
+    with pytest.raises(ConfigError, match="no sound 2"):
+        service.marks(ME, both, 2)
+    red = first_picture(service.play(ME, both.model_copy(update={"also": ()})))[..., 0]
+    assert np.argwhere(red > 200)[:, 1].mean() > 0.65 * red.shape[1]
+
+    job = wait(service, ME, service.submit(ME, both.model_copy(update={"scope": "frame"})))
+    for name in (form.video, form.sound):
+        file = service.uploads.find(ME, name)
+        service.uploads.keep(YOU, file.kind, file.path.read_bytes(), file.label)
+    recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
+    restored = service.restored(YOU, recipe).form
+    assert (restored.place, restored.times) == ("0.8,0.9@2", "auto")
+    assert (restored.also[0].place, restored.also[0].times) == ("", storm["times"])
+
+
+def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
+    """Its sides are odd, so its film and the masks that are painted on it have another size."""
+    Image.fromarray(make.field()[:63, :95]).save(tmp_path / "photo.png")
+    photo = keep(service, "video", tmp_path / "photo.png")
+    facts = service.uploads.facts(ME, photo)
+    assert (facts.is_photograph, facts.size, facts.seconds) == (True, (62, 94), 2)
+    assert service.strip(ME, photo, 2, 16).any()
+    with Video(service.playable(ME, photo)) as clock:
+        assert clock.end >= facts.seconds
+    left = np.zeros(facts.size, np.float32)
+    left[:, :40] = 1
+    masks = [{"frame": 0, "file": service.uploads.keep(ME, "mask", mask_png(left), "a.png")}]
+    form = EditForm(video=photo, sound=form.sound, heard_as="rain", masks=masks)
+    assert service.hear(ME, form).seconds == pytest.approx(0.4)
+    assert len(list(service.play(ME, form))) == service.estimate(ME, form).frames == 10
+    assert service.mask_overlay(ME, form).is_file()
+    job = wait(service, ME, service.submit(ME, form))
+    assert frames_of(service.result(ME, job.id).video).shape == (10, 62, 94, 3)
+    endless = form.model_copy(update={"end": "900s"})
+    assert json.loads(service.edit_request(ME, endless, tmp_path).end) == facts.frames
+
+
+def test_a_draft_plays_before_its_part_is_read(service, form, monkeypatch):
+    monkeypatch.setattr(footage, "_PATIENCE", 0)
+    monkeypatch.setattr(small_frames, "_LARGE", 0)
+    form = form.model_copy(update={"end": "11"})
+    decoded = []
+    frames = Video.frames
+
+    def counted(video, *part):
+        for frame in frames(video, *part):
+            decoded.append(frame.index)
+            yield frame
+
+    monkeypatch.setattr(Video, "frames", counted)
+    draft = first_picture(service.play(ME, form, 96, draft=True))
+    assert 10 not in decoded
+    shares = list(service.read(ME, form))
+    assert shares == sorted(shares)
+    assert shares[-1] == 1
+    decoded.clear()
+    exact = first_picture(service.play(ME, form, 96))
+    assert decoded == []
+    assert min(draft.max(), exact.max()) > 200  # both have flames
+    assert list(service.read(ME, form)) == [1]
+
+
+def test_a_small_thing_is_found_before_the_one_behind_it():
+    frame = make.field()
+    height, width = frame.shape[:2]
+    cup = np.s_[int(0.7 * height) : int(0.85 * height), int(0.4 * width) : int(0.48 * width)]
+    frame[cup] = 200, 30, 40
+    finder = ObjectFinder(frame)
+    finder.at = lambda x, y: np.full((height, width), 255, np.uint8)
+    found = finder.smaller_at(0.44, 0.78) > 0
+    assert found[cup].mean() > 0.9
+    assert found.sum() < 1.2 * found[cup].size
+    assert not finder.smaller_at(0.5, 0.1).any()

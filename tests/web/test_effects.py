@@ -111,6 +111,7 @@ def test_without_torch_the_server_draws_and_says_what_sampling_needs(media, tmp_
     command = [sys.executable, "-c", WITHOUT_TORCH, str(media), str(tmp_path / "web")]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
-    drawn, sampled, preview = json.loads(done.stdout)
+    drawn, sampled, preview, described = json.loads(done.stdout)
     assert drawn == preview == "done"
     assert "pip install" in sampled
+    assert described == sampled

@@ -18,6 +18,7 @@ WORDS = {name: page_texts(name) for name in LANGUAGES}
 SAME_IN_KOREAN = {"title", "other_language", "look.settings_hint"}
 OF_THE_BROWSER = {
     *("ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown", "Enter", "Escape", "Home", "End"),
+    *("Delete", "Backspace"),
     *("POST", "GET", "PATCH", "DELETE", "AbortError", "NotAllowedError", "Notification"),
 }
 MOST_BYTES = 300_000

@@ -61,7 +61,7 @@ def test_frames_come_in_order_from_where_one_stands(service, form):
 
 def test_frames_are_drawn_once(service, form, monkeypatch):
     list(service.play(ME, form))
-    monkeypatch.setattr(service, "edit_request", None)
+    monkeypatch.setattr("soundini.web.playing.FramePlayer._plan", None)
     assert len(list(service.play(ME, form))) == 12
 
 

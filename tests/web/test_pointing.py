@@ -1,7 +1,6 @@
 """Places and times of effects, the things that a click finds, photographs, and drafts of long parts."""
 
 import io
-import json
 from contextlib import closing
 
 import numpy as np
@@ -87,7 +86,7 @@ def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
     job = wait(service, ME, service.submit(ME, form))
     assert frames_of(service.result(ME, job.id).video).shape == (10, 62, 94, 3)
     endless = form.model_copy(update={"end": "900s"})
-    assert json.loads(service.edit_request(ME, endless, tmp_path).end) == facts.frames
+    assert service.edit_request(ME, endless, tmp_path).end == str(facts.frames)
 
 
 def test_a_draft_plays_before_its_part_is_read(service, form, monkeypatch):

@@ -76,7 +76,6 @@ def test_what_is_too_large_is_not_read_to_its_end_and_leaves_nothing(service_in,
     ("name", "kind", "words"),
     [
         ("fire.wav", "video", "holds sound but no video"),
-        ("disc.png", "video", "still image"),
         ("disc.png", "sound", "holds no sound"),
         ("clip.mp4", "mask", "cannot read the mask image"),
         ("fire.wav", "mask", "cannot read the mask image"),

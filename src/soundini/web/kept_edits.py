@@ -2,38 +2,28 @@
 
 from __future__ import annotations
 
-import math
-import weakref
 from collections.abc import Callable, Generator, Hashable
 from contextlib import closing
 from dataclasses import dataclass, fields, replace
 from typing import Generic, TypeVar
 
-import numpy as np
-
-from soundini.boxes import Box
 from soundini.config.recipe import SoundConfig
 from soundini.cues.sheet import Footage
-from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
-from soundini.editing.passes import Pass, Region, plan_pass
-from soundini.editing.sounds import load_sounds
+from soundini.editing.replanning import ReadEdit
 from soundini.effects.registry import all_effects
 from soundini.generators import finish
-from soundini.media.photograph import open_again
 from soundini.media.video import Video, VideoFrame
 from soundini.packs.files import Pack
-from soundini.parsing.resize import shrink
 from soundini.request.edit import NO_SOUND, EditRequest
-from soundini.soundtrack.align import PlacedSound
 from soundini.web.footage import FootageKey, StillFootage, key_of
 from soundini.web.form import EditForm
 from soundini.web.small_frames import SmallFrames, size_within
 
 _KEPT = 4
-"""Number of parts of videos, of their masks, of sounds and of plans that are kept."""
+"""Number of parts of videos, of their masks and of plans that are kept."""
 
 _OF_MASKS = {
     "video",
@@ -67,15 +57,6 @@ class _Latest(Generic[Item]):
         return item
 
 
-class _Read:
-    """An edit as it was read. Its masks are deleted once nothing uses them."""
-
-    def __init__(self, edit: FileEdit, footage: Footage) -> None:
-        self.edit = edit
-        self.footage = footage
-        weakref.finalize(self, edit.close)
-
-
 @dataclass(frozen=True, eq=False, kw_only=True)
 class PlayedEdit(FileEdit):
     """An edit whose frames come from small copies. It need not be closed.
@@ -84,7 +65,7 @@ class PlayedEdit(FileEdit):
         read: holds the masks.
     """
 
-    read: _Read
+    read: ReadEdit
     small_frames: SmallFrames
 
     def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
@@ -97,8 +78,8 @@ class PlayedEdit(FileEdit):
 
     def within(self, side: int) -> PlayedEdit:
         """Return the same edit of frames with at most so many pixels a side."""
-        size = size_within(self.info, side)
-        return replace(self, passes=tuple(_shrunk(one, size) for one in self.passes), side=side)
+        passes = ReadEdit.shrunk(self.passes, size_within(self.info, side))
+        return replace(self, passes=passes, side=side)
 
 
 class KeptEdits:
@@ -112,8 +93,7 @@ class KeptEdits:
         self.small_frames = SmallFrames()
         self._side = side
         self._footage: dict[FootageKey, Footage] = {}
-        self._reads = _Latest[_Read]()
-        self._sounds = _Latest[tuple[PlacedSound, PlacedSound | None]]()
+        self._reads = _Latest[ReadEdit]()
         self._plans = _Latest[PlayedEdit]()
 
     def has_footage(self, key: FootageKey) -> bool:
@@ -139,12 +119,14 @@ class KeptEdits:
             masks = _key_of_masks(form, request, is_draft=is_draft)
             plain = request if form.is_described else _without_sounds(request)
             read = self._reads.get(masks, lambda: self._read(plain, pack, is_draft=is_draft))
-            return self._planned(request, pack, read)
+            edit = read.planned(request, pack)
+            same = {field.name: getattr(edit, field.name) for field in fields(edit)}
+            return PlayedEdit(**same, read=read, small_frames=self.small_frames)
 
         settings = form.model_dump_json(exclude={"at", "scope", "layer"})
         return self._plans.get((settings, is_draft), planned)
 
-    def _read(self, request: EditRequest, pack: Pack, *, is_draft: bool) -> _Read:
+    def _read(self, request: EditRequest, pack: Pack, *, is_draft: bool) -> ReadEdit:
         known = dict(self._footage)
         if is_draft:
             with Video(request.video) as reader:
@@ -155,32 +137,7 @@ class KeptEdits:
         key = next(key for key, footage in known.items() if (key[0], footage.frames) == part)
         if not is_draft:
             self.add_footage(key, known[key])
-        return _Read(edit, known[key])
-
-    def _planned(self, request: EditRequest, pack: Pack, read: _Read) -> PlayedEdit:
-        edit = read.edit
-        passes = []
-        for alone, before in zip(request.each, edit.passes, strict=True):
-            sounds = self._sounds_of(alone, edit)
-            one = plan_pass(pack, alone.recipe, read.footage, before.region, *sounds)
-            if one.drawing is not None and before.drawing is not None:
-                one = replace(one, drawing=replace(one.drawing, is_still=before.drawing.is_still))
-            passes.append(one)
-        same = {field.name: getattr(edit, field.name) for field in fields(edit)}
-        played = PlayedEdit(**same, read=read, small_frames=self.small_frames)
-        return replace(played, request=request, pack=pack, passes=tuple(passes), spools=())
-
-    def _sounds_of(
-        self, request: EditRequest, edit: FileEdit
-    ) -> tuple[PlacedSound, PlacedSound | None]:
-        span = float(edit.began), float(edit.began + edit.times[-1])
-
-        def load() -> tuple[PlacedSound, PlacedSound | None]:
-            with open_again(edit.info) as reader:
-                return load_sounds(request, reader, span[0], span)
-
-        config = request.recipe.sound.model_dump_json()
-        return self._sounds.get((request.video, request.sound, config, span), load)
+        return ReadEdit(edit, known[key])
 
 
 def _key_of_masks(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:
@@ -200,45 +157,3 @@ def _without_sounds(request: EditRequest) -> EditRequest:
         for recipe in request.recipes
     ]
     return request.model_copy(update={**silent, "also": also}).with_recipes(recipes)
-
-
-def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
-    """Return the same pass over smaller frames."""
-    if size == one.region.frame_size:
-        return one
-    masks = _ShrunkMasks(one.region, size)
-    bounds = [box and masks.box_of(box) for box in one.region.bounds]
-    inside = region_size(bounds, size, one.recipe.region)
-    return replace(
-        one,
-        region=replace(one.region, masks=masks, bounds=bounds, frame_size=size),
-        drawing=one.drawing and replace(one.drawing, frame_size=size, region_size=inside),
-        sampler=one.sampler and replace(one.sampler, frame_size=size),
-    ).planned(one.recipe)
-
-
-class _ShrunkMasks:
-    """The masks of a region at a smaller height and width."""
-
-    def __init__(self, region: Region, size: tuple[int, int]) -> None:
-        self._region = region
-        self._size = size
-        self._last = np.empty(0), np.empty(0)
-
-    def __len__(self) -> int:
-        return len(self._region.masks)
-
-    def __getitem__(self, row: int, /) -> np.ndarray:
-        mask = self._region.masks[row]
-        if mask is not self._last[0]:  # one mask often serves many frames
-            self._last = mask, shrink(mask, self._size[::-1])
-        return self._last[1]
-
-    def box_of(self, box: Box) -> Box:
-        height, width = self._size
-        full_height, full_width = self._region.frame_size
-        left = box.x * width // full_width
-        top = box.y * height // full_height
-        right = math.ceil((box.x + box.width) * width / full_width)
-        bottom = math.ceil((box.y + box.height) * height / full_height)
-        return Box(left, top, right - left, bottom - top)

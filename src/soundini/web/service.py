@@ -204,8 +204,8 @@ class EditService(FilePictures):
         from soundini.web.overlays import OverlayState, drop_old, overlay_name, write_overlay
 
         plain = {"sound": SELF, "scope": "all", "layer": None, "description": None}
-        form = form.model_copy(update=plain)
-        refuse_gaps(form)
+        refuse_gaps(form.model_copy(update=plain))
+        form = self._with_end(owner, form).model_copy(update=plain)
         frames = self.estimate(owner, form).frames
         region = self._read(owner, form)[2].region
         self._check_masks(owner, form)

@@ -1,0 +1,102 @@
+"""Plan an edit again with other sounds and settings, without reading its video or making its masks again."""
+
+from __future__ import annotations
+
+import math
+import weakref
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from soundini.boxes import Box
+from soundini.cues.sheet import Footage
+from soundini.drawing.draw import region_size
+from soundini.editing.edit import FileEdit
+from soundini.editing.passes import Pass, Region, plan_pass
+from soundini.editing.sounds import load_sounds
+from soundini.media.photograph import open_again
+from soundini.packs.files import Pack
+from soundini.parsing.resize import shrink
+from soundini.request.edit import EditRequest
+from soundini.soundtrack.align import PlacedSound
+
+_Sounds = tuple[PlacedSound, PlacedSound | None]
+
+
+class ReadEdit:
+    """A prepared edit, and the footage that was read for it. Its masks are deleted with this object."""
+
+    def __init__(self, edit: FileEdit, footage: Footage) -> None:
+        self._edit = edit
+        self._footage = footage
+        self._sounds: dict[int, tuple[object, _Sounds]] = {}
+        weakref.finalize(self, edit.close)
+
+    def planned(self, request: EditRequest, pack: Pack) -> FileEdit:
+        """Plan a request with the same part and the same masks. The result need not be closed."""
+        passes = []
+        for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
+            sounds = self._load(number, alone)
+            one = plan_pass(pack, alone.recipe, self._footage, before.region, *sounds)
+            if one.drawing is not None and before.drawing is not None:
+                one = replace(one, drawing=replace(one.drawing, is_still=before.drawing.is_still))
+            passes.append(one)
+        return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
+
+    @staticmethod
+    def shrunk(passes: Sequence[Pass], size: tuple[int, int]) -> tuple[Pass, ...]:
+        """Return the same passes over frames of a smaller height and width."""
+        return tuple(_shrunk(one, size) for one in passes)
+
+    def _load(self, number: int, request: EditRequest) -> _Sounds:
+        """Load the sounds of a pass, unless they are those that it had last."""
+        key = request.sound, request.driven_by, request.recipe.sound
+        if number not in self._sounds or self._sounds[number][0] != key:
+            edit = self._edit
+            span = float(edit.began), float(edit.began + edit.times[-1])
+            with open_again(edit.info) as reader:
+                self._sounds[number] = key, load_sounds(request, reader, span[0], span)
+        return self._sounds[number][1]
+
+
+def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
+    """Return the same pass over smaller frames."""
+    if size == one.region.frame_size:
+        return one
+    masks = _ShrunkMasks(one.region, size)
+    bounds = [box and masks.box_of(box) for box in one.region.bounds]
+    inside = region_size(bounds, size, one.recipe.region)
+    return replace(
+        one,
+        region=replace(one.region, masks=masks, bounds=bounds, frame_size=size),
+        drawing=one.drawing and replace(one.drawing, frame_size=size, region_size=inside),
+        sampler=one.sampler and replace(one.sampler, frame_size=size),
+    ).planned(one.recipe)
+
+
+class _ShrunkMasks:
+    """The masks of a region at a smaller height and width."""
+
+    def __init__(self, region: Region, size: tuple[int, int]) -> None:
+        self._region = region
+        self._size = size
+        self._last = np.empty(0), np.empty(0)
+
+    def __len__(self) -> int:
+        return len(self._region.masks)
+
+    def __getitem__(self, row: int, /) -> np.ndarray:
+        mask = self._region.masks[row]
+        if mask is not self._last[0]:  # one mask often serves many frames
+            self._last = mask, shrink(mask, self._size[::-1])
+        return self._last[1]
+
+    def box_of(self, box: Box) -> Box:
+        height, width = self._size
+        full_height, full_width = self._region.frame_size
+        left = box.x * width // full_width
+        top = box.y * height // full_height
+        right = math.ceil((box.x + box.width) * width / full_width)
+        bottom = math.ceil((box.y + box.height) * height / full_height)
+        return Box(left, top, right - left, bottom - top)

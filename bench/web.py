@@ -1,10 +1,11 @@
-"""Measure the page: how soon an edit plays, how smoothly, and how many clicks a download takes.
+"""Measure the web app with an upright clip from a phone: how soon an edit plays, how smoothly, and how soon a change shows.
 
-    python bench/web.py [--runs 5] [--patience 60] [--page docs/web.md]
+    python bench/web.py [--runs 1] [--patience 20] [--page docs/web.md]
     python bench/web.py --masks FOLDER
 
-The first command replaces the table between the two marks in ``--page``. It needs chromium and Playwright (extra [test]). Other
-programs make all figures worse: each run waits for a quiet moment, up to ``--patience`` seconds, and the best of all counts.
+The first command replaces the table between the two marks in ``--page``, and takes less than three minutes on two cores. It needs
+chromium and Playwright (extra [test]). Other programs make all figures worse: each visit waits for a quiet moment, up to
+``--patience`` seconds. Of several runs, the median counts.
 
 The second prints how well a click finds a thing. The folder holds clips (``NAME.mp4``) and the masks of their frames
 (``NAME_mask/*.png``).
@@ -13,7 +14,6 @@ The second prints how well a click finds a thing. The folder holds clips (``NAME
 from __future__ import annotations
 
 import argparse
-import base64
 import os
 import shutil
 import subprocess
@@ -22,11 +22,11 @@ import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+import av
 import cv2
 import numpy as np
 from measuring import machine
@@ -34,7 +34,6 @@ from PIL import Image
 from playwright.sync_api import Browser, Page, sync_playwright
 
 from soundini.demo import demo_clip
-from soundini.demo.sounds import crackle, write_wav
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
@@ -50,78 +49,92 @@ SCREENS: dict[str, dict[str, Any]] = {
 }
 IDLE = 0.75
 """Share of the processors that is idle in a quiet moment."""
-FRAMES, WIDTH, HEIGHT, RATE = 72, 1280, 544, 24
+WIDTH, HEIGHT, RATE, SECONDS = 1080, 1920, 30, 30
+REPEATED_SECONDS = 3
+GRAIN = 3
+"""Grey levels of noise, without which an enlarged clip is much quicker to decode than a phone's."""
+WATCHED_SECONDS = 6
+SAVED_SECONDS = 2
 STREET = (140, 186)
 """Frames of the demo's clip that show a street."""
 MARKS = ("<!-- figures: written by bench/web.py -->", "<!-- figures end -->")
-FILES = """files => {
-    window.files = new DataTransfer();
-    for (const [name, type, text] of files)
-        window.files.items.add(new File([Uint8Array.from(atob(text), letter => letter.charCodeAt(0))], name, { type }));
-}"""
-DROP = """() => {
-    const began = performance.now(), source = document.querySelector(".stage .source");
-    const edited = document.querySelector(".stage .edited");
-    window.playing = { after: 0, frames: new Set(), since: 0, until: 0 };
-    const look = () => {
-        if (!source.paused && !edited.hidden) {
-            const now = performance.now();
-            window.playing.after ||= now - began;
-            window.playing.since ||= now;
-            window.playing.until = now;
-            window.playing.frames.add(edited.dataset.frame);
-        }
-        requestAnimationFrame(look);
+WATCH = """() => {
+    const [send, decode, Bytes] = [fetch, createImageBitmap, Blob];
+    let strength = null;
+    window.shown = [];
+    addEventListener("click", () => (window.acted = performance.now()), true);
+    addEventListener("input", () => (window.acted = performance.now()), true);
+    window.fetch = (address, options) => {
+        if (String(address).includes("/plays")) strength = JSON.parse(options.body).strength;
+        return send(address, options);
     };
-    look();
-    document.querySelector(".drop-here").dispatchEvent(new DragEvent("drop", { dataTransfer: window.files, bubbles: true }));
+    window.Blob = class extends Bytes { strength = strength; };
+    window.createImageBitmap = async (picture) => {
+        const bitmap = await decode(picture);
+        if (!document.querySelector(".stage .source").paused && picture !== window.last)
+            window.shown.push({ time: performance.now(), strength: picture.strength });
+        window.last = picture;
+        return bitmap;
+    };
 }"""
-"""Drops the files, and notes from when on the edit plays and which of its frames are shown."""
-
-
-@dataclass(frozen=True)
-class Visit:
-    """What a visitor sees.
-
-    Args:
-        plays: seconds from dropping a video and a sound until the edit plays.
-        worked: processor seconds of the server until then, which other programs hardly change.
-        rate: frames of the edit a second while it plays for the first time.
-        clicks: from dropping them to a downloaded video.
-        saved: seconds from the last click until it is downloaded.
-    """
-
-    plays: float
-    worked: float
-    rate: float
-    clicks: int
-    saved: float
+"""Notes when the visitor acts, and when another drawn picture is shown while the edit plays."""
+IS_DRAFT = "document.querySelector('.controls [role=status]').textContent.startsWith('Draft')"
+FIGURES = {
+    "plays": ("plays after a click on an effect", "{:.1f} s"),
+    "draft rate": ("pictures a second while the clip is read", "{:.0f}"),
+    "draft stall": ("longest wait for the next picture then", "{:.2f} s"),
+    "draft change": ("a change of the strength shows after", "{:.2f} s"),
+    "read": ("the clip is read, from its upload on", "{:.0f} s"),
+    "rate": ("pictures a second after that", "{:.0f}"),
+    "stall": ("longest wait for the next picture then", "{:.2f} s"),
+    "change": ("a change of the strength shows after", "{:.2f} s"),
+    "promised": (f"a download of {SAVED_SECONDS} s is promised in", "{:.0f} s"),
+    "saved": ("and takes", "{:.0f} s"),
+}
+"""The label and the format of each figure."""
 
 
 @contextmanager
-def server(folder: Path) -> Iterator[tuple[str, int]]:
-    """Run ``soundini web`` in its own folder, and yield its address and its process."""
+def server(folder: Path) -> Iterator[str]:
+    """Run ``soundini web`` in its own folder, and yield its address."""
     command = [sys.executable, "-m", "soundini", "web", "--no-browser", "--port", "0"]
     command += ["--folder", str(folder / "web")]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         try:
             said = process.stdout.readline()
-            yield next(word for word in said.split() if word.startswith("http://")), process.pid
+            yield next(word for word in said.split() if word.startswith("http://"))
         finally:
             process.terminate()
             process.wait(60)
 
 
 def write_street(path: Path) -> None:
-    """Write a clip of a street that is played forwards, then backwards."""
+    """Write an upright clip of a street that is played forwards and backwards. A few seconds are encoded, and repeated."""
+    count = REPEATED_SECONDS * RATE
     with Video(demo_clip()) as reader:
-        there = [cv2.resize(frame.rgb, (WIDTH, HEIGHT)) for frame in reader.frames(*STREET)]
+        left = (reader.info.width - (wide := reader.info.height * WIDTH // HEIGHT)) // 2
+        there = [frame.rgb[:, left : left + wide] for frame in reader.frames(*STREET)][: count // 2]
+    grain = np.random.default_rng(0).normal(0, GRAIN, (HEIGHT + count, WIDTH, 3)).astype(np.int16)
     tick = Fraction(1, RATE)
     like = PictureFormat(width=WIDTH, height=HEIGHT, frame_rate=Fraction(RATE), time_base=tick)
-    with VideoWriter(path, like) as writer:
-        for number, picture in enumerate([*there, *reversed(there)][:FRAMES]):
-            writer.write(picture, number * tick, tick)
+    once = path.with_name("once.mp4")
+    with VideoWriter(once, like, crf=21, preset="veryfast") as writer:
+        for number, picture in enumerate([*there, *reversed(there)]):
+            large = cv2.resize(picture, (WIDTH, HEIGHT))
+            noisy = cv2.add(large, grain[number : number + HEIGHT], dtype=cv2.CV_8U)
+            writer.write(noisy, number * tick, tick)
+    with av.open(once) as source, av.open(path, "w") as target:
+        stream = target.add_stream_from_template(source.streams.video[0])
+        for second in range(0, SECONDS, REPEATED_SECONDS):
+            source.seek(0)
+            for packet in source.demux(video=0):
+                if packet.pts is not None and packet.dts is not None:
+                    shift = round(second / packet.time_base)
+                    packet.pts += shift
+                    packet.dts += shift
+                    packet.stream = stream
+                    target.mux(packet)
 
 
 def wait_for(page: Page, expression: str) -> Any:
@@ -141,104 +154,100 @@ def wait_until_quiet(patience: float) -> None:
             return
 
 
-def _processor_seconds(process: int) -> float:
-    """Return how long a process has worked on all processors."""
-    fields = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def _idle_seconds() -> float:
     """Return how long all processors together were idle, by Linux's count."""
     return int(Path("/proc/stat").read_text().split()[4]) / os.sysconf("SC_CLK_TCK")
 
 
-def visit(
-    browser: Browser, address: str, process: int, options: dict[str, Any], files: list[Path]
-) -> Visit:
-    """Drop files on the page as a new visitor, play the edit, and download it."""
-    context = browser.new_context(**options, accept_downloads=True)
+def watch(page: Page, strength: float) -> tuple[float, float, float]:
+    """Watch an edit play, then change its strength.
+
+    Returns:
+        Pictures a second, the most seconds between two of them, and the seconds until one has the new strength.
+    """
+    began = page.evaluate("performance.now()")
+    page.wait_for_timeout(1000 * WATCHED_SECONDS)
+    times = page.evaluate("[...window.shown.map(({ time }) => time), performance.now()]")
+    waits = np.diff([began, *(each for each in times if each > began)]) / 1000
+    page.get_by_role("slider", name="Strength", exact=True).fill(str(strength))
+    changed = (
+        f"window.shown.find(({{ strength }}) => strength === {strength})?.time - window.acted || 0"
+    )
+    return 1 / waits.mean(), waits.max(), wait_for(page, changed) / 1000
+
+
+def visit(browser: Browser, address: str, options: dict[str, Any], clip: Path) -> dict[str, float]:
+    """Upload a clip as a new visitor, choose rain a second later, play the edit, and download its beginning."""
+    context = browser.new_context(**options, accept_downloads=True, locale="en-US")
     page = context.new_page()
     page.set_default_timeout(600_000)
     page.goto(address)
-    wait_for(page, "document.querySelector('.showcase .of-edit')?.currentTime > 0")
-    types = {".mp4": "video/mp4", ".wav": "audio/wav"}
-    content = [
-        (path.name, types[path.suffix], base64.b64encode(path.read_bytes()).decode())
-        for path in files
-    ]
-    page.evaluate(FILES, content)
-    before = _processor_seconds(process)
-    page.evaluate(DROP)
-    page.locator(".controls .strong").click()
-    plays = wait_for(page, "window.playing.after") / 1000
-    worked = _processor_seconds(process) - before
-    page.wait_for_timeout(1000 * FRAMES / RATE)
-    shown, seconds = page.evaluate(
-        "[window.playing.frames.size, (window.playing.until - window.playing.since) / 1000]"
-    )
-    page.locator(".controls .strong").click()
+    page.evaluate(WATCH)
+    page.locator("input[data-kind=video]").set_input_files(clip)
+    page.locator(".tiles").wait_for()
+    uploaded = time.perf_counter()
+    page.wait_for_timeout(1000)
+    page.locator(".tile[data-effect=rain]").click()
+    seen = {"plays": wait_for(page, "window.shown[0]?.time - window.acted || 0") / 1000}
+    seen["draft rate"], seen["draft stall"], seen["draft change"] = watch(page, 0.8)
+    wait_for(page, f"!{IS_DRAFT}")
+    seen["read"] = time.perf_counter() - uploaded
+    seen["rate"], seen["stall"], seen["change"] = watch(page, 0.6)
+
+    page.get_by_role("button", name="Pause").click()
+    page.get_by_label("Frame", exact=True).fill("0")
+    page.get_by_label("To (seconds)").fill(str(SAVED_SECONDS))
+    page.keyboard.press("Enter")
+    page.wait_for_timeout(2000)
+    with page.expect_response("**/price") as price:
+        page.locator(".menu summary").click()
+    seen["promised"] = price.value.json()["seconds"]
     began = time.perf_counter()
-    with page.expect_download() as download:
-        clicks = 1  # Play; dropping is none
-        for button in (".menu summary", "[data-kind=film]"):
-            page.locator(button).click()
-            clicks += 1
-    download.value.path()
-    saved = time.perf_counter() - began
+    with page.expect_download():
+        page.locator("[data-kind=film]").click()
+    seen["saved"] = time.perf_counter() - began
     context.close()
-    return Visit(plays, worked, (shown - 1) / seconds, clicks, saved)
+    return seen
 
 
-def measure(runs: int, patience: float) -> dict[str, Visit]:
-    """Visit the page several times with each screen, and return the best of all figures."""
+def measure(runs: int, patience: float) -> dict[str, list[dict[str, float]]]:
+    """Visit the web app with each screen, and return the figures of each visit."""
     chromium = next(filter(None, map(shutil.which, NAMES)), None)
     if chromium is None:
         raise SystemExit("there is no chromium; on Debian: apt-get install chromium")
+    visits: dict[str, list[dict[str, float]]] = {screen: [] for screen in SCREENS}
     with tempfile.TemporaryDirectory() as name, sync_playwright() as playwright:
-        files = [Path(name) / "clip.mp4", Path(name) / "fire.wav"]
-        write_street(files[0])
-        write_wav(files[1], crackle(FRAMES / RATE))
-        with server(Path(name)) as (address, process):
+        clip = Path(name) / "clip.mp4"
+        with server(Path(name)) as address:
             browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
             page = browser.new_page()
             page.goto(address)  # the first visit draws the examples
-            wait_for(page, "document.querySelectorAll('.example img').length")
+            write_street(clip)
+            wait_for(page, "document.querySelector('.showcase .of-edit')?.currentTime > 0")
             pictures = "[...document.querySelectorAll('.example img')]"
             wait_for(page, f"{pictures}.every(picture => picture.naturalWidth)")
             page.close()
-            best: dict[str, Visit] = {}
             for screen, options in list(SCREENS.items()) * runs:
                 wait_until_quiet(patience)
-                seen = visit(browser, address, process, options, files)
-                print(screen, seen, flush=True)
-                known = best.get(screen, seen)
-                best[screen] = Visit(
-                    min(known.plays, seen.plays),
-                    min(known.worked, seen.worked),
-                    max(known.rate, seen.rate),
-                    seen.clicks,
-                    min(known.saved, seen.saved),
-                )
+                visits[screen].append(visit(browser, address, options, clip))
+                print(screen, visits[screen][-1], flush=True)
             browser.close()
-    return best
+    return visits
 
 
-def write_figures(page: Path, best: dict[str, Visit], runs: int) -> None:
+def write_figures(page: Path, visits: dict[str, list[dict[str, float]]], runs: int) -> None:
     """Replace the table between the marks of a page."""
     before, _, rest = page.read_text().partition(MARKS[0])
     _, _, after = rest.partition(MARKS[1])
-    rows = [
-        "| | plays after | processor time until then | frames a second | clicks to a download | download ready after |",
-        "|---|---:|---:|---:|---:|---:|",
-        *(
-            f"| {screen} | {seen.plays:.1f} s | {seen.worked:.1f} s | {seen.rate:.0f} of {RATE} | {seen.clicks} | "
-            f"{seen.saved:.0f} s |"
-            for screen, seen in best.items()
-        ),
-    ]
+    rows = [f"| | {' | '.join(visits)} |", f"|---|{'---:|' * len(visits)}"]
+    for name, (label, written) in FIGURES.items():
+        medians = (np.median([seen[name] for seen in each]) for each in visits.values())
+        rows.append(f"| {label} | {' | '.join(map(written.format, medians))} |")
+    counted = f"the median of {runs} runs" if runs > 1 else "one run"
     note = (
-        f"By `python bench/web.py`: a street of {FRAMES / RATE:.0f} s in {WIDTH}×{HEIGHT} and a sound, dropped together; "
-        f"the best of {runs} runs. {machine()}."
+        f"By `python bench/web.py`: rain on a clip of {SECONDS} s in {WIDTH}×{HEIGHT} at {RATE} frames a second, chosen a "
+        f"second after the upload; {counted}. The browser runs on the same machine, and decodes without a graphics card. "
+        f"{machine()}."
     )
     page.write_text("\n".join([before + MARKS[0], *rows, "", note, MARKS[1] + after]))
 
@@ -271,9 +280,9 @@ def clicks_on_things(folder: Path, every: int = 12) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--page", type=Path, default=Path("docs/web.md"))
-    parser.add_argument("--patience", type=float, default=60.0)
+    parser.add_argument("--patience", type=float, default=20.0)
     parser.add_argument("--masks", type=Path)
     options = parser.parse_args()
     if options.masks is not None:

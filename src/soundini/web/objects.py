@@ -20,8 +20,6 @@ _MOST_EVIDENCE = 4.0
 """Limit of the evidence from a pixel's colour, as a log-likelihood ratio."""
 _MIN_PROBABILITY = 0.02
 """The parser's probabilities are clipped to this distance from 0 and 1."""
-_EDGE_RADIUS = 1
-_EDGE_VARIANCE = 1e-3
 _EPSILON = 1e-5
 _FAR_LOGIT = -9.0
 _LIGHTNESS_WEIGHT = 0.4
@@ -47,7 +45,6 @@ class ObjectFinder:
         layers = Layers(embedded_parser()(frame), picture.astype(np.float32) / 255)
         self._probabilities = {name: layers.of(name) for name in PARTS}
         lab = cv2.cvtColor(picture, cv2.COLOR_RGB2LAB)
-        self._lightness = lab[..., 0].astype(np.float32) / 255
         # most colours are near grey, so the bins of the two colour axes are half as wide
         around_grey = np.clip((lab[..., 1:].astype(int) - 64) // 8, 0, _BINS - 1)
         self._bins = lab[..., 0].astype(int) // 16, around_grey[..., 0], around_grey[..., 1]
@@ -98,7 +95,7 @@ class ObjectFinder:
         return found.astype(np.uint8) * 255
 
     def _pixel(self, x: float, y: float) -> tuple[int, int]:
-        height, width = self._lightness.shape
+        height, width = self._colours.shape[:2]
         return min(height - 1, int(y * height)), min(width - 1, int(x * width))
 
     def _refined(self, found: np.ndarray, prior: np.ndarray, row: int, column: int) -> np.ndarray:
@@ -109,7 +106,7 @@ class ObjectFinder:
         outside = self._histogram(near & ~found)
         ratio = np.log((inside + _EPSILON) / (outside + _EPSILON))[self._bins]
         evidence = prior + np.clip(ratio, -_MOST_EVIDENCE, _MOST_EVIDENCE)
-        fitted = _guided_filter(self._lightness, evidence.astype(np.float32))
+        fitted = cv2.blur(evidence.astype(np.float32), (3, 3))
         return _connected(np.where(near, fitted, _FAR_LOGIT) > 0, row, column)
 
     def _histogram(self, mask: np.ndarray) -> np.ndarray:
@@ -147,18 +144,3 @@ def _filled(mask: np.ndarray) -> np.ndarray:
 def _is_solid(mask: np.ndarray) -> bool:
     hull = cv2.convexHull(np.argwhere(mask).astype(np.int32))
     return bool(mask.sum() >= _SOLID * cv2.contourArea(hull))
-
-
-def _guided_filter(guide: np.ndarray, values: np.ndarray) -> np.ndarray:
-    """Smooth values along a picture's edges, by a guided filter (He et al., 2010)."""
-    size = (2 * _EDGE_RADIUS + 1,) * 2
-
-    def mean(picture: np.ndarray) -> np.ndarray:
-        return cv2.blur(picture, size)
-
-    mean_guide = mean(guide)
-    mean_values = mean(values)
-    covariance = mean(guide * values) - mean_guide * mean_values
-    variance = mean(guide * guide) - mean_guide**2
-    slope = covariance / (variance + _EDGE_VARIANCE)
-    return mean(slope) * guide + mean(mean_values - slope * mean_guide)

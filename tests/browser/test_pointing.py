@@ -1,7 +1,5 @@
 """A photograph gets a fire at the place, and lightning at the times, that one points at. And a description becomes a picture."""
 
-import json
-
 import pytest
 from PIL import Image
 
@@ -17,9 +15,15 @@ SCREENS = {
 BRIEF = ("region.size=64", "guidance.augment.views=1")
 
 
+def settled(visitor):
+    """Wait until the server has said where the handle and the markers are."""
+    visitor.until("document.querySelector('.mark-tools').ariaBusy === 'false'")
+
+
 def drag(visitor, selector, right, down, *, by_touch):
     """Pull an element by so many pixels."""
     page = visitor.page
+    settled(visitor)
     element = page.locator(selector).first
     element.scroll_into_view_if_needed()
     box = element.bounding_box()
@@ -52,8 +56,9 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
         written = page.evaluate(f"{DRAFT}.place")
         return [float(share) for share in written.partition("@")[0].split(",")]
 
-    spot = page.locator(".spot")
-    spot.press("ArrowUp")
+    visitor.heard()
+    settled(visitor)
+    page.locator(".spot").press("ArrowUp")
     x, y = place()
     way = -0.2 if x > 0.5 else 0.2
     stage = page.locator(".stage").bounding_box()
@@ -69,7 +74,7 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
 
     visitor.click("thunderstorm", within=".tiles")
     markers = page.locator(".hit")
-    markers.first.wait_for()
+    settled(visitor)
     for _ in range(markers.count()):
         markers.first.press("Delete")
     visitor.until(f"{DRAFT}.times?.length === 0")
@@ -108,13 +113,14 @@ def test_a_description_becomes_a_picture(visit, server, media, screen):
         heard = route.fetch().json()
         route.fulfill(json={**heard, "undrawn": "Clip-clop", "sure": False})
 
-    page.route("**/api/v1/heard", as_hooves, times=1)
+    page.route("**/api/v1/heard", as_hooves)
     visitor.bring(media)
     visitor.click("Describe it", within=".stage-question")
+    page.unroute_all(behavior="ignoreErrors")
     visitor.set("sampling.steps=900", *BRIEF)
     page.get_by_text("Takes about").wait_for()
     page.get_by_label("What should appear?").fill("lava")
-    if json.loads(page.evaluate("fetch('/api/v1/clip').then(a => a.text())"))["state"] != "ready":
+    if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
         visitor.click("Make it")
         page.get_by_text("605 MB from huggingface.co").wait_for()
         assert downloads == []

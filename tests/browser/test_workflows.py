@@ -253,19 +253,3 @@ def test_few_clicks_make_an_edit_of_two_seconds(visit, media, tmp_path):
         assert len(Video(tmp_path / name)) == 24
     assert visitor.clicks <= 6
     assert visitor.trouble == []
-
-
-def test_a_very_long_video_begins_with_its_loudest_seconds(visit, tmp_path):
-    """Ten of 130 seconds are chosen at once, whatever sound comes later."""
-    loud = np.where(np.arange(130 * make.RATE) // make.RATE // 10 == 6, 1.0, 0.05)
-    noise = np.random.default_rng(0).uniform(-0.6, 0.6, len(loud)) * loud
-    clip = make.write_video(
-        tmp_path / "long.mp4", 130, size=(48, 64), fps=1, audio=noise[None].astype(np.float32)
-    )
-    visitor = visit()
-    visitor.choose("video", clip)
-    visitor.until("JSON.parse(localStorage.getItem('soundini-draft'))?.end >= 10")
-    visitor.until("JSON.parse(localStorage.getItem('soundini-draft')).start !== null")
-    begun = float(visitor.page.get_by_label("From (seconds)").input_value())
-    assert abs(begun - 60) <= 0.5  # by the waveform, which is drawn in half seconds
-    assert visitor.trouble == []

@@ -1,6 +1,6 @@
 // Ask the server when the open row's effect hits and where it stands, for the markers on the timeline and the handle on the picture.
 import { post } from "./api.js";
-import { draft, facts, soundRows, watch } from "./draft.js";
+import { draft, facts, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
@@ -26,13 +26,16 @@ const ask = debounce(async (mine) => {
   const marks = await wholeForm("all")
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
     .catch(() => NONE);
-  if (asking === mine) show(marks);
+  if (asking !== mine) return;
+  show(marks);
+  element.ariaBusy = "false";
 }, SETTLE);
 const refresh = (names = []) => {
   asking?.abort();
   asking = null;
-  const hasEffect = facts() && draft.sound && draft.description === null && soundRows().length;
+  const hasEffect = facts() && draft.sound && draft.description === null;
   if (!hasEffect || names.some((name) => ["video", "sound", "heardAs"].includes(name))) show(NONE);
+  element.ariaBusy = String(Boolean(hasEffect));
   if (hasEffect) ask((asking = new AbortController()));
 };
 watch(null, refresh);

@@ -54,6 +54,7 @@ addEventListener("pagehide", () => {
   }
 });
 const TOGETHER = 1000; // milliseconds within which a slider's steps are one change
+const STEPWISE = ["layers", "times"]; // fields of which each change counts by itself
 const MOST = 200;
 
 const stored = () => {
@@ -101,7 +102,8 @@ export const change = (fields, joined = false) => {
   );
   const last = past.at(-1);
   const now = Date.now();
-  const slides = last && last.names === names.join() && !names.includes("layers") && now - last.time < TOGETHER;
+  const slides =
+    last && last.names === names.join() && !names.some((name) => STEPWISE.includes(name)) && now - last.time < TOGETHER;
   if (names.length) {
     if (last && (joined || slides)) Object.assign(last, { before: { ...before, ...last.before }, time: now });
     else past.push({ before, names: names.join(), time: now });

@@ -89,7 +89,7 @@ class _ShrunkMasks:
     def __getitem__(self, row: int, /) -> np.ndarray:
         mask = self._region.masks[row]
         if mask is not self._last[0]:  # one mask often serves many frames
-            self._last = mask, shrink(mask, self._size[::-1])
+            self._last = mask, shrink(mask, (self._size[1], self._size[0]))
         return self._last[1]
 
     def box_of(self, box: Box) -> Box:

@@ -151,7 +151,7 @@ def _resized(path: Path, size: tuple[int, int]) -> Path:
         return path
     copy = path.with_name(f"{size[1]}x{size[0]}.png")
     if not copy.is_file():
-        _write_mask(shrink(read_mask_image(path, (height, width)), size[::-1]), copy)
+        _write_mask(shrink(read_mask_image(path, (height, width)), (size[1], size[0])), copy)
     return copy
 
 

@@ -127,7 +127,7 @@ class KeptEdits:
         return self._plans.get((settings, is_draft), planned)
 
     def _read(self, request: EditRequest, pack: Pack, *, is_draft: bool) -> ReadEdit:
-        known = dict(self._footage)
+        known: dict[FootageKey, Footage] = dict(self._footage)
         if is_draft:
             with Video(request.video) as reader:
                 key = key_of(reader, request.start, request.end)

@@ -3,8 +3,8 @@
 import asyncio
 import struct
 from collections import Counter
-from collections.abc import AsyncIterator
-from typing import Annotated, Literal
+from collections.abc import AsyncIterator, Callable, Generator
+from typing import Annotated, Literal, TypeVar
 
 from fastapi import APIRouter, Header, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
@@ -31,11 +31,13 @@ from soundini.web.replies import (
 from soundini.web.service import EditService
 from soundini.web.uploads import recipe_box
 from soundini.web.views import (
+    ClipView,
     ExampleView,
     FileKind,
     FileView,
     Heard,
     JobView,
+    Marks,
     OverlayProgress,
     Price,
     Restored,
@@ -49,6 +51,12 @@ _POLL_SECONDS = 0.1
 """Seconds between two checks for new events."""
 _KEEP_ALIVE_SECONDS = 15.0
 """Seconds without an event after which a stream sends a comment, so that no proxy closes it."""
+
+Item = TypeVar("Item")
+Draft = Annotated[
+    bool,
+    Query(description="Do not wait until a long part is read, but let its camera stand still."),
+]
 
 
 class OverlayView(View):
@@ -72,9 +80,10 @@ def make_router(service: EditService) -> APIRouter:
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
+    _add_clip_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
-    _add_play_route(router, service)
+    _add_play_routes(router, service)
     _add_job_routes(router, service)
     _add_result_routes(router, service)
     _add_events_route(router, service)
@@ -169,9 +178,12 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         index: int,
         x: Annotated[float, Query(ge=0, le=1, description="Share of the frame's width.")],
         y: Annotated[float, Query(ge=0, le=1, description="Share of its height.")],
+        smaller: Annotated[
+            bool, Query(description="Find a smaller thing there; all is black if there is none.")
+        ] = False,
     ) -> Response:
         """Find the connected thing at a point of a frame: a small grey picture, white inside."""
-        return picture_reply(service.object_mask(owner, file_id, index, x, y))
+        return picture_reply(service.object_mask(owner, file_id, index, x, y, smaller=smaller))
 
     @router.get("/files/{file_id}/strip.jpg", tags=["files"], response_class=Response)
     def strip(
@@ -209,6 +221,24 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
     ) -> FileView:
         """Add a synthetic sound that suits an effect to your files."""
         return service.effect_sound(owner, name, seconds)
+
+
+def _add_clip_routes(router: APIRouter, service: EditService) -> None:
+    @router.get("/clip", tags=["settings"])
+    def clip() -> ClipView:
+        """Say whether CLIP is installed, which a description needs. Without torch, this is an error that says what to install."""
+        return service.clip.view()
+
+    @router.post("/clip/download", status_code=202, tags=["settings"])
+    def download() -> ClipView:
+        """Begin to download CLIP. No other request downloads anything."""
+        service.clip.download()
+        return service.clip.view()
+
+    @router.delete("/clip/download", status_code=204, tags=["settings"])
+    def stop_download() -> None:
+        """Stop that download. The next one goes on where it stopped."""
+        service.clip.cancel()
 
 
 def _add_example_routes(router: APIRouter, service: EditService) -> None:
@@ -273,7 +303,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
         return film_reply(service.overlay(owner, name))
 
 
-def _add_play_route(router: APIRouter, service: EditService) -> None:
+def _add_play_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/plays", tags=["looking first"], response_class=StreamingResponse)
     async def play(
         owner: Owner,
@@ -282,28 +312,56 @@ def _add_play_route(router: APIRouter, service: EditService) -> None:
             int | None, Query(ge=64, description="Most pixels of a side, if fewer than usual.")
         ] = None,
         step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
+        draft: Draft = False,
     ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         """
-        frames = service.play(owner, form, side, step)
-        first = await run_in_threadpool(next, frames, None)  # so that errors have a status
-
-        async def stream() -> AsyncIterator[bytes]:
-            frame = first
-            try:
-                while frame is not None:
-                    number, picture = frame
-                    yield struct.pack(">II", number, len(picture)) + picture
-                    frame = await run_in_threadpool(next, frames, None)
-            finally:
-                frames.close()
-
-        return StreamingResponse(
-            stream(), media_type="application/octet-stream", headers=_UNBUFFERED
+        return await _streamed(
+            service.play(owner, form, side, step, draft=draft),
+            lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
+            "application/octet-stream",
         )
+
+    @router.post("/readings", tags=["looking first"], response_class=StreamingResponse)
+    async def read(owner: Owner, form: EditForm) -> StreamingResponse:
+        """Read the part of a form ahead, and stream the share that is done, one number a line.
+
+        The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop.
+        """
+        shares = service.read(owner, form)
+        return await _streamed(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
+
+    @router.post("/marks", tags=["looking first"])
+    def marks(
+        owner: Owner,
+        form: EditForm,
+        sound: Annotated[int, Query(ge=0, description="Number of the sound, from 0.")] = 0,
+        handle: Annotated[bool, Query(description="Also find its place in frame `at`.")] = True,
+        draft: Draft = False,
+    ) -> Marks:
+        """Say when the effect of a sound hits and where it stands: what ``times`` and ``place`` change."""
+        return service.marks(owner, form, sound, handle=handle, draft=draft)
+
+
+async def _streamed(
+    items: Generator[Item, None, None], encode: Callable[[Item], bytes], media_type: str
+) -> StreamingResponse:
+    """Stream what a generator yields in other threads. It is closed with the connection."""
+    first = await run_in_threadpool(next, items, None)  # so that errors have a status
+
+    async def stream() -> AsyncIterator[bytes]:
+        item = first
+        try:
+            while item is not None:
+                yield encode(item)
+                item = await run_in_threadpool(next, items, None)
+        finally:
+            items.close()
+
+    return StreamingResponse(stream(), media_type=media_type, headers=_UNBUFFERED)
 
 
 def _add_job_routes(router: APIRouter, service: EditService) -> None:

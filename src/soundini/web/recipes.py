@@ -13,16 +13,16 @@ from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.media.video import Video
 from soundini.request.edit import SELF, Effect, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
 from soundini.settings_files import read_json
-from soundini.web.form import FIELD_SETTINGS, EditForm
+from soundini.web.form import FIELD_SETTINGS, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
+from soundini.weights.store import LIGHT_PACK
 
 _NAMES = "names"
 """Key of a recipe under which the visitor's names of its files are stored."""
@@ -31,7 +31,9 @@ _MAX_DILATION = 512.0
 """Pixels that a form can hold."""
 _SHAPES: tuple[ShapeKind, ...] = ("box", "ellipse", "polygon")
 _SHAPE_LABEL = "shape.png"
-_OF_FURTHER = {name: FIELD_SETTINGS[name] for name in ("strength", "track", "heard_as", "effect")}
+_OF_FURTHER = {
+    name: FIELD_SETTINGS[name] for name in FurtherSound.model_fields.keys() & FIELD_SETTINGS
+}
 """Fields of a further sound that are settings of its recipe."""
 _OF_EFFECT = "effect.settings"
 _EVERYWHERE = 0.5
@@ -72,11 +74,16 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     """
     settings = read_request(path)
     recipe = settings["recipe"]
+    is_described = settings.get("models") == LIGHT_PACK != models and recipe.method != "drawn"
+    models = LIGHT_PACK if is_described else models
     presets = {name: differing(recipe, preset_for(models, name)) for name in preset_names()}
+    description = recipe.guidance.text if is_described else None
     preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
     others = presets[preset]
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
     elsewhere = {*FIELD_SETTINGS.values(), *left_out}
+    if is_described:
+        elsewhere.add("guidance.text")
     changed = _assignments({name: others[name] for name in others if name not in elsewhere})
     record = Record.read(path)
     hashes = {} if record is None else record.inputs
@@ -112,6 +119,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     fields: dict[str, Any] = {
         "video": video,
         "sound": sound,
+        "description": description,
         "preset": preset,
         "settings": changed,
         "start": settings.get("start"),
@@ -223,7 +231,7 @@ def _mask_fields(
         drawn = shape_mask(kind, mask[kind], size)
         if drawn.min() > _EVERYWHERE:
             return {"whole_frame": True}, True
-        with Video(uploads.find(owner, video).path) as reader:
+        with uploads.open(owner, video) as reader:
             first, _ = part_bounds(reader, settings.get("start"), None)
         file = uploads.keep(owner, "mask", mask_png(drawn), _SHAPE_LABEL)
         return {"masks": [{"frame": first, "file": file}]}, True

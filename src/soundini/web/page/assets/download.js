@@ -1,6 +1,6 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { post, Problem, url } from "./api.js";
-import { draft, facts, formOf, partSeconds, soundRows, watch } from "./draft.js";
+import { draft, facts, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
 import {
@@ -9,6 +9,7 @@ import {
   cancel,
   fileNameOf,
   find,
+  isReady,
   jobs,
   phase,
   refresh,
@@ -78,6 +79,7 @@ const save = (job, kind) =>
 const missing = () => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
+  if (!soundRows().every(isReady)) return ["description", text("need.picture")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
 };
@@ -111,7 +113,8 @@ const take = async (kind) => {
     awaited.set(id, kind);
     return show();
   } catch (error) {
-    if (error.status || error.field) return complain(error.field, error.message) || refuse(error.message);
+    if (error.status || error.field)
+      return (error.field !== "description" && complain(error.field, error.message)) || refuse(error.message);
     asked = kind;
     return refresh(); // reports it until the server is back
   }
@@ -160,7 +163,7 @@ const showPrice = debounce(async () => {
   for (const price of Object.values(prices)) price.textContent = "";
   asking = new AbortController();
   try {
-    const { seconds } = await post("/price", formOf("all"), asking.signal);
+    const { seconds } = await post("/price", await wholeForm("all"), asking.signal);
     if (seconds === null) setTimeout(showPrice, MODELS_LOAD);
     else prices.film.textContent = text("save.price", { length: brief(partSeconds()), time: duration(seconds) });
   } catch {

@@ -8,6 +8,7 @@ import {
   fieldsOf,
   forget,
   MOST_ROWS,
+  NO_EFFECT,
   partSeconds,
   put,
   rows,
@@ -15,16 +16,15 @@ import {
   watch,
 } from "./draft.js";
 import { brief, icon, ICONS, language, make, text } from "./dom.js";
-import { isSynthetic, soundName, tinted } from "./effects.js";
+import { glows, isSynthetic, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
-import { chooseSome } from "./loudest.js";
 import { player } from "./player.js";
 import { problemOf } from "./problems.js";
 import { allowSounds } from "./rows.js";
 import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
-const ACCEPT = { video: "video/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
+const ACCEPT = { video: "video/*,image/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
@@ -80,7 +80,9 @@ const pill = (kind) => {
 const pills = { video: pill("video"), sound: pill("sound") };
 
 // Settings that a new sound starts with.
-const NEW_SOUND = { heardAs: "", effectSettings: {}, offset: 0, points: [], loop: false };
+const NEW_SOUND = { ...NO_EFFECT, offset: 0, points: [], loop: false };
+// The picture of some words suits any sound.
+const keptWords = () => (draft.description ? { description: draft.description, material: draft.material } : {});
 
 // Cancel running uploads of these kinds, because the latest choice counts.
 const coming = {};
@@ -95,9 +97,8 @@ const claim = (...kinds) => {
 };
 export const notice = make("p", { class: "notice", role: "status", hidden: true });
 let wrong = false; // whether it reports a problem, which the next file removes
-let aboutPart = false; // whether it says that only a part is chosen
 const say = (words, ...more) => {
-  wrong = aboutPart = false;
+  wrong = false;
   notice.replaceChildren(words, ...more);
   notice.hidden = !words;
 };
@@ -110,7 +111,7 @@ const own = make(
     "aria-pressed": "false",
     onclick: () => {
       claim("sound");
-      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND });
+      change({ sound: { id: "self", label: text("sound.own_label") }, ...NEW_SOUND, ...keptWords() });
       pills.sound.complain("");
     },
   },
@@ -135,7 +136,7 @@ const another = make(
     "aria-label": text("sound.another"),
     onclick: () => {
       claim("sound");
-      addRow();
+      addRow(glows);
       pills.sound.button.focus();
     },
   },
@@ -175,7 +176,7 @@ const audioFor = ({ facts: { has_sound: hasSound } }) =>
 const took = {
   video: (file, signal = null) => {
     if (file.facts.has_recipe && signal) return restore(file.id, signal, file);
-    const anywhere = { layers: [], track: false, offset: 0 };
+    const anywhere = { layers: [], track: false, offset: 0, place: "", times: null };
     const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
     const others = draft.others.filter(hasSound).map((row) => ({ ...row, ...anywhere }));
     change({
@@ -189,23 +190,19 @@ const took = {
       row: Math.min(draft.row, others.length),
       ...(hasSound(draft) ? {} : { sound: null }),
     });
-    chooseSome();
-    if (draft.end === null) return undefined;
-    say(text("video.some", { chosen: draft.end, seconds: Math.round(file.facts.seconds) }));
-    aboutPart = true;
     return undefined;
   },
-  sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND }),
+  sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND, ...keptWords() }),
 };
 // Take a sound that the server synthesises for an effect. It is as long as the part, or is repeated.
 const LONGEST_SYNTHETIC = 10; // seconds
-export const takeSynthetic = async (name) => {
+export const takeSynthetic = async (name, effect = { heardAs: name }) => {
   const signal = claim("sound");
   const seconds = Math.max(1, Math.min(LONGEST_SYNTHETIC, Math.ceil(partSeconds())));
   try {
     const { id, label } = await post(`/effects/${name}/sound?seconds=${seconds}`, null, signal);
     pills.sound.complain("");
-    change({ sound: { id, label }, ...NEW_SOUND, heardAs: name, loop: true });
+    change({ sound: { id, label }, ...NEW_SOUND, ...effect, loop: true });
   } catch (problem) {
     if (!signal.aborted) pills.sound.complain(problem.message);
   }
@@ -294,8 +291,13 @@ const isMask = async (file) => {
 };
 const askAbout = (file) => {
   const use = make("button", { type: "button", class: "small", onclick: () => open("mask", file) }, text("photo.mask"));
+  const edit = () => {
+    say("");
+    bring("video", file);
+  };
+  const asFilm = make("button", { type: "button", class: "small", onclick: edit }, text("photo.film"));
   const leave = make("button", { type: "button", class: "small", onclick: () => say("") }, text("photo.leave"));
-  say(text("photo.asked", { name: file.name }), use, leave);
+  say(text("photo.asked", { name: file.name }), asFilm, use, leave);
 };
 const open = async (kind, file) => {
   say("");
@@ -383,14 +385,17 @@ export const lookAfter = async () => {
 const SOUNDS = /\.(aac|ac3|aiff?|amr|caf|flac|m4a|mka|mp3|oga|ogg|opus|wav|wma)$/i;
 const guess = (file, event) => {
   if (/\.json$/i.test(file.name)) return "recipe";
-  if (file.type.startsWith("image/")) return draft.video ? "picture" : null;
+  if (file.type.startsWith("image/")) {
+    const hasVideo = [...event.dataTransfer.files].some(({ type }) => type.startsWith("video/"));
+    return draft.video && !hasVideo ? "picture" : hasVideo ? null : "video";
+  }
   if (file.type.startsWith("audio/") || (!file.type && SOUNDS.test(file.name))) return "sound";
   return event.dataTransfer.files.length === 1 && event.target.closest?.("[data-kind=sound]") ? "sound" : "video";
 };
 // Several sounds become several rows.
 const bringSounds = async (files) => {
   for (const file of files) {
-    if (file !== files[0]) addRow();
+    if (file !== files[0]) addRow(glows);
     bring("sound", file);
     await arrived();
   }
@@ -460,9 +465,6 @@ const showExamples = async () => {
   );
   examples.parentElement.hidden = !there.length;
 };
-watch(["start", "end"], () => {
-  if (aboutPart && draft.end === null) say("");
-});
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
 const dropHere = make(
@@ -475,15 +477,13 @@ const dropHere = make(
 const first = make("div", { class: "first" }, dropHere);
 // In the first view, the edit of an example is playing over its source.
 const showcase = make("div", { class: "showcase", hidden: true });
+const WIPED = 35; // percent of it that show the source
 const playShowcase = (name) => {
-  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true);
+  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true, WIPED);
   for (const film of screen.querySelectorAll("video")) {
     film.muted = true;
     film.addEventListener("loadedmetadata", () => film.play().catch(() => {}), { once: true });
   }
-  const wipe = screen.querySelector(".wipe");
-  wipe.value = 35;
-  wipe.dispatchEvent(new Event("input"));
   const waiting = make("p", { class: "stage-hint", role: "status" }, text("example.drawing"));
   for (const event of ["loadedmetadata", "error"])
     screen.querySelector(".of-edit").addEventListener(event, () => waiting.remove());
@@ -523,7 +523,7 @@ const show = () => {
   pills.video.more.textContent =
     pills.video.sent ||
     (known
-      ? text("video.facts", {
+      ? text(known.is_photograph ? "photo.facts" : "video.facts", {
           width: known.width,
           height: known.height,
           seconds: brief(known.seconds),
@@ -540,7 +540,7 @@ const show = () => {
   own.setAttribute("aria-pressed", String(draft.sound?.id === "self"));
   if (known && held) pills.video.button.focus();
 };
-watch(["video", "sound", "others"], show);
+watch(["video", "sound", "others", "filmFrames"], show);
 export const element = make(
   "section",
   { class: "media", "aria-label": text("step_media"), lang: language },

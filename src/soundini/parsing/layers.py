@@ -6,7 +6,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.parsing.resize import shrink
+from soundini.parsing.resize import fit_within
 
 PARTS = (
     "sky",
@@ -65,9 +65,15 @@ RARE_COLOUR = 3e-4
 """Frequency that is added to every colour, so that rare colours hardly move an edge."""
 
 EVIDENCE = (-6.0, 2.5)
-"""Least and most log odds that a colour adds. A part shrinks more easily than it grows, because the parser leaves rims."""
+"""Least and most log odds that a colour adds. A part of the scenery shrinks more easily than it grows."""
 
 FIT_ROUNDS = 3
+
+FIGURE_EVIDENCE = (-3.0, 3.0)
+"""The same for figures, whose outlines the parser knows better."""
+
+MATTE_CONTRAST = 4.0
+"""Slope from a figure's share to its matte, which is solid from a share of 0.625 on."""
 
 ABSENT = 0.01
 """Largest share of a part that the frame does not show at all."""
@@ -114,7 +120,7 @@ class Layers:
         """Return the total share of some parts at each pixel."""
         if names not in self._fitted:
             coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
-            self._fitted[names] = self._fit(np.asarray(coarse, np.float32))
+            self._fitted[names] = self._fit(np.asarray(coarse, np.float32), names)
         return self._fitted[names]
 
     @property
@@ -166,32 +172,41 @@ class Layers:
         return Foreground(labels, top, bottom)
 
     @cached_property
+    def _small(self) -> np.ndarray:
+        return fit_within(self.picture, FIT_SIDE)
+
+    @cached_property
+    def _bins(self) -> np.ndarray:
+        return colour_bins(self._small)
+
+    @cached_property
     def _guide(self) -> "_Guide":
         light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
-        height, width = light.shape
-        scale = min(1.0, FIT_SIDE / max(height, width))
-        size = max(1, round(width * scale)), max(1, round(height * scale))
-        colours = shrink(self.picture, size)
-        small = cv2.cvtColor(colours, cv2.COLOR_RGB2GRAY)
+        small = cv2.cvtColor(self._small, cv2.COLOR_RGB2GRAY)
         mean = _local_mean(small)
         variance = _local_mean(small * small) - mean * mean
-        return _Guide(
-            light, colour_bins(colours), small, mean, variance + np.float32(FLAT_VARIANCE)
-        )
+        return _Guide(light, small, mean, variance + np.float32(FLAT_VARIANCE))
 
-    def _fit(self, coarse: np.ndarray) -> np.ndarray:
-        """Fit a part to the picture's edges.
-
-        This is done by colour, and then by a guided filter. In the fast guided filter (He and Sun, arXiv 1505.00996), a part is
-        locally a linear function of the luminance.
-        """
+    def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
+        """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
         if coarse.max() < ABSENT:
             return np.zeros(self.picture.shape[:2], np.float32)
-        guide = self._guide
-        part = cv2.resize(coarse, guide.small.shape[::-1])
+        part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
+        if set(names) <= set(FOREGROUND):
+            part[box] = _fit_colours(part[box], self._bins[box], FIGURE_EVIDENCE)
+            matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
+            return np.clip(matte, 0, 1, out=matte)
         for _ in range(FIT_ROUNDS):
-            part[box] = _fit_colours(part[box], guide.bins[box])
+            part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+        return self._filtered(part)
+
+    def _filtered(self, part: np.ndarray) -> np.ndarray:
+        """Enlarge a part with the fast guided filter (He and Sun, arXiv 1505.00996).
+
+        It makes the part locally a linear function of the luminance.
+        """
+        guide = self._guide
         average = _local_mean(part)
         slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
         offset = _local_mean(average - slope * guide.mean)
@@ -207,14 +222,12 @@ class _Guide:
 
     Args:
         light: luminance of the picture.
-        bins: number of the colour of each pixel of the small picture. All other fields have its size.
-        small: its luminance.
-        mean: local mean of its luminance.
-        variance: local variance of its luminance, plus :data:`FLAT_VARIANCE`.
+        small: luminance of the small picture.
+        mean: its local mean.
+        variance: its local variance, plus :data:`FLAT_VARIANCE`.
     """
 
     light: np.ndarray
-    bins: np.ndarray
     small: np.ndarray
     mean: np.ndarray
     variance: np.ndarray
@@ -246,7 +259,7 @@ def colour_bins(picture: np.ndarray) -> np.ndarray:
     return bins.astype(np.intp)
 
 
-def _fit_colours(part: np.ndarray, bins: np.ndarray) -> np.ndarray:
+def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, float]) -> np.ndarray:
     """Move the edges of a part, by how often each colour is seen inside it and around it."""
     if part.min() > 0.5 or part.max() < 0.5:
         return part
@@ -260,7 +273,7 @@ def _fit_colours(part: np.ndarray, bins: np.ndarray) -> np.ndarray:
     nearby = cv2.blur(part, (MAX_EDGE_SHIFT, MAX_EDGE_SHIFT))
     inside = frequencies(np.square(np.square(_local_mean(part)[samples])))
     around = frequencies(np.square(1 - part[samples]) * np.clip(8 * nearby[samples], 0, 1))
-    odds = np.clip(2 * np.log(inside / around), *EVIDENCE).astype(np.float32)
+    odds = np.clip(2 * np.log(inside / around), *evidence).astype(np.float32)
     odds = cv2.blur(odds.take(bins), (3, 3))
     odds *= np.clip(6 * nearby * (1 - nearby), 0, 1)
     likely = np.clip(part, 4e-3, 1 - 4e-3)

@@ -244,7 +244,8 @@ def _carry(keyframe: _Keyframe, frame: _Frame) -> tuple[np.ndarray, np.ndarray]:
     """Warp a keyframe's shares to another frame. Also return the confidence, in [0, 1]."""
     light = frame.light
     with one_thread():
-        engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
+        engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
+        engine.setFinestScale(1)  # or legs and arms would move with the background
         flow = engine.calc(light, keyframe.frame.light, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
     height, width = light.shape
     x = flow[..., 0] + np.arange(width, dtype=np.float32)

@@ -1,4 +1,4 @@
-"""What a command imports before it works: slow libraries only where they are used. Timings lie in docs/bench.md."""
+"""What a command imports before it works: slow libraries only where they are used. bench/start_up.py times them."""
 
 import subprocess
 import sys

@@ -58,7 +58,7 @@ def test_neighbours_and_their_gradients_equal_torchvisions_pairs(texture, varian
 
 
 def test_frames_are_passed_on_unscaled(texture):
-    # the authors' snapshot divides frames in [-1, 1] by 255, which makes all of them look grey
+    # frames in [-1, 1] that were divided by 255 would all look grey
     seen = []
     estimate = random_raft(0, iterations=1)
     estimate.network.feature_encoder.register_forward_pre_hook(

@@ -144,7 +144,7 @@ class RecipeOptions:
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the strength of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
-    """fast, quality, paper, paper-cpu, paper-256, paper-512, paper-512-uncond; by default the one named like MODELS, or fast."""
+    """fast, quality, noise, paper, paper-cpu, paper-256, paper-512, paper-512-uncond; by default that of MODELS, or fast."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option(_PACKS)] = None
@@ -152,7 +152,7 @@ class RecipeOptions:
     table: Table = None
     """Your own rows for the table of what each class of sound looks like."""
     recipe: Annotated[Path | None, option("FILE")] = None
-    """A .recipe.json to run again, bit for bit on a CPU; other options override it."""
+    """A .recipe.json to run again, with the same result on the same CPU; other options override it."""
 
     def assignments(self) -> list[str]:
         """Return the settings of ``--set``, with the contents of the files that they and ``--table`` name."""

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Web:
-    """Open a page in the browser where videos are edited; Ctrl-C stops it.
+    """Open the web app in the browser; Ctrl-C stops it.
 
     Only this machine can open it, unless --host allows others. Programs use its HTTP API: docs/http-api.md.
     """

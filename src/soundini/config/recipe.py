@@ -142,7 +142,7 @@ class GuidanceConfig(Section):
     """Guidance of the sampler by the sound, with the loss L = sum of lambda times term."""
 
     strength: float = Field(default=0.003, ge=0, le=2)
-    """``normalised`` rule: size of the guidance's part in each step, from 0 (none) to 1."""
+    """Guidance per step of sampling, under the ``normalised`` rule. For a stronger effect, raise ``effect.amount``."""
     rule: Literal["normalised", "paper"] = "normalised"
     """``paper`` moves the mean by variance times gradient, and the lambdas set the strength."""
     gradient: Literal["exact", "fast", "secondary"] = "fast"

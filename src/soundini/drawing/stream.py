@@ -8,7 +8,7 @@ import numpy as np
 from soundini.events import EditEvent
 
 DRAWING_SECONDS = 0.3
-"""Processor time to read, draw and write a frame of a million pixels. docs/bench.md measures it."""
+"""Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -53,6 +53,7 @@ WIDTH, HEIGHT, RATE, SECONDS = 1080, 1920, 30, 30
 REPEATED_SECONDS = 3
 GRAIN = 3
 """Grey levels of noise, without which an enlarged clip is much quicker to decode than a phone's."""
+LOOKED_SECONDS = 3
 WATCHED_SECONDS = 6
 SAVED_SECONDS = 2
 STREET = (140, 186)
@@ -173,11 +174,11 @@ def watch(page: Page, strength: float) -> tuple[float, float, float]:
     changed = (
         f"window.shown.find(({{ strength }}) => strength === {strength})?.time - window.acted || 0"
     )
-    return 1 / waits.mean(), waits.max(), wait_for(page, changed) / 1000
+    return (len(waits) - 1) / float(waits.sum()), float(waits.max()), wait_for(page, changed) / 1000
 
 
 def visit(browser: Browser, address: str, options: dict[str, Any], clip: Path) -> dict[str, float]:
-    """Upload a clip as a new visitor, choose rain a second later, play the edit, and download its beginning."""
+    """Upload a clip as a new visitor, choose rain a little later, play the edit, and download its beginning."""
     context = browser.new_context(**options, accept_downloads=True, locale="en-US")
     page = context.new_page()
     page.set_default_timeout(600_000)
@@ -186,7 +187,7 @@ def visit(browser: Browser, address: str, options: dict[str, Any], clip: Path) -
     page.locator("input[data-kind=video]").set_input_files(clip)
     page.locator(".tiles").wait_for()
     uploaded = time.perf_counter()
-    page.wait_for_timeout(1000)
+    page.wait_for_timeout(1000 * LOOKED_SECONDS)
     page.locator(".tile[data-effect=rain]").click()
     seen = {"plays": wait_for(page, "window.shown[0]?.time - window.acted || 0") / 1000}
     seen["draft rate"], seen["draft stall"], seen["draft change"] = watch(page, 0.8)
@@ -245,8 +246,8 @@ def write_figures(page: Path, visits: dict[str, list[dict[str, float]]], runs: i
         rows.append(f"| {label} | {' | '.join(map(written.format, medians))} |")
     counted = f"the median of {runs} runs" if runs > 1 else "one run"
     note = (
-        f"By `python bench/web.py`: rain on a clip of {SECONDS} s in {WIDTH}×{HEIGHT} at {RATE} frames a second, chosen a "
-        f"second after the upload; {counted}. The browser runs on the same machine, and decodes without a graphics card. "
+        f"By `python bench/web.py`: rain on a clip of {SECONDS} s in {WIDTH}×{HEIGHT} at {RATE} frames a second, chosen "
+        f"{LOOKED_SECONDS} s after the upload; {counted}. The browser runs on the same machine, and decodes without a graphics card. "
         f"{machine()}."
     )
     page.write_text("\n".join([before + MARKS[0], *rows, "", note, MARKS[1] + after]))

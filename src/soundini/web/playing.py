@@ -7,7 +7,7 @@ import io
 import shutil
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cache
@@ -36,6 +36,7 @@ from soundini.web.kept_edits import KeptEdits, PlayedEdit
 from soundini.web.limits import MIB
 from soundini.web.materials import Materials, with_materials
 from soundini.web.uploads import folder_bytes
+from soundini.web.urgency import Urgency
 from soundini.web.views import HandleView, Marks
 
 MAX_SIDE = 800
@@ -82,6 +83,7 @@ class Played:
     request: EditRequest
     materials: Materials
     is_draft: bool
+    frame_rate: float
 
     def name(self, side: int) -> str:
         """Return the name of its drawn frames. It changes with every setting that changes them."""
@@ -120,6 +122,7 @@ class FramePlayer:
         self._light_pack = light_pack
         self._working = threading.Lock()
         self._reading = threading.Lock()
+        self._urgency = Urgency()
         self._models = ModelCache()
         self._edits = KeptEdits(MAX_SIDE)
 
@@ -129,6 +132,7 @@ class FramePlayer:
             key = key_of(reader, start, end)
         with closing(reading(key, self._edits.small_frames)) as steps:
             while not self._edits.has_footage(key):
+                self._urgency.wait()
                 try:
                     with self._reading:  # all visitors together take one core for it
                         share = next(steps)
@@ -148,6 +152,14 @@ class FramePlayer:
         Args:
             folder: for the frames of this edit.
         """
+        frames = self._frames(folder, played, fineness)
+        if not played.is_draft:
+            return frames
+        return self._urgency.paced(frames, fineness.step / played.frame_rate)
+
+    def _frames(
+        self, folder: Path, played: Played, fineness: Fineness
+    ) -> Generator[tuple[int, bytes], None, None]:
         form = played.form
         listed = folder / _NUMBERS
         edit = cache(

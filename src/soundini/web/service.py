@@ -304,7 +304,9 @@ class EditService(FilePictures):
             tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place,
             in_labels({**self._labels(owner, form), Path(place): "", self.folder: ""}),
         ):
-            yield Played(form, self.edit_request(owner, form, Path(place)), materials, is_draft)
+            request = self.edit_request(owner, form, Path(place))
+            frame_rate = self.uploads.facts(owner, form.video).frame_rate
+            yield Played(form, request, materials, is_draft, frame_rate)
 
     def _is_slow_to_read(self, owner: str, form: EditForm) -> bool:
         from soundini.web.footage import is_slow_to_read

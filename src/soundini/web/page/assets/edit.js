@@ -6,7 +6,7 @@ import { debounce } from "./dom.js";
 import { isReady, watchJobs } from "./jobs.js";
 import { wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
-import { isRead, watchReading } from "./reading.js";
+import { isRead, share, watchReading } from "./reading.js";
 
 // From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
 const LEVELS = [
@@ -18,6 +18,7 @@ const LEVELS = [
   { side: 240, step: 5, cost: 0.2 },
 ];
 const SHARP = 0;
+const DRAFT = 3; // the finest level of a draft, which leaves time for reading the video
 const SPARE = 1.2; // factor by which drawing should be faster than playing
 const MEASURED = [500, 1500]; // least and most milliseconds over which its speed is measured
 const BURST = 60; // milliseconds within which frames arrive that were drawn together
@@ -77,7 +78,9 @@ const stop = () => {
   stream?.abort.abort();
   stream = null;
 };
-const mayRest = () => playing === null && partSeconds() > LONG_PART && stream.arrivals.length >= STILL_FRAMES;
+const isDraft = () => share !== null;
+const mayRest = () =>
+  playing === null && (partSeconds() > LONG_PART || isDraft()) && stream.arrivals.length >= STILL_FRAMES;
 
 // A frame also stands for those that are left out after it.
 const keep = (number, jpeg, itsLevel) => {
@@ -148,10 +151,10 @@ export const playAt = (frame) => {
   const ready = countFrom(frame, isDrawn);
   const lead = (latency + LEAD) * facts().frame_rate;
   if (ready === frameCount()) {
-    if (!stream && countFrom(frame, isSharp) < ready) drawFrom(after(frame, lead), SHARP);
+    if (!stream && !isDraft() && countFrom(frame, isSharp) < ready) drawFrom(after(frame, lead), SHARP);
     return undefined;
   }
-  const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), level);
+  const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, DRAFT) : level);
   const [least, most] = AHEAD.map((seconds) => (partSeconds() > KEPT ? seconds * facts().frame_rate : Infinity));
   if (!stream) return ready < least ? drawAhead() : undefined;
   if (ready > most) return stop();
@@ -184,9 +187,10 @@ const drawSoon = debounce(() => {
 const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings", "filmFrames"];
 const madeFrom = () => JSON.stringify([draft.video?.id, readyRows(), SHARED.map((name) => draft[name])]);
 let drawnFrom = madeFrom();
+const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
 const drawAgain = (names = []) => {
   stop();
-  if (names.includes("video")) level = facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP;
+  if (names.includes("video")) level = firstLevel();
   if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
   for (const picture of pictures.values()) picture.isOld = true;
   failures = 0;
@@ -202,6 +206,11 @@ const drawIfChanged = (names) => {
 };
 watch(null, drawIfChanged);
 watchJobs(drawIfChanged);
-watchReading((isNew) => isNew && drawAgain());
+watchReading((isNew) => {
+  if (!isNew) return;
+  level = firstLevel();
+  latency = LEAST_LATENCY;
+  drawAgain();
+});
 watch(["frame"], () => playing === null && drawSoon());
 export const start = drawSoon;

@@ -5,7 +5,7 @@ import { debounce } from "./dom.js";
 import { effects } from "./effects.js";
 
 const SETTLE = 300; // milliseconds after a change of the part, in which another may follow
-const SMALLEST = { side: 64, step: 60 };
+const SMALLEST = { side: 64, step: 1 };
 const listeners = [];
 let asking = null;
 export let isRead = false;

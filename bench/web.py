@@ -247,8 +247,8 @@ def write_figures(page: Path, visits: dict[str, list[dict[str, float]]], runs: i
     counted = f"the median of {runs} runs" if runs > 1 else "one run"
     note = (
         f"By `python bench/web.py`: rain on a clip of {SECONDS} s in {WIDTH}×{HEIGHT} at {RATE} frames a second, chosen "
-        f"{LOOKED_SECONDS} s after the upload; {counted}. The browser runs on the same machine, and decodes without a graphics card. "
-        f"{machine()}."
+        f"{LOOKED_SECONDS} s after the upload; {counted}. The browser runs on the same machine, and decodes without "
+        f"a graphics card. {machine()}."
     )
     page.write_text("\n".join([before + MARKS[0], *rows, "", note, MARKS[1] + after]))
 

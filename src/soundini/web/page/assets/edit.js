@@ -61,6 +61,8 @@ const isSharp = (frame) => isDrawn(frame) && pictures.get(frame).level === SHARP
 export const watchEdit = (work) => listeners.push(work);
 const report = (frame) => listeners.forEach((work) => work(frame));
 export const isDrawing = () => pending || stream !== null;
+// Return whether the first frame of the edit is still to come.
+export const isStarting = () => held || pending || stream?.arrivals.length === 0;
 
 const firstFrame = () => frameAt(partStart());
 const frameCount = () => lastFrame() + 1 - firstFrame();

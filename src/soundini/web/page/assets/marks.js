@@ -2,6 +2,7 @@
 import { post } from "./api.js";
 import { draft, facts, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
+import { isStarting } from "./edit.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
 import { isReady } from "./jobs.js";
@@ -9,7 +10,7 @@ import { wholeForm } from "./layers.js";
 import { isRead, watchReading } from "./reading.js";
 import { source } from "./stage.js";
 
-const SETTLE = 350; // milliseconds in which the server draws the first frames of a change
+const SETTLE = 250; // milliseconds after a change, in which another may follow
 const NONE = { times: null, detected: null, is_movable: false, handle: null };
 export const element = make("div", { class: "mark-tools" }, handle.hint, hits.tools);
 let asking = null;
@@ -20,6 +21,7 @@ const show = (marks) => {
 };
 const ask = debounce(async (mine) => {
   if (asking !== mine) return;
+  if (isStarting()) return ask(mine); // the server would follow a mask through the video before it draws
   const sound = draft.others.slice(0, draft.row).filter(isReady).length;
   const asked = new URLSearchParams({ sound, handle: source.paused, draft: !isRead });
   // Playing reports what is wrong.

@@ -71,7 +71,7 @@ const above = make("canvas", {
 export const screen = make("div", { class: "stage" });
 const { handle: wipe, line: wipeLine, button: compareButton } = wipeOf(screen);
 export { compareButton };
-screen.append(source, picture, edited, wipeLine, wipe, spot, forming, film, drawn, mask, shade, above);
+screen.append(source, picture, edited, spot, wipeLine, wipe, forming, film, drawn, mask, shade, above);
 
 // Show the edit of a frame. Until it is drawn, the previous picture stays, or the source plays.
 let requested = 0;

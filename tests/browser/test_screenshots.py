@@ -18,9 +18,7 @@ FRAMES_DRAWN = """() => Promise.all([...document.querySelectorAll(".screen video
         const next = () => left-- ? requestAnimationFrame(next) : done();
         next();
     }))"""
-STROKES = ((0.25, 0.4), (0.75, 0.4), (0.8, 0.5), (0.2, 0.5), (0.25, 0.62), (0.75, 0.62))
 FOLDER = os.environ.get("SOUNDINI_SCREENSHOTS")
-LONG = 500_000
 
 
 @pytest.mark.parametrize(
@@ -37,13 +35,13 @@ def test_screenshots(visit, tmp_path, name, width, height):
     visitor = visit(viewport={"width": width, "height": height}, color_scheme=scheme)
     page, path = visitor.page, Path(FOLDER or tmp_path) / f"web-{name}.png"
     if all(own):
-        visitor.bring((Path(own[0]), Path(own[1]))).paint(*STROKES)
+        visitor.bring((Path(own[0]), Path(own[1]))).drawn()
     else:
         page.get_by_role("button", name="fire", exact=True).click()
         visitor.drawn()
     visitor.save("film")
     page.locator(".job").first.wait_for()
-    visitor.state("done", timeout=LONG)
+    visitor.state("done")
     visitor.drawn()
     page.mouse.move(0, 0)
     page.get_by_label("Wipe between source and edit").fill("35" if name == "dark" else "0")

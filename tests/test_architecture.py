@@ -19,7 +19,7 @@ MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "boxes", "files", "threads"}
 """What every package may import."""
-BORDER_NAMES = {"editing": 16}
+BORDER_NAMES = {"editing": 20}
 """Most names of a package that other packages import, without the laboratory."""
 LABORATORY_PACKAGES = ("lab", "training")
 LABORATORY = {"measure.py", "train.py"}

@@ -51,7 +51,7 @@ def draw(name, case, is_legacy=False):
         seed=1,
         spread=False,
         layout=None,
-        matches_footage=not is_legacy,
+        is_legacy=is_legacy,
     )
 
 

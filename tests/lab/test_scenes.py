@@ -9,7 +9,7 @@ import torch
 
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.lab.scenes import UNKNOWN, LabelledScenes, SceneNetwork
+from soundini.lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _matte_loss
 from soundini.parsing.layers import PARTS
 from soundini.parsing.parser import CERTAINTY, SceneParser, embedded_parser
 
@@ -66,6 +66,17 @@ def test_pasted_figures_bring_their_labels(tmp_path):
     assert (pasted == person).sum() > 3 * (plain == person).sum()
     assert pictures[:, 1][pasted == person].mean() > 0.4
     assert pictures[:, 1][pasted == GROUND].mean() < -0.9
+
+
+def test_a_figure_is_wrong_where_there_is_known_to_be_none():
+    person = torch.zeros(1, len(PARTS), 16, 16).index_fill(
+        1, torch.tensor(PARTS.index("person")), 9
+    )
+    sky = person.roll(SKY - PARTS.index("person"), 1)
+    labels = torch.full((1, 32, 32), NO_FIGURE)
+    assert _matte_loss(person, labels) > 5
+    assert _matte_loss(sky, labels) < 0.01
+    assert _matte_loss(person, torch.full_like(labels, UNKNOWN)) == 0
 
 
 def test_training_can_start_from_a_parser(data, tmp_path):

@@ -71,7 +71,7 @@ def meadow(horizon):
     picture = np.zeros((400, 448, 3), np.float32)
     picture[:200] = (120, 170, 235)
     picture[200:] = (70, 120, 50)
-    picture += cv2.GaussianBlur(rng.normal(0, 60, picture.shape).astype(np.float32), (0, 0), 3)
+    picture[200:] += cv2.GaussianBlur(rng.normal(0, 60, (200, 448, 3)).astype(np.float32), (0, 0), 3)
     return picture.clip(0, 255).astype(np.uint8)[200 - horizon :][:256]
 
 
@@ -129,8 +129,28 @@ def test_the_edge_of_a_part_is_where_its_colours_end():
     away = np.hypot(rows - 45, columns - 80)
     picture = np.where(away[..., None] < 15, (0.7, 0.3, 0.2), (0.6, 0.6, 0.65)).astype(np.float32)
     shares = np.zeros((len(PARTS), 45, 80), np.float32)
-    shares[PARTS.index("person")] = 0.9 * (away < 22)[::2, ::2]  # taken for wider than it is
-    shares[PARTS.index("ground")] = 1 - shares[PARTS.index("person")]
-    person = Layers(shares, picture).of("person")
-    assert person[away < 13].min() > 0.7
-    assert person[(away > 17) & (away < 21)].max() < 0.2
+    shares[PARTS.index("plants")] = 0.9 * (away < 22)[::2, ::2]  # taken for wider than it is
+    shares[PARTS.index("ground")] = 1 - shares[PARTS.index("plants")]
+    bush = Layers(shares, picture).of("plants")
+    assert bush[away < 13].min() > 0.7
+    assert bush[(away > 17) & (away < 21)].max() < 0.2
+
+
+def test_a_shirt_in_the_colour_of_the_wall_is_no_hole_in_a_person():
+    picture = np.full((180, 320, 3), 0.9, np.float32)
+    picture[20:70, 140:180] = (0.7, 0.5, 0.4)
+    picture[120:, 140:180] = (0.1, 0.1, 0.3)
+    shares = np.zeros((len(PARTS), 180, 320), np.float32)
+    shares[PARTS.index("person"), 20:, 140:180] = 0.85
+    front = Layers(shares, picture).front
+    assert front[72:118, 148:172].min() == 1
+    assert front[:, :136].max() == 0
+
+
+def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):
+    shipped = resources.files("soundini.packs") / "embedded" / "scene" / WEIGHTS_FILE
+    weights = {name: v for name, v in load_file(shipped).items() if "outline" not in name}
+    save_file(weights, tmp_path / WEIGHTS_FILE)
+    shares = SceneParser.load(tmp_path)(meadow(120))
+    assert shares.shape == embedded_parser()(meadow(120)).shape
+    assert np.allclose(shares.sum(0), 1, atol=1e-5)

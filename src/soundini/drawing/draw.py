@@ -239,7 +239,7 @@ class Drawing:
             spread=recipe.region.spread,
             layout=layout,
             is_cut_out=self.is_cut_out,
-            matches_footage=not recipe.effect.is_legacy,
+            is_legacy=recipe.effect.is_legacy,
         )
         drawn = stage.put_back(drawn, staged, fitted)
         if keeps_tones(cue, recipe):

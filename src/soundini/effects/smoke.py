@@ -41,7 +41,7 @@ class SmokeSettings(Settings):
     """Settings of smoke."""
 
     size: Size = 1.0
-    """Factor on the width of smoke that rises from a point."""
+    """Factor on the height of banks of fog, and on the width of smoke that rises from a point."""
     color: Color = "#e6eaef"
     """Colour of the smoke."""
     density: Factor = 1.0
@@ -108,7 +108,7 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
         foot = horizon + near * (height - horizon)
         motion = (size * DRIFT * settings.wind, -6 * size)
         puffs, light = _billows(scene, f"bank{number}", (0.8 * size, 1.5 * size), motion)
-        above = (foot - rows) / height
+        above = (foot - rows) / (settings.size * height)
         layer = np.exp(-((above / np.where(above > 0, depth, 0.6 * depth)) ** 2))
         thick = 0.1 * layer + smoothstep(puffs + 0.4 * layer, 0.55, 1.3) * layer**0.5
         alpha = scene.enlarged(canvas.amount * (1 - np.exp(-opacity * settings.density * thick)))

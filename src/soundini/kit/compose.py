@@ -47,7 +47,7 @@ def draw_effects(
     spread: bool,
     layout: ShotLayout | None,
     is_cut_out: bool = False,
-    matches_footage: bool = True,
+    is_legacy: bool = False,
 ) -> np.ndarray:
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
@@ -57,7 +57,7 @@ def draw_effects(
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
-        matches_footage: whether what is drawn takes on the properties of the picture's :class:`Footage`.
+        is_legacy: draw as release 0.4 did, with soft figures and without matching the picture's :class:`Footage`.
     """
     source = np.multiply(picture, np.float32(1 / 255))
     is_masked = FULL_MASK * mask.min() < 1
@@ -65,7 +65,7 @@ def draw_effects(
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
     if not whole:
         matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
-    layers = Layers(parts, source)
+    layers = Layers(parts, source, has_solid_figures=not is_legacy)
     drawn = source
     for take in takes:
         own_seed = stable_seed(seed, *take.effect.name.encode()) & 0x7FFFFFFF
@@ -80,6 +80,6 @@ def draw_effects(
         unbounded = (spread and take.effect.spreads) or whole
         drawn = result if unbounded else blend(drawn, result, matte)
     drawn = cv2.convertScaleAbs(drawn, alpha=255)
-    if not takes or not matches_footage:
+    if not takes or is_legacy:
         return drawn
     return Footage.of(picture).filmed(picture, drawn, takes[0].moments[0].time)

@@ -34,7 +34,7 @@ ABOVE = 0.14  # how far waves reach above the end of water in front, picture hei
 OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to the highlights
 BROAD_STEP = 8  # columns between the points at which breakers and rapids are computed
 SLIVER = 30.0  # width below which ground outside the region does not push the water back, units
-WADE = 0.35  # fraction of a person that water covers at most
+WADE = 0.25
 WADE_GAP = 130.0  # distance from a leg at which the water's level is looked up, units
 
 
@@ -182,12 +182,15 @@ def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
     return read(field, seen, columns)
 
 
-def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np.ndarray:
+def covered(
+    scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray, wade: float = WADE
+) -> np.ndarray:
     """Return how much of each pixel water covers: ``[H - first, W]``. It hides what stands behind the point that is seen.
 
     Args:
         seen: which row of the water each pixel shows: ``[r, w]``.
         wet: how much water there is, in [0, 1]: ``[r, w]``.
+        wade: fraction of a person's height that it covers at most.
     """
     size = scene.size[1], len(seen)
     if basin.in_front:
@@ -204,7 +207,7 @@ def covered(scene: Scene, basin: Basin, seen: np.ndarray, wet: np.ndarray) -> np
         gap = round(WADE_GAP * scene.unit / scene.layers.step)
         feet = cv2.dilate(contact, np.ones((1, 2 * gap + 1), np.uint8))
         feet = cv2.blur(feet, (gap | 1, 1))
-        highest = people.bottom - WADE * (people.bottom - people.top) - basin.first
+        highest = people.bottom - wade * (people.bottom - people.top) - basin.first
         hidden = wet * np.clip(seen - feet + 1, 0, 1)
         hidden *= level >= highest.astype(np.float32)[people.labels[basin.first :]]
         cover += smoothstep(scene.layers.front[basin.first :], 0.35, 0.65) * (

@@ -72,8 +72,11 @@ FIT_ROUNDS = 3
 FIGURE_EVIDENCE = (-3.0, 3.0)
 """The same for figures, whose outlines the parser knows better."""
 
+SHARE_CONTRAST = 1.4
+"""Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
+
 MATTE_CONTRAST = 4.0
-"""Slope from a figure's share to its matte, which is solid from a share of 0.625 on."""
+"""Gain from the fitted share to the matte."""
 
 ABSENT = 0.01
 """Largest share of a part that the frame does not show at all."""
@@ -107,6 +110,7 @@ class Layers:
     Args:
         shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
         picture: the frame, in [0, 1].
+        has_solid_figures: whether people, animals and vehicles get a solid matte. Otherwise they are fitted like the scenery.
 
     Shape:
         ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
@@ -114,6 +118,7 @@ class Layers:
 
     shares: np.ndarray
     picture: np.ndarray
+    has_solid_figures: bool = True
     _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
@@ -193,8 +198,9 @@ class Layers:
             return np.zeros(self.picture.shape[:2], np.float32)
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
-        if set(names) <= set(FOREGROUND):
-            part[box] = _fit_colours(part[box], self._bins[box], FIGURE_EVIDENCE)
+        if self.has_solid_figures and set(names) <= set(FOREGROUND):
+            likely = np.clip(SHARE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+            part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
             matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
             return np.clip(matte, 0, 1, out=matte)
         for _ in range(FIT_ROUNDS):

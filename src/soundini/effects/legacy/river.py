@@ -67,7 +67,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     surface = water.as_seen(surface, seen)
     _add_falls(scene, surface, seen)
     depth = water.as_seen(depth, seen) / scene.unit
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4))
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 4), wade=0.35)
 
     size = cover.shape[::-1]
     stones = _stones(scene, basin, course, plane) if scene.settings.stones else []

@@ -70,7 +70,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
 
     size = width, count
     depth = fields[..., 0]
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
+    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06), wade=0.35)
     look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)

@@ -36,6 +36,8 @@ def test_screenshots(visit, tmp_path, name, width, height):
     page, path = visitor.page, Path(FOLDER or tmp_path) / f"web-{name}.png"
     if all(own):
         visitor.bring((Path(own[0]), Path(own[1]))).drawn()
+        if name == "light":  # only tiles in sight get their pictures
+            visitor.until("!document.querySelector('.tile .is-plain')")
     else:
         page.get_by_role("button", name="fire", exact=True).click()
         visitor.drawn()

@@ -57,12 +57,22 @@ def loaded_once():
         yield
 
 
+def street_frames(count):
+    """Stripes of colour in which the parser sees sky, plants, a building and ground."""
+    frames = np.array(make.moving_frames(count, SIZE, motion=(0, 2)))
+    road = np.random.default_rng(0).normal(110, 8, (40, SIZE[1], 1))
+    frames[:, :24] = (120, 170, 235)
+    frames[:, 24:56, :48] = frames[:, 24:56, :48] * (0.3, 0.7, 0.2)
+    frames[:, 56:] = [np.roll(road, 2 * number, 1) for number in range(count)]
+    return frames
+
+
 @pytest.fixture(scope="module")
 def media(tmp_path_factory):
     """The files that the pages name: a street, a fire, a rain and masks."""
     folder = tmp_path_factory.mktemp("media")
     street = make.write_video(
-        folder / "street.mp4", 50, size=SIZE, audio=crackle(2.1, make.RATE).samples
+        folder / "street.mp4", street_frames(50), audio=crackle(2.1, make.RATE).samples
     )
     shutil.copy(street, folder / "long.mp4")
     write_wav(folder / "fire.wav", crackle(3))

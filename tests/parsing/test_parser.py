@@ -71,7 +71,9 @@ def meadow(horizon):
     picture = np.zeros((400, 448, 3), np.float32)
     picture[:200] = (120, 170, 235)
     picture[200:] = (70, 120, 50)
-    picture[200:] += cv2.GaussianBlur(rng.normal(0, 60, (200, 448, 3)).astype(np.float32), (0, 0), 3)
+    picture[200:] += cv2.GaussianBlur(
+        rng.normal(0, 60, (200, 448, 3)).astype(np.float32), (0, 0), 3
+    )
     return picture.clip(0, 255).astype(np.uint8)[200 - horizon :][:256]
 
 

@@ -49,7 +49,7 @@ def test_silence_and_what_is_outside_the_mask_stay():
     silent, loud = changes("rain", 96, (0.0, 1.0), mask)
     assert not silent.any()
     assert not loud[mask == 0].any()
-    assert np.abs(loud).mean() > 2
+    assert np.abs(loud[mask == 1]).mean() > 3
 
 
 def test_an_effect_gets_the_settings_that_it_declares():

@@ -12,8 +12,8 @@ def meadow(frames=2):
     """Blue above green: a sky over grass."""
     picture = np.zeros((96, 160, 3), np.uint8)
     picture[:48], picture[48:] = (120, 170, 235), (70, 120, 50)
-    noise = np.random.default_rng(0).integers(0, 12, picture.shape, np.uint8)
-    return [picture + noise] * frames
+    picture[48:] += np.random.default_rng(0).integers(0, 12, (48, 160, 3), np.uint8)
+    return [picture] * frames
 
 
 def test_the_sky_is_above_and_the_ground_below():

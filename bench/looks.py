@@ -3,7 +3,7 @@
     python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
-`turning` and `sampled` leave the choice to hearing. No result is chosen. `sampled` needs CLIP, and takes most of the time.
+`turning` and `sampled` leave the choice to hearing. Only `worst` is chosen. `sampled` needs CLIP, and takes most of the time.
 """
 
 from __future__ import annotations
@@ -150,6 +150,13 @@ def effects(looks: Looks) -> None:
     looks.save("effects", tiles, (320, 180), 3)
 
 
+def worst(looks: Looks) -> None:
+    """Show three failures."""
+    failures = (("sea", CLIPS[1]), ("fireworks", CLIPS[4]), ("fire", CLIPS[3]))
+    tiles = [(effect, looks.edit(clip, effect, 9, STEADY)[1][-1]) for effect, clip in failures]
+    looks.save("worst", tiles, (360, 202), 3)
+
+
 def amount(looks: Looks) -> None:
     """Show less and more of an effect."""
     tiles: list[Tile] = []
@@ -252,6 +259,7 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
     for draw in (
         effects,
         every_sound,
+        worst,
         amount,
         region,
         seed,

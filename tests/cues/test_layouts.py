@@ -40,6 +40,12 @@ def test_each_shot_has_its_own_places(ground_below):
     assert first.low is not last.low
 
 
+def test_a_hedge_in_front_of_a_field_does_not_lower_the_horizon(ground_below):
+    ground_below[:, -16:] = np.eye(len(PARTS))[PARTS.index("plants"), :, None, None]
+    first, *_ = shot_layouts(path_of(pan(1)), [fire])
+    assert first.horizon == pytest.approx(0.5, abs=0.1)
+
+
 def test_a_fire_stays_on_the_ground_that_passes_faster_than_the_background(ground_below):
     far, near = make.texture(*SIZE, 1), make.texture(*SIZE, 2)
     frames = [

@@ -149,6 +149,16 @@ def test_a_shirt_in_the_colour_of_the_wall_is_no_hole_in_a_person():
     assert front[:, :136].max() == 0
 
 
+def test_a_doubtful_patch_of_a_torso_is_filled_but_a_gap_is_not():
+    shares = np.zeros((len(PARTS), 180, 320), np.float32)
+    shares[PARTS.index("person"), :, 80:240] = 0.95
+    shares[PARTS.index("person"), 40:60, 150:170] = 0.3
+    shares[PARTS.index("person"), 120:140, 150:170] = 0.02
+    front = Layers(shares, np.full((180, 320, 3), 0.5, np.float32)).front
+    assert front[42:58, 152:168].min() == 1
+    assert front[122:138, 152:168].max() == 0
+
+
 def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):
     shipped = resources.files("soundini.packs") / "embedded" / "scene" / WEIGHTS_FILE
     weights = {name: v for name, v in load_file(shipped).items() if "outline" not in name}

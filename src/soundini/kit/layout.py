@@ -16,6 +16,8 @@ from soundini.parsing.resize import shrink
 GRID_ROWS = 54
 """Rows of the grid on which a shot's frames are judged."""
 
+WIDE_GROUND = 0.2
+"""Frame heights that a stretch of ground must have to count although something hides its near end."""
 SURE_GROUND = 0.65
 """Probability from which a cell certainly shows ground or water. Far slopes stay below it."""
 
@@ -217,11 +219,16 @@ class Shot:
 
 
 def _horizon(view: View) -> float:
-    """Return the row up to which the ground reaches without a gap from the picture's foot, frame heights."""
+    """Return the row up to which the ground reaches without a gap from the picture's foot, frame heights.
+
+    Whatever stands in front of a wide stretch of ground, such as a hedge, is no gap.
+    """
     ground = view.parts("ground", "water") > SURE_GROUND
     free = view.parts(*FOREGROUND) < 0.5
     seen = ground.sum(1, keepdims=True) / np.maximum(free.sum(1, keepdims=True), 1)
     if seen.max() < HORIZON_SHARE:
         return view.horizon
-    rows = np.flatnonzero(cv2.blur(seen, (1, 5)) < HORIZON_SHARE)
+    wide = np.flatnonzero(seen > 0.5)
+    foot = wide[-1] if len(wide) > WIDE_GROUND * GRID_ROWS else GRID_ROWS
+    rows = np.flatnonzero(cv2.blur(seen, (1, 5))[:foot] < HORIZON_SHARE)
     return float(rows[-1] + 1) / GRID_ROWS if len(rows) else 0.0

@@ -75,6 +75,9 @@ FIGURE_EVIDENCE = (-3.0, 3.0)
 SHARE_CONTRAST = 1.4
 """Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
 
+BODY_SIDE = 91
+"""Side of the square around a pixel that tells whether it is inside a large figure."""
+
 MATTE_CONTRAST = 4.0
 """Gain from the fitted share to the matte."""
 
@@ -199,7 +202,7 @@ class Layers:
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
         if self.has_solid_figures and set(names) <= set(FOREGROUND):
-            likely = np.clip(SHARE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+            likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
             part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
             matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
             return np.clip(matte, 0, 1, out=matte)
@@ -241,6 +244,12 @@ class _Guide:
 
 def _local_mean(values: np.ndarray) -> np.ndarray:
     return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
+
+
+def _without_holes(figures: np.ndarray) -> np.ndarray:
+    """Raise doubtful shares inside large figures. True gaps, as between an arm and the body, have no share to raise."""
+    inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
+    return figures * (1 + 2 * inside)
 
 
 def _surroundings(part: np.ndarray) -> tuple[slice, slice]:

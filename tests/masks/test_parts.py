@@ -54,3 +54,16 @@ def test_the_parts_that_a_message_names_leave_out_the_one_it_denies(monkeypatch)
     monkeypatch.setattr("soundini.masks.parts.parse_along", lambda frames: (shares for _ in frames))
     with pytest.raises(MaskError, match=r"no sky is seen in the video; there is ground$"):
         list(masks_of_parts("sky", meadow()))
+
+
+def test_a_tight_ground_reaches_between_white_legs_and_not_over_them(monkeypatch):
+    frame = np.full((180, 320, 3), 200, np.uint8)
+    frame[110:130, 120:200] = 120  # their shadow
+    shares = np.zeros((len(PARTS), 180, 320), np.float32)
+    legs = shares[PARTS.index("animal")]
+    legs[40:120, 130:146] = legs[40:120, 170:186] = 1
+    shares[PARTS.index("ground")] = 1 - legs
+    monkeypatch.setattr("soundini.masks.parts.parse_along", lambda frames: (shares for _ in frames))
+    ground = next(masks_of_parts("ground", [frame], tight=True))
+    assert ground[legs == 0].min() > 0.9
+    assert ground[legs == 1].max() < 0.1

@@ -4,12 +4,12 @@ import re
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 
+import cv2
 import numpy as np
 
 from soundini.errors import MaskError
-from soundini.parsing.layers import PARTS, Layers
+from soundini.parsing.layers import FOREGROUND, PARTS, Layers
 from soundini.parsing.parser import embedded_parser, parse_along
-from soundini.parsing.rims import without_rims
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -26,6 +26,8 @@ _LEAST_CHOSEN = 0.035
 _FROM = 0.35
 _TO = 0.65
 """Shares of a part at which a pixel begins to belong to it, and at which it belongs to it fully."""
+_DOUBT = 0.15
+"""How much more that takes where only the parser extends a part."""
 
 
 def parts_of(frame: np.ndarray) -> np.ndarray:
@@ -52,7 +54,10 @@ def without_people(
 
 
 def _mask_of(frame: np.ndarray, shares: np.ndarray, names: list[str]) -> np.ndarray:
-    share = _share_of(Layers(shares, frame.astype(np.float32) / 255), names)
+    return _belongs(_share_of(Layers(shares, frame.astype(np.float32) / 255), names))
+
+
+def _belongs(share: np.ndarray) -> np.ndarray:
     return np.clip((share - _FROM) / (_TO - _FROM), 0, 1)
 
 
@@ -65,12 +70,18 @@ def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
 def _tightened(
     mask: np.ndarray, shares: np.ndarray, names: list[str], frame: np.ndarray
 ) -> np.ndarray:
+    """Extend a mask up to the outlines of the figures in front of it, and take these out."""
     if BACKGROUND in names:
         names = [part for part in PARTS if part != "person" or part in names]
-    own = np.isin(PARTS, names)
-    front = np.isin(PARTS, ("person", "animal", "vehicle")) & ~own
-    share = shares[own].sum(0) if "ground" in names else None
-    return without_rims(mask, share, shares[front].sum(0), frame)
+    others = [part for part in FOREGROUND if part not in names]
+    own, hidden = (
+        cv2.blur(shares[np.isin(PARTS, parts)].sum(0), (3, 3)) for parts in (names, others)
+    )
+    seen = own / (1.05 - hidden) - _DOUBT
+    if "ground" not in names:  # elsewhere the fitted edge is better, as for a sky behind twigs
+        seen *= np.clip(8 * hidden, 0, 1)
+    extended = np.maximum(mask, _belongs(cv2.resize(seen, mask.shape[::-1])))
+    return extended * (1 - Layers(shares, frame.astype(np.float32) / 255).of(*others))
 
 
 def masks_of_parts(
@@ -80,7 +91,7 @@ def masks_of_parts(
 
     Args:
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
-        tight: whether to close the rims that the parser leaves around people and animals.
+        tight: whether the masks reach up to the outlines of people, animals and vehicles, without a rim.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.

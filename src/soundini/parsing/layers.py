@@ -185,7 +185,7 @@ class Layers:
 
     @cached_property
     def _bins(self) -> np.ndarray:
-        return colour_bins(self._small)
+        return _colour_bins(self._small)
 
     @cached_property
     def _guide(self) -> "_Guide":
@@ -264,7 +264,7 @@ def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
     return widened(top, high), widened(left, wide)
 
 
-def colour_bins(picture: np.ndarray) -> np.ndarray:
+def _colour_bins(picture: np.ndarray) -> np.ndarray:
     """Return the bin of each colour of a picture in [0, 1]. The bins are coarse enough to be counted."""
     light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
     bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)

@@ -243,7 +243,7 @@ class Scene(Generic[SettingsT]):
     def ground(self) -> np.ndarray:
         """Share of ground and water, up to the outlines of people: ``[H, W]``.
 
-        The parser leaves a gap around them.
+        Its fitted edge leaves a gap around them.
         """
         layers = self.layers
         front = self.coarse_parts(*FOREGROUND)

@@ -21,7 +21,7 @@ INPUT_PIXELS = 384 * 224
 """Approximate size of the network's input."""
 
 CERTAINTY = 1.1
-"""Factor on the logits that calibrates the probabilities. It was measured on street scenes outside the training data."""
+"""Factor on the logits. Label smoothing leaves the network less sure than it should be."""
 
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""

@@ -208,7 +208,12 @@ def wet_bank(picture: np.ndarray, wetness: np.ndarray) -> np.ndarray:
 
 
 def wash(scene: Scene, cover: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    """Return where water breaks against people, animals and vehicles, in [0, 1]: ``[r, W]`` -> a field of a size."""
+    """Return where water breaks against people, animals and vehicles, in [0, 1].
+
+    Args:
+        cover: how much water covers each pixel of the picture's lowest rows, ``[r, W]``.
+        size: height and width of the result.
+    """
     small = max(2, size[1] // 2), max(2, size[0] // 2)
     dry = shrink(scene.layers.front[-len(cover) :], small) * (1 - shrink(cover, small))
     side = round(WASH * scene.unit / 2) | 1

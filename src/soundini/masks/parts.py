@@ -27,7 +27,7 @@ _FROM = 0.35
 _TO = 0.65
 """Shares of a part at which a pixel begins to belong to it, and at which it belongs to it fully."""
 _DOUBT = 0.15
-"""How much more that takes where only the parser extends a part."""
+"""Added to both shares where a tight mask grows beyond its fitted edge."""
 
 
 def parts_of(frame: np.ndarray) -> np.ndarray:

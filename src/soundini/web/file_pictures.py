@@ -58,7 +58,7 @@ class FilePictures:
     def object_mask(
         self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
     ) -> np.ndarray:
-        """Return the mask of the object at a point of a frame, or of a smaller one, see :mod:`soundini.web.objects`."""
+        """Return the mask of the object at a point of a frame, or of a small piece of it. See :mod:`soundini.web.objects`."""
         from soundini.web.objects import ObjectFinder
 
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory

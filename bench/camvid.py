@@ -12,8 +12,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.lab.scenes import UNKNOWN
-from soundini.parsing.layers import PARTS
+from soundini.scene.layers import PARTS
+from soundini_lab.scenes import UNKNOWN
 
 CLASSES = {
     "sky": "sky",

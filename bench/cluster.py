@@ -22,10 +22,10 @@ import yaml
 from cluster_simulation import Assumptions, Growth, Measured, simulate
 from measuring import Notes, machine, write_clip, write_section
 
-from soundini.batch.file import Batch, Outcome, read_batch
-from soundini.cluster.connection import QUIET, WorkerNeeds
-from soundini.cluster.pool import poll_interval
-from soundini.cluster.run import ClusterBatch
+from soundini.batch.cluster.connection import QUIET, WorkerNeeds
+from soundini.batch.cluster.pool import poll_interval
+from soundini.batch.cluster.run import ClusterBatch
+from soundini.batch.file import BatchPlan, Outcome, read_batch
 from soundini.events import StepDone
 
 FIGURES = Path("build/bench-cluster.jsonl")
@@ -46,7 +46,7 @@ def cluster():
         ray.shutdown()
 
 
-def make_batch(folder: Path, rows: int) -> Batch:
+def make_batch(folder: Path, rows: int) -> BatchPlan:
     """Make clips of one window, with noise as the sound of fire and one region."""
     for number in range(rows):
         write_clip(folder / f"clip{number}.mp4", FRAMES)
@@ -61,7 +61,7 @@ def make_batch(folder: Path, rows: int) -> Batch:
     return read_batch(folder / "jobs.yaml")
 
 
-def measure(batch: Batch, workers: int) -> dict[str, Any]:
+def measure(batch: BatchPlan, workers: int) -> dict[str, Any]:
     """Run the batch once with this number of workers."""
     shutil.rmtree(batch.output, ignore_errors=True)
     start = time.perf_counter()

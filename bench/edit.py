@@ -18,9 +18,9 @@ import av
 from measuring import Usage, machine, run_measured, write_section
 from PIL import Image, ImageOps
 
-from soundini.demo import demo_clip
-from soundini.demo.sounds import write_wav
-from soundini.demo.synthetic import SYNTHETIC
+from soundini.media.synthetic import demo_clip
+from soundini.media.synthetic.sounds import write_wav
+from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
 
 FRAME_RATE = 30

@@ -17,10 +17,10 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageOps
 
 from soundini import edit_file
-from soundini.demo.sounds import RATE, write_wav
-from soundini.demo.synthetic import SYNTHETIC
 from soundini.media.loudness import peaks
 from soundini.media.sound import Sound
+from soundini.media.synthetic.sounds import RATE, write_wav
+from soundini.media.synthetic.synthetic import SYNTHETIC
 
 SECONDS = 5
 FRAME_RATE = 24

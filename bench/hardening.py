@@ -18,13 +18,13 @@ import torch.nn.functional as F
 from measuring import write_section
 from torch import Tensor, nn
 
-from soundini.lab.data import CLASSES
-from soundini.lab.evaluation import joint_of
-from soundini.lab.joint import Attacks, attack
-from soundini.lab.judge import Judge
-from soundini.lab.photographs import LabelledImages
-from soundini.packs.loading import load_pack
-from soundini.packs.pack import ModelPack
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.packs.pack import ModelPack
+from soundini_lab.data import CLASSES
+from soundini_lab.evaluation import joint_of
+from soundini_lab.joint import Attacks, attack
+from soundini_lab.judge import Judge
+from soundini_lab.photographs import LabelledImages
 
 COPIES = 4
 SPREAD = 0.1

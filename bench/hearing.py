@@ -20,11 +20,11 @@ import torch
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, read_table
 from soundini.hearing.tagger import Tagger
-from soundini.joint.embedded import EmbeddedJointSpace
-from soundini.lab.recordings import rains_throughout
-from soundini.lab.report import markdown_table
-from soundini.lab.tagger_data import KIND_CLASS, Clip, load_clips
-from soundini.lab.tagger_sources import MEL, OWN, RATE, SOURCES, read_sources
+from soundini.paper.joint.embedded import EmbeddedJointSpace
+from soundini_lab.recordings import rains_throughout
+from soundini_lab.report import markdown_table
+from soundini_lab.tagger_data import KIND_CLASS, Clip, load_clips
+from soundini_lab.tagger_sources import MEL, OWN, RATE, SOURCES, read_sources
 
 TABLE = read_table()
 KINDS = tuple(TABLE[name].effect for name in KIND_CLASS.values())

@@ -1,4 +1,4 @@
-"""Compute the embeddings of the judge's sentences, and write them to src/soundini/lab/judge.safetensors.
+"""Compute the embeddings of the judge's sentences, and write them to src/soundini_lab/judge.safetensors.
 
 Needs: pip install 'transformers<5' sentencepiece protobuf
 """
@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from safetensors.torch import save_file
 from transformers import AutoModel, AutoTokenizer
 
-from soundini.lab import judge
+from soundini_lab import judge
 
 OUTPUT = Path(judge.__file__).with_suffix(".safetensors")
 

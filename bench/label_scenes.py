@@ -20,11 +20,11 @@ import cv2
 import numpy as np
 import torch
 
-from soundini.lab.scenes import NO_FIGURE, UNKNOWN
-from soundini.parsing.layers import FOREGROUND, PARTS
-from soundini.parsing.parser import embedded_parser
-from soundini.parsing.resize import fit_within, shrink
-from soundini.perceptual.distances import imagenet_classifier
+from soundini.base.resize import fit_within, shrink
+from soundini.paper.perceptual.distances import imagenet_classifier
+from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.parser import embedded_parser
+from soundini_lab.scenes import NO_FIGURE, UNKNOWN
 
 SIDE = 512
 """Longer side of the photographs that are written."""

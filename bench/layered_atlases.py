@@ -16,16 +16,17 @@ import numpy as np
 import torch
 from measuring import clock, machine, write_section
 
-from soundini.baselines.layered_atlases import ClipPoints, fit_layers, lay_out, reconstruct
+from soundini.base.boxes import bounds
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.flow.pairs import estimate_pairs
-from soundini.geometry import mask_to_model, to_model
-from soundini.lab.suite import EvaluationClip, load_suite, read_clip
-from soundini.masks.shapes import bounds, feather
-from soundini.packs.loading import load_pack
-from soundini.packs.pack import ModelPack
-from soundini.sampling.plan import by_stride, plan_windows
+from soundini.masks.shapes import feather
+from soundini.paper.baselines.layered_atlases import ClipPoints, fit_layers, lay_out, reconstruct
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.geometry import mask_to_model, to_model
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.plan import by_stride, plan_windows
+from soundini_lab.suite import EvaluationClip, load_suite, read_clip
 
 
 @dataclass(frozen=True)

@@ -21,13 +21,13 @@ from tyro.conf import Positional, arg
 
 import soundini
 from soundini import Sound, SoundEditor, load_preset
+from soundini.base.resize import fit_within
 from soundini.config.presets import override
-from soundini.demo.sounds import RATE
-from soundini.demo.synthetic import SYNTHETIC
 from soundini.hearing.listener import NO_EFFECT
-from soundini.lab.data import CLASSES
+from soundini.media.synthetic.sounds import RATE
+from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
-from soundini.parsing.resize import fit_within
+from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"
 PALMS = "palmtrees_loop_512.mp4"

@@ -16,8 +16,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.parsing.layers import Layers
-from soundini.parsing.parser import parse_along
+from soundini.scene.layers import Layers
+from soundini.scene.parser import parse_along
 
 RIM = 16
 

@@ -18,9 +18,9 @@ from looks import KINDS, SOUND_SECONDS, STEADY, read_clip, sheet
 
 from soundini import SoundEditor
 from soundini.config.presets import override
-from soundini.demo.synthetic import SYNTHETIC
-from soundini.lab.judge import Judge
+from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.request.edit import preset_for
+from soundini_lab.judge import Judge
 
 FRAMES = 12
 JUDGED_SECOND = 1 / 3

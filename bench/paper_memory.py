@@ -13,8 +13,8 @@ from pathlib import Path
 from paper_weights import parts_of, weights_home
 
 from soundini.config.presets import load_preset, override
-from soundini.packs.loading import load_pack
-from soundini.sampling.footprint import footprint
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.sampling.footprint import footprint
 
 PACK = "paper-256"
 FASTEST = ("compute.chunk=0", "compute.checkpoint=false", "compute.offload=false")

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from soundini.files import HOME_VARIABLE
-from soundini.weights.store import entries
+from soundini.base.files import HOME_VARIABLE
+from soundini.models.store import entries
 
 
 def parts_of(packs: Sequence[str]) -> list[str]:

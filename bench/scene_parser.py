@@ -15,9 +15,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.lab.scenes import UNKNOWN
-from soundini.parsing.layers import PARTS, Layers
-from soundini.parsing.parser import SceneParser, embedded_parser
+from soundini.scene.layers import PARTS, Layers
+from soundini.scene.parser import SceneParser, embedded_parser
+from soundini_lab.scenes import UNKNOWN
 
 
 def counts(predicted: np.ndarray, labels: np.ndarray) -> np.ndarray:

@@ -17,9 +17,9 @@ from pathlib import Path
 import av
 from measuring import machine, run_measured, write_section
 
-from soundini.demo import demo_clip
-from soundini.demo.sounds import write_wav
-from soundini.demo.synthetic import SYNTHETIC
+from soundini.media.synthetic import demo_clip
+from soundini.media.synthetic.sounds import write_wav
+from soundini.media.synthetic.synthetic import SYNTHETIC
 
 SIZE = (960, 540)
 FRAME_RATE = 24

@@ -17,12 +17,12 @@ from pathlib import Path
 from soundini.errors import SoundiniError
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import TAGGER_FILE
-from soundini.lab.loop import TrainStep
-from soundini.lab.recipes import load_train_recipe
-from soundini.lab.tagger import TaggerRecipe, ship, train_tagger
-from soundini.lab.tagger_data import load_clips
-from soundini.lab.tagger_sources import SOURCES, prepare, read_sources
-from soundini.lab.tagger_teacher import Teacher
+from soundini_lab.loop import TrainStep
+from soundini_lab.recipes import load_train_recipe
+from soundini_lab.tagger import TaggerRecipe, ship, train_tagger
+from soundini_lab.tagger_data import load_clips
+from soundini_lab.tagger_sources import SOURCES, prepare, read_sources
+from soundini_lab.tagger_teacher import Teacher
 
 
 def main() -> None:

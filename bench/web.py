@@ -33,7 +33,7 @@ from measuring import machine
 from PIL import Image
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from soundini.demo import demo_clip
+from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter

@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from soundini.media.sound import Sound
-from soundini.packs.loading import load_pack
+from soundini.paper.packs.loading import load_pack
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""

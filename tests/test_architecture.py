@@ -4,6 +4,7 @@ import ast
 import functools
 import graphlib
 import re
+from collections import Counter
 from itertools import chain
 from pathlib import Path
 
@@ -12,16 +13,16 @@ import pytest
 import soundini
 
 SOURCE = Path(soundini.__file__).parent
+LAB = SOURCE.with_name("soundini_lab")
 PAGE = Path(__file__).parents[1] / "ARCHITECTURE.md"
-TOP = {"cli", "demo", "__init__", "__main__", "_version"}
+TOP = {"cli", "__init__", "__main__", "_moved"}
 """What may import everything, and what everything may import."""
 MODULES = PAGE.read_text().partition("| may import |")[2].partition("\n\n")[0]
 ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
-BASE = {"errors", "boxes", "files", "threads"}
+BASE = {"errors", "events", "base"}
 """What every package may import."""
 BORDER_NAMES = {"editing": 20}
 """Most names of a package that other packages import, without the laboratory."""
-LABORATORY_PACKAGES = ("lab", "training")
 LABORATORY = {"measure.py", "train.py"}
 """What of ``cli/`` are commands of the laboratory."""
 
@@ -30,6 +31,12 @@ LABORATORY = {"measure.py", "train.py"}
 def trees():
     """The syntax of every file of the package; parsed when a test asks, not while tests are collected."""
     return {path: ast.parse(path.read_text()) for path in sorted(SOURCE.rglob("*.py"))}
+
+
+@functools.cache
+def all_trees():
+    """With the laboratory."""
+    return trees() | {path: ast.parse(path.read_text()) for path in sorted(LAB.rglob("*.py"))}
 
 
 def table():
@@ -71,7 +78,7 @@ def imported(tree):
 
 def strays(path, tree):
     packages = {name.split(".")[1] for name in imported(tree) if name.startswith("soundini.")}
-    return sorted(packages - ALLOWED[package_of(path)] - BASE - {package_of(path), "_version"})
+    return sorted(packages - ALLOWED[package_of(path)] - BASE - {package_of(path), "__version__"})
 
 
 def test_imports_follow_the_table():
@@ -87,13 +94,13 @@ def test_imports_follow_the_table():
 @pytest.mark.parametrize(
     "line",
     [
-        "from soundini import lab",
-        "import soundini.lab.judge",
-        "from soundini.lab.judge import Judge",
+        "from soundini import web",
+        "import soundini.web.app",
+        "from soundini.web.app import create_app",
     ],
 )
 def test_every_kind_of_import_is_seen(line):
-    assert strays(SOURCE / "diffusion" / "noise.py", ast.parse(line)) == ["lab"]
+    assert strays(SOURCE / "scene" / "parser.py", ast.parse(line)) == ["web"]
 
 
 def test_packages_form_no_circle():
@@ -111,7 +118,7 @@ def folder_of(module):
         f"{module} is imported, and is not there"
     )
     path = path if path.is_dir() else path.parent
-    if any(below.is_dir() and any(below.glob("*.py")) for below in path.iterdir()):
+    if path == SOURCE:
         return module
     return str(path.relative_to(SOURCE))
 
@@ -121,20 +128,44 @@ def test_folders_form_no_circle():
     arrows = {}
     for path, tree in trees().items():
         here = ".".join(("soundini", *path.relative_to(SOURCE).with_suffix("").parts))
-        there = {folder_of(name) for name in imported(tree) if name.startswith("soundini.")}
+        there = {folder_of(name) for name in imported(tree) if re.match(r"soundini\.[a-z]", name)}
         arrows.setdefault(folder_of(here), set()).update(there - {folder_of(here)})
     graphlib.TopologicalSorter(arrows).prepare()
 
 
-def test_the_product_does_without_the_laboratory():
-    """Its commands import it when they run; ``training/`` holds a name that an earlier release documented."""
+def test_the_files_of_the_kit_form_no_circle():
+    arrows = {}
     for path, tree in trees().items():
-        if package_of(path) in LABORATORY_PACKAGES:
-            continue
+        if package_of(path) == "kit" and path.stem != "__init__":
+            whole = [n for n in ast.walk(tree) if getattr(n, "module", "") == "soundini.kit"]
+            named = {alias.name for node in whole for alias in node.names}
+            named |= {n.split(".")[2] for n in imported(tree) if n.startswith("soundini.kit.")}
+            arrows[path.stem] = named
+    assert "scene" in arrows["canvas"]
+    graphlib.TopologicalSorter(arrows).prepare()
+
+
+def test_the_package_has_few_entries():
+    assert len([path for path in SOURCE.iterdir() if path.name != "__pycache__"]) <= 24
+
+
+def test_no_two_classes_have_one_name():
+    names = Counter(
+        node.name
+        for tree in all_trees().values()
+        for node in tree.body
+        if isinstance(node, ast.ClassDef)
+    )
+    assert [name for name, count in names.items() if count > 1] == []
+
+
+def test_the_product_does_without_the_laboratory():
+    """Its commands import it when they run."""
+    for path, tree in trees().items():
         if package_of(path) == "cli" and path.relative_to(SOURCE).parts[1] in LABORATORY:
             at_once = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
             tree = ast.Module(at_once, [])
-        assert [name for name in imported(tree) if name.startswith("soundini.lab")] == [], path
+        assert [name for name in imported(tree) if name.startswith("soundini_lab")] == [], path
 
 
 def lines(paths):
@@ -146,7 +177,7 @@ def test_few_names_cross_a_border(package, most):
     used = {
         alias.name
         for path, tree in trees().items()
-        if package_of(path) not in {package, *LABORATORY_PACKAGES}
+        if package_of(path) != package
         for node in ast.walk(tree)
         if isinstance(node, ast.ImportFrom)
         and (node.module or "").startswith(f"soundini.{package}")
@@ -156,8 +187,8 @@ def test_few_names_cross_a_border(package, most):
 
 
 def test_files_hold_one_concept():
-    assert [p.name for p in trees() if lines([p]) > 600] == []
-    assert [p for p in trees() if p.name == "utils.py"] == []
+    assert [p.name for p in all_trees() if lines([p]) > 600] == []
+    assert [p for p in all_trees() if p.name == "utils.py"] == []
 
 
 def calls(name):
@@ -165,7 +196,7 @@ def calls(name):
     last = name.rpartition(".")[2]
     return [
         (path, node)
-        for path, tree in trees().items()
+        for path, tree in all_trees().items()
         for node in ast.walk(tree)
         if isinstance(node, ast.Call)
         and last in (getattr(node.func, "attr", ""), getattr(node.func, "id", ""))
@@ -182,7 +213,7 @@ def test_nothing_unpickles():
         )
     for name in ("pickle.load", "pickle.loads", "pickle.Unpickler", "joblib.load"):
         assert calls(name) == []
-    for path, tree in trees().items():
+    for path, tree in all_trees().items():
         named = {
             f"{n.module}.{m.name}"
             for n in ast.walk(tree)
@@ -195,7 +226,7 @@ def test_nothing_unpickles():
 def test_nothing_touches_the_global_random_state():
     forked = {
         id(node)
-        for tree in trees().values()
+        for tree in all_trees().values()
         for block in ast.walk(tree)
         if isinstance(block, ast.With) and "fork_rng" in ast.unparse(block.items[0])
         for node in ast.walk(block)

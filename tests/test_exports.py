@@ -14,6 +14,7 @@ PUBLIC = [name for name in soundini.__all__ if not name.startswith("_")]
 
 ONCE_DOCUMENTED = {
     "config.presets": ["override"],
+    "editing.request": ["EditRequest", "Effect", "MaskRequest", "read_request", "sidecar_path"],
     "editing.window": ["WindowInputs"],
     "flow.protocol": ["FlowEstimator"],
     "guidance.compose": ["GuidedDenoiser", "WeightedTerm"],
@@ -21,7 +22,9 @@ ONCE_DOCUMENTED = {
     "joint.protocol": ["EmbedsText", "JointSpace", "KnowsSoundClasses", "NamesSounds"],
     "packs.loading": ["load_pack"],
     "packs.pack": ["ModelPack"],
+    "parsing.layers": ["PARTS"],
     "perceptual.protocol": ["PerceptualDistance"],
+    "training.joint": ["train_joint"],
 }
 """Names by module that docs/api.md of an earlier release shows; programs import them from there."""
 

@@ -14,7 +14,7 @@ import pytest
 from packaging.requirements import Requirement
 
 import media_factory as make
-from soundini.demo.sounds import crackle
+from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 
 ROOT = Path(__file__).parents[1]

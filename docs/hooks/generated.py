@@ -19,7 +19,7 @@ from soundini.config.section import walk_settings
 from soundini.drawing.catalog import catalog
 
 ROOT = Path(__file__).parents[2]
-CARDS = ("src/soundini/packs/embedded/MODEL_CARD.md",)
+CARDS = ("src/soundini/models/embedded/MODEL_CARD.md",)
 PRESETS = ("fast", "quality", "paper")
 MARK = re.compile(r"<!-- generated: ([a-z ]+) -->")
 ROLE = re.compile(r":(?:class|meth|func|data|attr|mod):<code>(?:~(?:\w+\.)+)?")

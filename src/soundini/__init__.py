@@ -5,27 +5,31 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from soundini._version import __version__
+from soundini._moved import keep_old_paths
 from soundini.errors import ConfigError, MaskError, MediaError, ModelError, SoundiniError
 
 if TYPE_CHECKING:
     from soundini.config.presets import load_preset
     from soundini.config.recipe import Recipe
     from soundini.editing.editor import EditResult, SoundEditor, edit_file
-    from soundini.guidance.compose import WeightedTerm
-    from soundini.guidance.terms import GuidanceContext, GuidanceTerm
     from soundini.masks.parts import masks_of_parts
     from soundini.media.layer import layer
     from soundini.media.sound import Sound, load_sound
+    from soundini.paper.guidance.compose import WeightedTerm
+    from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
+
+__version__ = "0.6.0"
+
+keep_old_paths()
 
 _LAZY = {
     "EditResult": "soundini.editing.editor",
-    "GuidanceContext": "soundini.guidance.terms",
-    "GuidanceTerm": "soundini.guidance.terms",
+    "GuidanceContext": "soundini.paper.guidance.terms",
+    "GuidanceTerm": "soundini.paper.guidance.terms",
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
-    "WeightedTerm": "soundini.guidance.compose",
+    "WeightedTerm": "soundini.paper.guidance.compose",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",
     "load_preset": "soundini.config.presets",

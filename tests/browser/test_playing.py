@@ -6,7 +6,7 @@ import sys
 import pytest
 
 import media_factory as make
-from soundini.demo.sounds import crackle
+from soundini.media.synthetic.sounds import crackle
 from web_visitor import BEYOND
 
 DRAFT = "(JSON.parse(localStorage.getItem('soundini-draft')) ?? {})"

@@ -4,7 +4,7 @@ import numpy as np
 from PIL import Image
 
 import media_factory as make
-from soundini.demo.sounds import crackle
+from soundini.media.synthetic.sounds import crackle
 
 RATE = 44_100
 DRAFT = "JSON.parse(localStorage.getItem('soundini-draft'))"

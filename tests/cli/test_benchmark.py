@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):
     """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", small_judge)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +26,7 @@ def finished(tmp_path_factory):
     folder = write_suite(tmp_path_factory.mktemp("finished"))
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SOUNDINI_HOME", str(tmp_path_factory.mktemp("home")))
-        patch.setattr("soundini.lab.judge.Judge.from_pretrained", small_judge)
+        patch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
         run = ["--run", str(folder / "run"), "--models", "debug"]
         assert main(["benchmark", str(folder / "suite.yaml"), *run]) == 0
     return folder
@@ -238,7 +238,7 @@ def test_edits_that_were_not_judged_are_judged_later(benchmark, folder, monkeypa
     suite += "variants: {ours: [sampling.steps=2, region.size=32]}\n"
     (folder / "suite.yaml").write_text(suite)
     with monkeypatch.context() as patch:
-        patch.setattr("soundini.lab.judge.Judge.from_pretrained", missing)
+        patch.setattr("soundini_lab.judge.Judge.from_pretrained", missing)
         code, printed, _ = benchmark()
     assert code == 0
     assert "the judge is missing" in printed
@@ -249,8 +249,8 @@ def test_edits_that_were_not_judged_are_judged_later(benchmark, folder, monkeypa
     assert benchmark()[0] == 0
     (row,) = rows(folder)
     assert 0 < float(row["judge_after"]) < 1
-    monkeypatch.setattr("soundini.lab.measure.find_clip", lambda _: SmallClip())
-    monkeypatch.setattr("soundini.lab.suite.find_clip", lambda _: SmallClip())
+    monkeypatch.setattr("soundini_lab.measure.find_clip", lambda _: SmallClip())
+    monkeypatch.setattr("soundini_lab.suite.find_clip", lambda _: SmallClip())
     assert benchmark()[0] == 0
     (row,) = rows(folder)
     assert -1 < float(row["clip_after"]) < 1

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.denoiser import UNetDenoiser
 
 from .conftest import assert_refused
 

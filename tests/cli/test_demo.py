@@ -1,8 +1,8 @@
 import pytest
 
 import media_factory as make
-from soundini import demo
 from soundini.errors import MediaError
+from soundini.media import synthetic as demo
 from soundini.media.video import Video
 
 from .conftest import assert_refused

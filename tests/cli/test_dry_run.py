@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.cues.camera import CameraPath
 from soundini.editing.preview import EXCERPT_FRAMES
+from soundini.scene.camera import CameraPath
 
 FRAMES = 240
 

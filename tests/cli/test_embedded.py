@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.demo.sounds import crackle, write_wav
+from soundini.media.synthetic.sounds import crackle, write_wav
 from soundini.media.video import Video
 
 

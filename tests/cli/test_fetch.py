@@ -10,12 +10,12 @@ import pytest
 import torch
 
 import paper_factory
-from soundini.packs import loading
-from soundini.packs.loading import load_encoders
-from soundini.weights import store
-from soundini.weights.files import random_tensors
-from soundini.weights.formats import vipant_format
-from soundini.weights.store import Source
+from soundini.models import store
+from soundini.models.store import Source
+from soundini.paper.packs import loading
+from soundini.paper.packs.loading import load_encoders
+from soundini.paper.weights.files import random_tensors
+from soundini.paper.weights.formats import vipant_format
 from weights_mirror import running
 
 from .conftest import assert_refused

@@ -3,8 +3,8 @@ import json
 import pytest
 from PIL import Image
 
-from soundini.demo.sounds import crackle, write_wav
-from soundini.packs.files import sound_classes
+from soundini.media.synthetic.sounds import crackle, write_wav
+from soundini.models.pack import sound_classes
 
 from .conftest import BOX, QUICK
 

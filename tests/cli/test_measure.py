@@ -19,7 +19,7 @@ FIRE = ("--sound-class", "fire")
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):
     """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", small_judge)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +63,7 @@ def test_the_clip_score_needs_clip(run, edited, monkeypatch, tmp_path):
     _, printed, _ = run("measure", edited, *FIRE, "--json", found)
     assert "none (it needs CLIP: soundini weights fetch clip_vit_b32)" in printed
     assert json.loads(found.read_text())["clip_score"] == [None, None]
-    monkeypatch.setattr("soundini.lab.measure.find_clip", lambda _: SmallClip())
+    monkeypatch.setattr("soundini_lab.measure.find_clip", lambda _: SmallClip())
     _, printed, _ = run("measure", edited, *FIRE, "--json", found)
     before, after = json.loads(found.read_text())["clip_score"]
     assert before != after
@@ -135,7 +135,7 @@ def test_the_prior_is_not_loaded(run, edited, monkeypatch):
     def refused(*_):
         raise AssertionError("measuring needs no prior")
 
-    monkeypatch.setattr("soundini.packs.loading.load_denoiser", refused)
+    monkeypatch.setattr("soundini.paper.packs.loading.load_denoiser", refused)
     code, printed, err = run("measure", edited)
     assert (code, err) == (0, "")
     assert "joint space" in printed
@@ -164,7 +164,7 @@ def test_without_a_judge_the_other_figures_are_measured(run, edited, monkeypatch
     def missing(**_):
         raise ModelError("the judge is missing")
 
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", missing)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", missing)
     output = tmp_path / "figures.json"
     code, printed, err = run("measure", edited, *FIRE, "--json", output)
     assert (code, err) == (0, "")

@@ -143,9 +143,9 @@ def lecture(tmp_path):
 
 
 def test_a_preview_reads_only_what_is_around_the_loudest_moment(lecture, monkeypatch):
+    from soundini.base.generators import finish
     from soundini.editing.files import prepare_edit, preparing_edit
     from soundini.editing.inputs import Reading
-    from soundini.generators import finish
 
     monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 100)
     request = lecture("sound.at=10s")

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.long
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):
     """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", small_judge)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
 
 
 def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
@@ -42,8 +42,8 @@ def test_a_sweep_and_a_changing_sound_are_measured(benchmark, folder):
 def test_fvd_is_measured_with_weights_of_i3d(benchmark, folder):
     from safetensors.torch import save_file
 
-    from soundini.lab.metrics import I3D
-    from soundini.weights.files import layout_of
+    from soundini.paper.weights.files import layout_of
+    from soundini_lab.metrics import I3D
 
     generator = torch.Generator().manual_seed(0)
     state = {
@@ -109,10 +109,10 @@ def test_evaluations_of_a_shared_picture_are_split_among_the_frames(benchmark, f
 
 
 def test_the_builtin_suite_is_always_the_same(tmp_path):
-    from soundini.lab.builtin import make_builtin
-    from soundini.lab.suite import load_suite
-    from soundini.packs.debug import debug_pack
-    from soundini.sampling.methods import METHODS
+    from soundini.paper.packs.debug import debug_pack
+    from soundini.paper.sampling.methods import METHODS
+    from soundini_lab.builtin import make_builtin
+    from soundini_lab.suite import load_suite
 
     suites = [make_builtin(tmp_path / name) for name in ("a", "b")]
     for one in suites[0].parent.iterdir():

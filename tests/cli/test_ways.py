@@ -8,9 +8,9 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini import ModelError, SoundEditor, edit_file, load_preset
-from soundini.demo.sounds import RATE, shower, write_wav
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
+from soundini.media.synthetic.sounds import RATE, shower, write_wav
 from soundini.media.video import Video
 from soundini.request.edit import _LIGHT_PRESETS
 from soundini.request.record import Record

@@ -10,13 +10,13 @@ import pytest
 import torch
 
 import paper_factory
+from soundini.base.files import HOME_VARIABLE
 from soundini.config.presets import load_preset
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
-from soundini.files import HOME_VARIABLE
-from soundini.packs import loading
-from soundini.weights.importing import inventory
-from soundini.weights.store import SOUND_ENCODERS, entries, find_entry
+from soundini.models.store import SOUND_ENCODERS, entries, find_entry
+from soundini.paper.packs import loading
+from soundini.paper.weights.importing import inventory
 
 from .conftest import assert_refused
 

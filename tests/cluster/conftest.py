@@ -4,7 +4,7 @@ import pytest
 import ray
 from ray.cluster_utils import Cluster
 
-from soundini.cluster.connection import QUIET
+from soundini.batch.cluster.connection import QUIET
 
 NODE = {
     "num_cpus": 1,

@@ -6,9 +6,9 @@ from contextlib import closing
 import psutil
 import pytest
 
+from soundini.batch.cluster.connection import WorkerNeeds
+from soundini.batch.cluster.pool import MAX_LOSSES, Pool
 from soundini.batch.events import Begun, Lost
-from soundini.cluster.connection import WorkerNeeds
-from soundini.cluster.pool import MAX_LOSSES, Pool
 from soundini.errors import ConfigError
 
 # Ray leaves files of its own open.

@@ -12,12 +12,12 @@ import torch
 import yaml
 
 import media_factory as make
-from soundini._version import __version__
+from soundini import __version__
+from soundini.batch.cluster.connection import WorkerNeeds
+from soundini.batch.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.place import Place, RemotePlace
 from soundini.batch.run import Begun, LocalBatch, Lost
-from soundini.cluster.connection import WorkerNeeds
-from soundini.cluster.run import JOBS, ClusterBatch, Worker
 from soundini.errors import ConfigError
 from soundini.events import FrameDone, MasksReady, StepDone
 

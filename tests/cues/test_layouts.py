@@ -11,10 +11,10 @@ from cue_factory import path_of
 from soundini.cues import layouts
 from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
 from soundini.effects.fire import fire
+from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
-from soundini.kit.fuel import FireSite
 from soundini.kit.scene import Moment, Scene
-from soundini.parsing.layers import PARTS, Layers
+from soundini.scene.layers import PARTS, Layers
 
 HEIGHT, WIDTH = SIZE = 108, 192
 

@@ -8,10 +8,10 @@ import pytest
 from cue_factory import RATE, footage
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import write_cues
-from soundini.demo.music import TEMPO, music
 from soundini.kit.music import Music
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
+from soundini.media.synthetic.music import TEMPO, music
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
 

@@ -10,7 +10,7 @@ from markdown_it import MarkdownIt
 
 import media_factory as make
 from soundini.cli import main
-from soundini.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.denoiser import UNetDenoiser
 
 from .pages import ROOT
 
@@ -79,7 +79,7 @@ def errors(media, tmp_path_factory):
         patch.setenv("SOUNDINI_HOME", str(tmp_path_factory.mktemp("home")))
         found = {name: error_of(arguments) for name, arguments in COMMANDS.items()}
         with pytest.MonkeyPatch.context() as sampling:
-            sampling.setattr("soundini.sampling.window.sample", run_out_of_memory)
+            sampling.setattr("soundini.paper.sampling.window.sample", run_out_of_memory)
             found["memory"] = error_of(edit())
         with pytest.MonkeyPatch.context() as network:
             network.setattr(UNetDenoiser, "output", lambda _, x, *__, **___: x * np.nan)

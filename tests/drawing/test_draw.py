@@ -12,9 +12,9 @@ from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
-from soundini.packs.debug import debug_pack
-from soundini.packs.loading import load_pack
-from soundini.sampling.window import start_level, starts_at_drawing
+from soundini.paper.packs.debug import debug_pack
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.sampling.window import start_level, starts_at_drawing
 
 RATE = 24.0
 

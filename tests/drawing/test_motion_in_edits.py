@@ -7,8 +7,8 @@ import pytest
 from cue_factory import steady
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.lab.metrics import detail_kept
 from soundini.media.sound import Sound
+from soundini_lab.metrics import detail_kept
 
 RATE, COUNT = 24.0, 6
 SIDE = 160

@@ -25,8 +25,8 @@ from soundini.effects import registry
 from soundini.events import EditDone, FrameDone, StepDone
 from soundini.kit import effect
 from soundini.media.sound import Sound
-from soundini.packs.loading import load_encoders
-from soundini.packs.pack import ModelPack
+from soundini.paper.packs.loading import load_encoders
+from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest, is_sampled, preset_for
 
 RATE = 22050
@@ -169,7 +169,7 @@ def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):
 
 
 def test_a_named_effect_needs_no_network_and_no_sound(video, monkeypatch):
-    monkeypatch.setattr("soundini.packs.files.embedded_tagger", None)
+    monkeypatch.setattr("soundini.models.pack.embedded_tagger", None)
     assert main(["edit", "in.mp4", "--effect", "Downpour", "-o", "out.mp4"]) == 0
     assert load_sound("out.mp4").peak == pytest.approx(load_sound(video).peak, rel=0.2)
     assert main(["edit", "--recipe", "out.recipe.json", "-o", "again.mp4"]) == 0

@@ -10,7 +10,6 @@ import pytest
 import media_factory as make
 from cue_factory import cues_of, path_of, turned
 from soundini.config.presets import load_preset, override
-from soundini.cues.picture import WHOLE, within
 from soundini.drawing.draw import Drawing
 from soundini.drawing.film import like_the_film
 from soundini.drawing.settings import effect_settings
@@ -21,6 +20,7 @@ from soundini.events import FrameDone
 from soundini.kit import effect
 from soundini.media.sound import load_sound
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.scene.picture import WHOLE, within
 
 HEIGHT, WIDTH = SIZE = 72, 128
 SCENE = make.texture(*SIZE, 1) // 2 + 60

@@ -8,16 +8,16 @@ from PIL import ExifTags, Image
 
 import media_factory as make
 from soundini import SoundiniError, edit_file, load_preset
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.source import open_source
 from soundini.events import FrameDone
-from soundini.generators import finish
 from soundini.jobs.job import Job
 from soundini.media import photograph
 from soundini.media.photograph import Photograph, is_photograph
 from soundini.media.video import Video
-from soundini.request.edit import EditRequest, Effect, MaskRequest
+from soundini.request.edit import AddedSound, EditRequest, MaskRequest
 
 PICTURE = make.field()[::2, ::2]
 FIRE = load_preset("fast").replace(effect__name="fire")
@@ -62,7 +62,7 @@ def test_its_length_follows_the_settings(asked, changes, frames):
 
 
 def test_the_last_sound_ends_it_even_if_a_shorter_film_was_read(asked):
-    later = Effect(sound=asked.sound, recipe=FIRE.replace(sound__offset=1))
+    later = AddedSound(sound=asked.sound, recipe=FIRE.replace(sound__offset=1))
     reading = Reading()
     for request, frames in ((asked, 10), (asked.model_copy(update={"also": (later,)}), 35)):
         with closing(finish(preparing_edit(request, reading=reading))) as edit:

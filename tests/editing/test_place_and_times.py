@@ -6,19 +6,19 @@ import pytest
 import media_factory as make
 from cue_factory import RATE, footage, turned
 from soundini import Recipe, SoundEditor, SoundiniError, edit_file, load_preset
+from soundini.base.generators import finish
 from soundini.batch.file import read_batch
 from soundini.cues import layouts
-from soundini.cues.camera import CameraPath
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.marks import handle_of, markers_of
 from soundini.effects.registry import builtin_effects
 from soundini.events import FrameDone
-from soundini.generators import finish
 from soundini.kit.layout import Spot
 from soundini.kit.music import Music
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import read_request
+from soundini.scene.camera import CameraPath
 
 HEIGHT, WIDTH = 90, 160
 STEP = 2

@@ -4,10 +4,10 @@ from pathlib import Path
 import pytest
 
 import media_factory as make
+from soundini.base.generators import finish, map_events
 from soundini.config.presets import load_preset, override
 from soundini.editing.files import preparing_edit
 from soundini.events import MaskMade
-from soundini.generators import finish, map_events
 from soundini.request.edit import EditRequest, MaskRequest
 
 

@@ -7,10 +7,10 @@ import pytest
 
 import media_factory as make
 from soundini import edit_file
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
-from soundini.generators import finish
 from soundini.jobs.job import Job
 from soundini.media.sound import load_sound
 from soundini.media.video import Video

@@ -33,7 +33,7 @@ class SharedWords:
 @pytest.fixture
 def prepared(tmp_path, monkeypatch):
     """Prepare an edit of a clip by a crackling, with the given text and settings."""
-    monkeypatch.setattr("soundini.packs.files.Pack.text_space", SharedWords())
+    monkeypatch.setattr("soundini.paper.packs.pack.Encoders.text_space", SharedWords())
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     video = make.write_video(tmp_path / "in.mp4", 3)
     sound = make.write_sound(tmp_path / "rain.wav", noise)
@@ -53,7 +53,7 @@ def prepared(tmp_path, monkeypatch):
     [("burning flames", "fire"), ("snow and wind", "snow_wind"), ("purple elephants", "")],
 )
 def test_a_text_describes_the_kind_whose_words_it_is_like(text, kind):
-    assert described_kind(text, SharedWords()) == kind
+    assert described_kind(text, SharedWords().embed_text) == kind
 
 
 def drawn(edit):

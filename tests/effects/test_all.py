@@ -8,7 +8,7 @@ import pytest
 from soundini.effects.registry import builtin_effects
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.testing import check_effect, sample_scene
-from soundini.parsing.layers import PARTS, Layers
+from soundini.scene.layers import PARTS, Layers
 
 
 @pytest.mark.parametrize("name", builtin_effects())

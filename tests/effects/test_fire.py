@@ -10,7 +10,7 @@ from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
 from soundini.kit.layout import Shot, View
 from soundini.kit.scene import Moment, Scene
-from soundini.parsing.layers import PARTS, Layers, unknown
+from soundini.scene.layers import PARTS, Layers, unknown
 
 SIZE = HEIGHT, WIDTH = 108, 192
 HORIZON = 36

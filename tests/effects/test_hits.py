@@ -6,10 +6,10 @@ import numpy as np
 import pytest
 
 from soundini.effects.registry import builtin_effects
+from soundini.effects.sparks.showers import shower
 from soundini.kit import Moment
 from soundini.kit.action import beside_people, busiest
 from soundini.kit.layout import Shot, View
-from soundini.kit.showers import shower
 from soundini.kit.testing import sample_scene
 
 STREET = sample_scene()

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 
 from soundini.effects.fire import fire
-from soundini.kit.fuel import FireSite
+from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Shot, View
-from soundini.parsing.layers import PARTS
+from soundini.scene.layers import PARTS
 
 SIZE = HEIGHT, WIDTH = 108, 192
 

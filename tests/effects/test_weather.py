@@ -10,7 +10,7 @@ from soundini.effects.rain import rain
 from soundini.effects.snow_wind import snow_wind
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit.scene import Moment, Scene
-from soundini.parsing.layers import PARTS, Layers, unknown
+from soundini.scene.layers import PARTS, Layers, unknown
 
 HEIGHT = 120
 WIDTH = 200

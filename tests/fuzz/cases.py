@@ -15,13 +15,13 @@ from soundini.cli.options import ClipOptions, EditOptions, MaskOptions, RecipeOp
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit
-from soundini.lab.recipes import PriorRecipe, load_train_recipe
-from soundini.lab.suite import load_clips, load_suite
-from soundini.packs.loading import load_encoders, load_pack
+from soundini.paper.packs.loading import load_encoders, load_pack
+from soundini.paper.weights.files import read_checkpoint, read_note
+from soundini.paper.weights.formats import recognise
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from soundini.weights.files import read_checkpoint, read_note
-from soundini.weights.formats import recognise
+from soundini_lab.recipes import PriorRecipe, load_train_recipe
+from soundini_lab.suite import load_clips, load_suite
 
 QUICK = ("sampling.steps=1", "region.size=32", "window.frames=4", "sound.envelope=off")
 SETTINGS = [part for setting in QUICK for part in ("--set", setting)]

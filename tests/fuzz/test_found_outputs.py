@@ -5,9 +5,9 @@ import json
 import pytest
 
 import media_factory as make
+from soundini.base.files import check_output
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.files import check_output
 
 from .conftest import BOX, edit
 

@@ -6,14 +6,14 @@ import os
 import pytest
 
 import media_factory as make
+from soundini.base.settings_files import read_json, read_yaml
 from soundini.config.presets import override, recipe_from
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
-from soundini.lab.suite import load_suite
 from soundini.masks.masks import Masks
 from soundini.request.paths import keyed_path
 from soundini.request.record import read_request
-from soundini.settings_files import read_json, read_yaml
+from soundini_lab.suite import load_suite
 
 from .conftest import edit
 
@@ -51,7 +51,7 @@ def test_settings_are_read_from_plain_files_of_a_sane_size(tmp_path):
 
 
 def test_lists_of_clips_that_are_no_text_are_refused(tmp_path):
-    from soundini.lab.suite import load_clips
+    from soundini_lab.suite import load_clips
 
     (tmp_path / "clips.yaml").write_bytes(b"\xff\xfe\x00")
     with pytest.raises(ConfigError, match=r"clips\.yaml"):

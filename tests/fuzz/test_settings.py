@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from pydantic import BaseModel
 
 import media_factory as make
+from soundini.base.settings_files import read_yaml
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
@@ -28,7 +29,6 @@ from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path
 from soundini.request.record import read_request
-from soundini.settings_files import read_yaml
 
 CASES = int(os.environ.get("SOUNDINI_FUZZ_CASES", "200")) // 10
 SEED = int(os.environ.get("SOUNDINI_FUZZ_FIRST", "0"))

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 from numpy.testing import assert_allclose
 
-from soundini.demo.sounds import bubbles, crackle
 from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.tagger import TAGGER_FILE, Tagger, embedded_tagger
 from soundini.media.sound import resample
+from soundini.media.synthetic.sounds import bubbles, crackle
 
 
 def hiss(samples):
@@ -74,7 +74,7 @@ def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
 from soundini.hearing.tagger import embedded_tagger
-from soundini.parsing.parser import embedded_parser
+from soundini.scene.parser import embedded_parser
 embedded_tagger()
 embedded_parser()
 assert "torch" not in sys.modules

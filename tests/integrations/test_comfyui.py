@@ -12,9 +12,9 @@ import torch
 
 import media_factory as make
 from soundini import MediaError, SoundEditor
-from soundini.demo.sounds import shower
 from soundini.effects.registry import all_effects
-from soundini.packs.files import embedded_pack
+from soundini.media.synthetic.sounds import shower
+from soundini.models.pack import embedded_pack
 
 NODES = Path(__file__).parents[2] / "integrations" / "comfyui" / "__init__.py"
 
@@ -126,7 +126,7 @@ def test_strength_is_how_much_of_the_effect_there_is(nodes, inputs):
 
 
 def test_default_inputs_only_draw(module, comfy, inputs, monkeypatch):
-    monkeypatch.delattr("soundini.packs.loading.load_pack")
+    monkeypatch.delattr("soundini.paper.packs.loading.load_pack")
     declared = module.EditBySound.INPUT_TYPES()
     defaults = {
         name: kind[0] if isinstance(kind, list) else options[0]["default"]

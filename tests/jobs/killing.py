@@ -25,12 +25,12 @@ from pathlib import Path
 import cv2
 import torch
 
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.generators import finish
 from soundini.jobs.job import RECORD, Job
 from soundini.jobs.store import STATE, WINDOWS
-from soundini.packs.loading import load_pack
-from soundini.packs.pack import ModelPack
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.packs.pack import ModelPack
 from soundini.request.edit import EditRequest
 
 

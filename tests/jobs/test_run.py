@@ -5,10 +5,10 @@ from contextlib import closing, contextmanager
 import pytest
 
 import media_factory as make
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.events import FileDone, StepDone
-from soundini.generators import finish
 from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, read_record
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS
 
@@ -192,7 +192,7 @@ def test_error_is_noted_and_the_job_goes_on(request_for, plain, tmp_path, monkey
         raise MemoryError("not enough memory")
 
     with monkeypatch.context() as patch, held(folder) as (job, edit):
-        patch.setattr("soundini.sampling.window.sample", hungry)
+        patch.setattr("soundini.paper.sampling.window.sample", hungry)
         with pytest.raises(MemoryError):
             list(job.run(edit))
     assert read_record(folder).state == "failed"

@@ -3,7 +3,7 @@
 import pytest
 
 import media_factory as make
-from soundini.lab.data import SOUND_CLASS
+from soundini_lab.data import SOUND_CLASS
 
 TINTS = {
     "fire": (1, 0.3, 0),

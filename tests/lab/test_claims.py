@@ -5,8 +5,8 @@ from scipy import stats
 import paper_factory
 import small_judge
 from soundini import SoundEditor
-from soundini.lab import claim_edits, claims
-from soundini.lab.claim_edits import CASES, VARIANTS, Examiner, Result
+from soundini_lab import claim_edits, claims
+from soundini_lab.claim_edits import CASES, VARIANTS, Examined, Examiner
 
 
 def test_the_interval_is_students():
@@ -21,7 +21,7 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
         noise = (-1) ** case.seed
         ours = {"shown": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
         figures = dict.fromkeys(claims.METRICS, 0.0) | (ours if name == "soundini" else {})
-        return Result(figures, np.zeros((3, 8, 8, 3), np.uint8))
+        return Examined(figures, np.zeros((3, 8, 8, 3), np.uint8))
 
     lines = claims.page(
         {(c, name): result(c, name) for c in CASES for name in VARIANTS}

@@ -9,11 +9,11 @@ from PIL import Image
 import media_factory as make
 from paper_factory import CLIP
 from soundini.errors import MediaError
-from soundini.joint.paper import ClipTowers
-from soundini.lab import sound_encoder
-from soundini.lab.sound_encoder import ClipTargetCache, VggSoundClip, clip_image, middle_frame
-from soundini.weights.files import random_tensors
-from soundini.weights.formats import clip_format
+from soundini.paper.joint.paper import ClipTowers
+from soundini.paper.weights.files import random_tensors
+from soundini.paper.weights.formats import clip_format
+from soundini_lab import sound_encoder
+from soundini_lab.sound_encoder import ClipTargetCache, VggSoundClip, clip_image, middle_frame
 
 
 def towers(seed=0):

@@ -7,8 +7,8 @@ import torch
 import media_factory as make
 from soundini.errors import MediaError
 from soundini.kit.scene import matte_of
-from soundini.lab.composites import EFFECT_SHARES, CompositeCrops, draw_region
-from soundini.lab.photographs import LabelledImages
+from soundini_lab.composites import EFFECT_SHARES, CompositeCrops, draw_region
+from soundini_lab.photographs import LabelledImages
 from training_runs import coloured_photographs
 
 SIZE = 48

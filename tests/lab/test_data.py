@@ -11,8 +11,8 @@ from PIL import Image
 import media_factory as make
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.lab.data import IMAGE_SHARES, SOUND_SHARES, group_of, read_manifest, sides
-from soundini.lab.photographs import LabelledImages
+from soundini_lab.data import IMAGE_SHARES, SOUND_SHARES, group_of, read_manifest, sides
+from soundini_lab.photographs import LabelledImages
 
 
 def rows(label, count, **more):

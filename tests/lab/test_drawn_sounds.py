@@ -5,9 +5,9 @@ import pytest
 import torch
 
 from soundini.hearing.listener import NO_EFFECT
-from soundini.lab.data import CLASSES
-from soundini.lab.probe import Probe, fit_probe
-from soundini.lab.recordings import (
+from soundini_lab.data import CLASSES
+from soundini_lab.probe import Probe, fit_probe
+from soundini_lab.recordings import (
     DRAWN_COLUMNS,
     TOGETHER,
     Recording,
@@ -18,7 +18,7 @@ from soundini.lab.recordings import (
     draw_sounds,
     draw_tones,
 )
-from soundini.lab.sound_tower import Components, HiddenLayer, fit_hidden_layer
+from soundini_lab.sound_tower import Components, HiddenLayer, fit_hidden_layer
 
 
 def recordings_of(*, kinds=(0, 3, 8), groups=5, each=3, columns=300):

@@ -10,9 +10,9 @@ from small_judge import small_judge
 from soundini.cli import main
 from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, ModelError
-from soundini.lab.evaluation import Results, class_means, loudest_stretch, nearest, steady
-from soundini.lab.report import HEIGHT
 from soundini.media.sound import Sound
+from soundini_lab.evaluation import Results, class_means, loudest_stretch, nearest, steady
+from soundini_lab.report import HEIGHT
 
 SETTINGS = (
     'sounds=["fire", "sea"]',
@@ -52,7 +52,7 @@ def data(tmp_path_factory):
 @pytest.fixture(autouse=True)
 def _judge(monkeypatch):
     """Judge edits with a tiny random network."""
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", small_judge)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge)
 
 
 @pytest.fixture
@@ -227,7 +227,7 @@ def test_without_a_judge_the_other_figures_are_written(evaluate, tmp_path, monke
     def missing(**_):
         raise ModelError("the judge is missing")
 
-    monkeypatch.setattr("soundini.lab.judge.Judge.from_pretrained", missing)
+    monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", missing)
     parts = ("--part", "judge", "--part", "edits", "--part", "loudness")
     code, errors = evaluate(*parts)
     assert code == 0, errors

@@ -4,8 +4,8 @@ import torch.nn.functional as F
 from torch import nn
 
 from soundini.errors import ConfigError
-from soundini.lab.metrics import CLASSES, I3D, pad_same
-from soundini.weights.files import layout_of
+from soundini.paper.weights.files import layout_of
+from soundini_lab.metrics import CLASSES, I3D, pad_same
 
 
 @pytest.fixture(scope="module")

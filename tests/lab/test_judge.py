@@ -3,16 +3,16 @@ import pytest
 import torch
 
 from small_judge import small_judge
-from soundini.boxes import Box
+from soundini.base.boxes import Box
 from soundini.effects.registry import builtin_effects
 from soundini.errors import ConfigError, MaskError, ModelError
-from soundini.geometry import to_model
 from soundini.kit.scene import Moment, Scene
-from soundini.lab.data import CLASSES
-from soundini.lab.judge import REVISION, SENTENCES, Judge, class_columns
-from soundini.lab.metrics import Confusion
-from soundini.parsing.layers import Layers
-from soundini.parsing.parser import parse_along
+from soundini.paper.geometry import to_model
+from soundini.scene.layers import Layers
+from soundini.scene.parser import parse_along
+from soundini_lab.data import CLASSES
+from soundini_lab.judge import REVISION, SENTENCES, Judge, class_columns
+from soundini_lab.metrics import Confusion
 
 
 def pictures(count, height, width, seed=0):

@@ -5,7 +5,7 @@ import pytest
 import scipy.linalg
 import torch
 
-from soundini.lab.metrics import (
+from soundini_lab.metrics import (
     FidelityMeter,
     MotionMeter,
     bootstrap_interval,

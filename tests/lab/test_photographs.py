@@ -3,8 +3,8 @@ import pytest
 import torch
 from PIL import Image
 
-from soundini.lab.joint import draw_mixtures
-from soundini.lab.photographs import LabelledImages
+from soundini_lab.joint import draw_mixtures
+from soundini_lab.photographs import LabelledImages
 
 
 @pytest.fixture(scope="module")

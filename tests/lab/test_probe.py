@@ -4,7 +4,7 @@ import torch
 import torch.nn.functional as F
 from sklearn.linear_model import LogisticRegression
 
-from soundini.lab.probe import example_weights, fit_probe, fit_temperature
+from soundini_lab.probe import example_weights, fit_probe, fit_temperature
 
 
 @pytest.fixture(scope="module")

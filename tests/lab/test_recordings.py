@@ -7,9 +7,10 @@ import torch
 import media_factory as make
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import MelConfig
-from soundini.joint.spectrogram import mel_power
-from soundini.lab.data import CLASSES
-from soundini.lab.recordings import (
+from soundini.paper.joint.spectrogram import mel_power
+from soundini.paper.packs.debug import debug_pack
+from soundini_lab.data import CLASSES
+from soundini_lab.recordings import (
     Recording,
     WindowSampler,
     draw_pairs,
@@ -18,7 +19,6 @@ from soundini.lab.recordings import (
     rains_throughout,
     sound_classes,
 )
-from soundini.packs.debug import debug_pack
 
 RATE = MelConfig().sample_rate
 THUNDERSTORM, RAIN = CLASSES.index("thunderstorm"), CLASSES.index("rain")

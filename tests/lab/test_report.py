@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from soundini.events import TemporalFigures
-from soundini.lab.measure import EditMeasures
-from soundini.lab.report import markdown_table, summarise, write_csv
-from soundini.lab.suite import BenchmarkJob, EvaluationClip
+from soundini_lab.measure import EditMeasures
+from soundini_lab.report import markdown_table, summarise, write_csv
+from soundini_lab.suite import BenchmarkJob, EvaluationClip
 
 
 def result(variant, *, perceptual="lpips-vgg16", turn=(), seams=None):

@@ -9,9 +9,9 @@ import torch
 
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _matte_loss
-from soundini.parsing.layers import PARTS
-from soundini.parsing.parser import CERTAINTY, SceneParser, embedded_parser
+from soundini.scene.layers import PARTS
+from soundini.scene.parser import CERTAINTY, SceneParser, embedded_parser
+from soundini_lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _matte_loss
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
 
@@ -80,7 +80,7 @@ def test_a_figure_is_wrong_where_there_is_known_to_be_none():
 
 
 def test_training_can_start_from_a_parser(data, tmp_path):
-    shipped = resources.files("soundini.packs") / "embedded" / "scene"
+    shipped = resources.files("soundini.models") / "embedded" / "scene"
     settings = [f"--set={s}" for s in ("steps=1", "batch=2", "size=64", "lr=1e-9")]
     command = ["train", "scene-parser", str(data), "--run", str(tmp_path / "run"), *settings]
     assert main([*command, "--start", str(shipped), "-o", str(tmp_path)]) == 0
@@ -89,7 +89,7 @@ def test_training_can_start_from_a_parser(data, tmp_path):
 
 @torch.no_grad()
 def test_the_parser_computes_what_the_trained_network_does():
-    network = SceneNetwork.load(resources.files("soundini.packs") / "embedded" / "scene").eval()
+    network = SceneNetwork.load(resources.files("soundini.models") / "embedded" / "scene").eval()
     rng = np.random.default_rng(0)
     for size in ((384, 224), (64, 1280), (1280, 64), (288, 288)):
         picture = cv2.resize(rng.integers(0, 256, (9, 9, 3), np.uint8), size)

@@ -14,13 +14,14 @@ from torch import nn
 
 import media_factory as make
 import paper_factory
+from soundini.base.files import HOME_VARIABLE
 from soundini.cli import main
 from soundini.errors import ConfigError
-from soundini.files import HOME_VARIABLE
-from soundini.joint.paper import PaperJointSpace, SwinSoundEncoder
-from soundini.lab.loop import CheckpointSaved, TrainStep, Workers
-from soundini.lab.recipes import SoundEncoderRecipe, load_train_recipe
-from soundini.lab.sound_encoder import (
+from soundini.paper.joint.paper import PaperJointSpace, SwinSoundEncoder
+from soundini.paper.weights.files import write_safetensors
+from soundini_lab.loop import CheckpointSaved, TrainStep, Workers
+from soundini_lab.recipes import SoundEncoderRecipe, load_train_recipe
+from soundini_lab.sound_encoder import (
     MAX_SCALE,
     ClipTargets,
     VggSoundClip,
@@ -30,7 +31,6 @@ from soundini.lab.sound_encoder import (
     prepare,
     train_sound_encoder,
 )
-from soundini.weights.files import write_safetensors
 from two_processes import printed_by_two
 
 COLOURS = {"fire crackling": (230, 60, 20), "sea waves": (20, 90, 220), "wind, gusting": (200,) * 3}
@@ -123,7 +123,7 @@ import sys
 sys.path[:0] = [{str(Path(__file__).parent)!r}, {str(Path(make.__file__).parent)!r}]
 import torch
 import test_sound_encoder as t
-from soundini.lab.loop import Workers
+from soundini_lab.loop import Workers
 torch.set_num_threads(1)
 workers = Workers.join()
 losses = t.run({str(clips)!r}, t.Path({str(tmp_path / "shared")!r}), 3, workers=workers)

@@ -3,9 +3,9 @@ import numpy as np
 import pytest
 import torch
 
-from soundini.lab.loop import Workers
-from soundini.lab.recipes import SoundEncoderRecipe
-from soundini.lab.sound_encoder import (
+from soundini_lab.loop import Workers
+from soundini_lab.recipes import SoundEncoderRecipe
+from soundini_lab.sound_encoder import (
     SoundWindows,
     blank_parts,
     load_batches,

@@ -12,8 +12,10 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MediaError
-from soundini.lab import peak_memory
-from soundini.lab.suite import (
+from soundini.media.sound import Sound, load_sound
+from soundini.models import pack as packs
+from soundini_lab import peak_memory
+from soundini_lab.suite import (
     LEAD,
     EvaluationClip,
     evaluations_a_frame,
@@ -25,8 +27,6 @@ from soundini.lab.suite import (
     watch_memory,
     write_turning,
 )
-from soundini.media.sound import Sound, load_sound
-from soundini.packs import files as packs
 
 SUITE = """
 clips: [{clip: a.mp4, box: "0,0,1,1"}]

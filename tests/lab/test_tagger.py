@@ -10,23 +10,23 @@ import pytest
 import soundfile
 import torch
 
-from soundini.demo.synthetic import SYNTHETIC
 from soundini.errors import ConfigError, MediaError, ModelError
 from soundini.hearing.mel import log_mel
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
-from soundini.lab.recipes import load_train_recipe
-from soundini.lab.tagger import (
+from soundini.media.synthetic.synthetic import SYNTHETIC
+from soundini_lab.recipes import load_train_recipe
+from soundini_lab.tagger import (
     WEIGHTS_FILE,
     TaggerNetwork,
     TaggerRecipe,
     effect_logits,
     train_tagger,
 )
-from soundini.lab.tagger_data import Clip, Names, is_for_measuring, load_clips
-from soundini.lab.tagger_sources import RATE, Source, decode, files_of, prepare, read_sources
-from soundini.lab.tagger_teacher import FEATURES, PATCH, Teacher
-from soundini.lab.tagger_windows import Targets, Windows
+from soundini_lab.tagger_data import Clip, Names, is_for_measuring, load_clips
+from soundini_lab.tagger_sources import RATE, Repository, decode, files_of, prepare, read_sources
+from soundini_lab.tagger_teacher import FEATURES, PATCH, Teacher
+from soundini_lab.tagger_windows import Targets, Windows
 
 TABLE = read_table()
 CLASSES = list(TABLE)
@@ -52,7 +52,7 @@ def noise(seed: int, seconds: float = 4.0, *, skipped: float = 0.0, level: float
     return file.getvalue()
 
 
-def repository(clones: Path, name: str, split: str, files: dict[str, bytes]) -> Source:
+def repository(clones: Path, name: str, split: str, files: dict[str, bytes]) -> Repository:
     folder = clones / name
     folder.mkdir(parents=True)
     for path, content in files.items():
@@ -60,7 +60,7 @@ def repository(clones: Path, name: str, split: str, files: dict[str, bytes]) -> 
     git = ["git", "-C", str(folder), "-c", "user.name=a", "-c", "user.email=a@example.org"]
     for command in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "Add sounds"]):
         subprocess.run([*git, *command], check=True, capture_output=True)
-    return Source(name, "HEAD", "none stated", split)
+    return Repository(name, "HEAD", "none stated", split)
 
 
 @pytest.fixture(scope="module")
@@ -80,8 +80,8 @@ def clips(tmp_path_factory: pytest.TempPathFactory) -> list[Clip]:
         repository(top, "b/app", "test", held_out),
     ]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("soundini.lab.tagger_sources.SYNTHETIC", {"gust": SYNTHETIC["gust"]})
-        patch.setattr("soundini.lab.tagger_sources.SYNTHETIC_SEEDS", [100])
+        patch.setattr("soundini_lab.tagger_sources.SYNTHETIC", {"gust": SYNTHETIC["gust"]})
+        patch.setattr("soundini_lab.tagger_sources.SYNTHETIC_SEEDS", [100])
         list(prepare(sources, top, top, ImitatedTeacher(), top / "cache"))
     return load_clips(top / "cache", sources, top, CLASSES)
 
@@ -140,7 +140,7 @@ def test_missing_inputs_say_what_to_do(tmp_path: Path):
     with pytest.raises(ConfigError, match="is not YAMNet"):
         Teacher(tmp_path / "yamnet.tflite")
     with pytest.raises(MediaError, match="clone https"):
-        list(files_of(Source("a/b", "0" * 40, "", "train"), tmp_path))
+        list(files_of(Repository("a/b", "0" * 40, "", "train"), tmp_path))
     with pytest.raises(ModelError, match="cannot load"):
         Tagger(tmp_path / WEIGHTS_FILE)
 

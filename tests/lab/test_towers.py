@@ -12,13 +12,15 @@ from torch import nn
 from soundini.cli import main
 from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
-from soundini.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
-from soundini.lab.data import CLASSES
-from soundini.lab.joint import Attacks, attack, face_directions, fit_image_head
-from soundini.lab.photographs import LabelledImages
-from soundini.lab.probe import class_directions
-from soundini.lab.recordings import Recording, WindowSampler, load_recordings, targets_of
-from soundini.lab.sound_tower import (
+from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
+from soundini.paper.packs.debug import debug_pack
+from soundini.paper.packs.loading import load_pack
+from soundini_lab.data import CLASSES
+from soundini_lab.joint import Attacks, attack, face_directions, fit_image_head
+from soundini_lab.photographs import LabelledImages
+from soundini_lab.probe import class_directions
+from soundini_lab.recordings import Recording, WindowSampler, load_recordings, targets_of
+from soundini_lab.sound_tower import (
     FOLDS,
     fit_sound_head,
     gather,
@@ -26,8 +28,6 @@ from soundini.lab.sound_tower import (
     take_teacher,
     taught_features,
 )
-from soundini.packs.debug import debug_pack
-from soundini.packs.loading import load_pack
 from training_runs import RECIPE, run_image, run_sound, seeded
 
 

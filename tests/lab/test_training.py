@@ -6,10 +6,12 @@ import torch
 from safetensors.torch import load_file
 
 from soundini.cli import main
-from soundini.diffusion.denoiser import ConditionEmbedding, seen_channels
-from soundini.lab.composites import CompositeCrops, draw_batches, pick_size
-from soundini.lab.data import CLASSES, IMAGE_CLASS, MIXED_LABELS
-from soundini.lab.prior import (
+from soundini.paper.diffusion.denoiser import ConditionEmbedding, seen_channels
+from soundini.paper.packs.debug import debug_pack
+from soundini.paper.packs.loading import load_pack
+from soundini_lab.composites import CompositeCrops, draw_batches, pick_size
+from soundini_lab.data import CLASSES, IMAGE_CLASS, MIXED_LABELS
+from soundini_lab.prior import (
     LEVELS,
     HeldOutComposites,
     denoising_loss,
@@ -17,9 +19,7 @@ from soundini.lab.prior import (
     draw_samples,
     train_prior,
 )
-from soundini.lab.recipes import JointRecipe, PriorRecipe, VqganRecipe, load_train_recipe
-from soundini.packs.debug import debug_pack
-from soundini.packs.loading import load_pack
+from soundini_lab.recipes import JointRecipe, PriorRecipe, VqganRecipe, load_train_recipe
 from training_runs import composite_crops, losses_of, run_prior
 
 

@@ -1,7 +1,7 @@
 import pytest
 
 from soundini.errors import MediaError
-from soundini.lab.sound_encoder import VggSoundClip, find_files, read_manifest
+from soundini_lab.sound_encoder import VggSoundClip, find_files, read_manifest
 
 
 def manifest(folder, text):

@@ -5,11 +5,12 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from soundini.baselines.vqgan import build_vqgan, load_vqgan
 from soundini.cli import main
-from soundini.lab.photographs import LabelledImages
-from soundini.lab.recipes import VqganRecipe
-from soundini.lab.vqgan import (
+from soundini.paper.baselines.vqgan import build_vqgan, load_vqgan
+from soundini.paper.perceptual.distances import ImageNetDistance
+from soundini_lab.photographs import LabelledImages
+from soundini_lab.recipes import VqganRecipe
+from soundini_lab.vqgan import (
     AdversarialVQGAN,
     PatchDiscriminator,
     adversarial_loss,
@@ -19,7 +20,6 @@ from soundini.lab.vqgan import (
     shape_of,
     train_vqgan,
 )
-from soundini.perceptual.distances import ImageNetDistance
 from training_runs import losses_of
 
 WEIGHTS = {"fire": 0.4, "sea": 0.2, "underwater": 0.3, "generic": 0.1}

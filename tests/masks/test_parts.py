@@ -5,7 +5,7 @@ import pytest
 
 from soundini.errors import MaskError
 from soundini.masks.parts import masks_of_parts
-from soundini.parsing.layers import PARTS
+from soundini.scene.layers import PARTS
 
 
 def meadow(frames=2):

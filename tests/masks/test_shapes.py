@@ -5,9 +5,9 @@ import pytest
 from scipy import ndimage
 
 import media_factory as make
-from soundini.boxes import Box
+from soundini.base.boxes import Box, bounds
 from soundini.errors import MaskError
-from soundini.masks.shapes import bounds, dilate, feather, overlay, shape_mask
+from soundini.masks.shapes import dilate, feather, overlay, shape_mask
 
 SIZE = (60, 80)
 DISC = make.disc_mask((80, 100), 15)

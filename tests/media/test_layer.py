@@ -139,12 +139,12 @@ def test_a_rename_that_windows_refuses_loses_no_layer(tmp_path, clip, monkeypatc
         return plain(self, target)
 
     write_one(48)
-    monkeypatch.setattr("soundini.files.ON_WINDOWS", True)
+    monkeypatch.setattr("soundini.base.files.ON_WINDOWS", True)
     monkeypatch.setattr(Path, "replace", replace)
     if kept == "000007.png":
         write_one(7)
     else:
-        monkeypatch.setattr("soundini.files._REPLACE_TIMEOUT", 0.1)
+        monkeypatch.setattr("soundini.base.files._REPLACE_TIMEOUT", 0.1)
         with pytest.raises(MediaError, match="another program has it open"):
             write_one(7)
     assert sorted(tmp_path.rglob("*")) == [tmp_path / "l", tmp_path / "l" / kept]

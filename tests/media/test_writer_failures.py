@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.base.files import check_output
 from soundini.errors import MediaError
-from soundini.files import check_output
 from soundini.media.sound import Sound
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter

@@ -4,8 +4,8 @@ import pytest
 from cue_factory import track_of
 from soundini.config.recipe import SoundConfig
 from soundini.media.sound import Sound
-from soundini.packs.debug import debug_pack
-from soundini.sampling.targets import embed_track, typical_targets
+from soundini.paper.packs.debug import debug_pack
+from soundini.paper.sampling.targets import embed_track, typical_targets
 from soundini.soundtrack.align import sound_start
 
 

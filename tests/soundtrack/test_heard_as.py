@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from soundini.errors import ConfigError
-from soundini.packs.files import sound_classes
+from soundini.models.pack import sound_classes
 from soundini.soundtrack.names import CROSS_FADE, class_of, labelled_shares, named_classes, synonyms
 
 CLASSES = sound_classes("embedded")

@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import Recipe, SoundConfig
-from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage, write_cues
+from soundini.scene.camera import CameraPath
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, listen
 

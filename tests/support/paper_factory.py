@@ -6,25 +6,25 @@ from pathlib import Path
 import pytest
 import torch
 
+from soundini.base.files import HOME_VARIABLE
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
-from soundini.diffusion.adm import AdmConfig
-from soundini.diffusion.sampling import SamplingStep
-from soundini.files import HOME_VARIABLE
-from soundini.flow.raft import RAFTFlow, empty_raft
-from soundini.joint.paper import ClipConfig
-from soundini.packs.pack import ModelPack
-from soundini.sampling.window import WindowInputs, sample_window
-from soundini.weights import importing
-from soundini.weights.files import layout_of, random_tensors
-from soundini.weights.formats import (
+from soundini.paper.diffusion.adm import AdmConfig
+from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.paper.flow.raft import RAFTFlow, empty_raft
+from soundini.paper.joint.paper import ClipConfig
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.window import WindowInputs, sample_window
+from soundini.paper.weights import importing
+from soundini.paper.weights.files import layout_of, random_tensors
+from soundini.paper.weights.formats import (
     FORMATS,
     clip_format,
     guided_format,
     recognise,
     vipant_format,
 )
-from soundini.weights.importing import import_folder
+from soundini.paper.weights.importing import import_folder
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
 UNET_COND = AdmConfig((32, 64), (1,), model_channels=64, num_classes=7, sample_size=32)

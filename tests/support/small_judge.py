@@ -4,7 +4,7 @@ import torch
 import torch.nn.functional as F
 from torch import nn
 
-from soundini.lab.judge import Judge
+from soundini_lab.judge import Judge
 
 
 class _Network(nn.Module):

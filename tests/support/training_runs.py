@@ -11,18 +11,18 @@ import torch
 
 import media_factory as make
 from soundini.hearing.networks import STRIDE
-from soundini.joint.embedded import SoundHead
-from soundini.lab.composites import CompositeCrops
-from soundini.lab.data import CLASSES
-from soundini.lab.joint import train_image_tower
-from soundini.lab.loop import CheckpointSaved, TrainStep, Workers
-from soundini.lab.photographs import LabelledImages
-from soundini.lab.prior import train_prior
-from soundini.lab.probe import class_directions
-from soundini.lab.recipes import JointRecipe, PriorRecipe
-from soundini.lab.recordings import WindowSampler, load_recordings
-from soundini.lab.sound_tower import SoundTower, train_sound_tower
-from soundini.packs.debug import debug_pack
+from soundini.paper.joint.embedded import SoundHead
+from soundini.paper.packs.debug import debug_pack
+from soundini_lab.composites import CompositeCrops
+from soundini_lab.data import CLASSES
+from soundini_lab.joint import train_image_tower
+from soundini_lab.loop import CheckpointSaved, TrainStep, Workers
+from soundini_lab.photographs import LabelledImages
+from soundini_lab.prior import train_prior
+from soundini_lab.probe import class_directions
+from soundini_lab.recipes import JointRecipe, PriorRecipe
+from soundini_lab.recordings import WindowSampler, load_recordings
+from soundini_lab.sound_tower import SoundTower, train_sound_tower
 
 EFFECT_TINTS = {
     "fire": (1, 0.5, 0.1),

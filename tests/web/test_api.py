@@ -281,7 +281,7 @@ def test_the_example_of_the_document_runs(live, media, tmp_path):
 
 @pytest.mark.long
 def test_the_real_models_over_http(tmp_path, visitor):
-    from soundini.demo.sounds import crackle, write_wav
+    from soundini.media.synthetic.sounds import crackle, write_wav
     from soundini.web.service import EditService
 
     clip = make.write_video(tmp_path / "clip.mp4", 4, size=(96, 128))

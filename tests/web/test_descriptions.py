@@ -11,12 +11,12 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
-from soundini.demo.sounds import crackle
 from soundini.errors import ConfigError, ModelError
+from soundini.media.synthetic.sounds import crackle
+from soundini.paper.weights import fetching
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
-from soundini.weights import fetching
 
 from .conftest import ME, YOU, frames_of, serving, wait
 
@@ -106,7 +106,7 @@ def test_a_material_is_painted_again_without_sampling(service, form, home, monke
         next(service.play(ME, form))
     sampled = wait(service, ME, service.submit(ME, form.model_copy(update={"scope": "eight"})))
     assert (sampled.state, sampled.steps) == ("done", 2)
-    monkeypatch.delattr("soundini.sampling.latent.LatentWindow.sample")
+    monkeypatch.delattr("soundini.paper.sampling.latent.LatentWindow.sample")
     form = form.model_copy(update={"material": sampled.id})
 
     def change(**fields):

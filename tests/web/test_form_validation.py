@@ -5,9 +5,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.base.generators import finish
 from soundini.editing.models import ModelCache
 from soundini.errors import ConfigError, MaskError, MediaError, SoundiniError
-from soundini.generators import finish
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.job_runner import preparing_preview
 from soundini.web.limits import MissingError, field_of

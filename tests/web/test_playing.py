@@ -10,15 +10,15 @@ import pytest
 from PIL import Image
 
 import media_factory as make
+from soundini.base.generators import finish
+from soundini.base.resize import shrink
 from soundini.config.presets import load_preset
-from soundini.demo.sounds import crackle
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.errors import ConfigError
 from soundini.events import FrameDone
-from soundini.generators import finish
+from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.parsing.resize import shrink
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.limits import MissingError

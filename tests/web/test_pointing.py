@@ -8,9 +8,9 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.demo.sounds import crackle
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
+from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.web import footage, small_frames
 from soundini.web.form import EditForm

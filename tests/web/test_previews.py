@@ -2,9 +2,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit
 from soundini.editing.models import ModelCache
-from soundini.generators import finish
 from soundini.web import jobs
 from soundini.web.job_runner import preparing_preview
 

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from soundini.errors import ConfigError, MediaError
-from soundini.masks import tracking
 from soundini.media.video import Video
+from soundini.scene import tracking
 from soundini.web import jobs
 from soundini.web.limits import BusyError, MissingError
 

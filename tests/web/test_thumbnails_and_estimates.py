@@ -10,9 +10,9 @@ import media_factory as make
 from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
 from soundini.media.video import Video
-from soundini.packs.debug import debug_pack
-from soundini.packs.files import embedded_pack
-from soundini.parsing.layers import PARTS
+from soundini.models.pack import embedded_pack
+from soundini.paper.packs.debug import debug_pack
+from soundini.scene.layers import PARTS
 from soundini.web.examples import example_names
 from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState
@@ -80,7 +80,7 @@ def test_a_price_is_told_once_something_was_measured(service, form_for):
 
 
 def test_a_finished_edit_corrects_the_estimate(monkeypatch):
-    monkeypatch.setattr("soundini.diffusion.timing.time_network", lambda _: (0.01, 96))
+    monkeypatch.setattr("soundini.paper.diffusion.timing.time_network", lambda _: (0.01, 96))
     pace = Pace("debug")
     recipe = load_preset("fast")
     pixels = 960 * 540

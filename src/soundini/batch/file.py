@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
+from soundini.base.settings_files import parse_table, parse_yaml, read_text
 from soundini.batch.place import Place, output_path
 from soundini.config.presets import override, preset_names, preset_of
 from soundini.config.recipe import Recipe
@@ -18,11 +19,12 @@ from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message
+from soundini.models.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
     SELF,
+    AddedSound,
     EditRequest,
-    Effect,
     MaskRequest,
     preset_for,
     recipe_of_next_sound,
@@ -30,8 +32,6 @@ from soundini.request.edit import (
 from soundini.request.paths import keyed_path
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
-from soundini.settings_files import parse_table, parse_yaml, read_text
-from soundini.weights.store import PACKS
 
 MAX_EDITS = 10_000
 _PACKS = ("embedded", "debug", *PACKS)
@@ -161,7 +161,7 @@ class Row:
 
 
 @dataclass(frozen=True)
-class Batch:
+class BatchPlan:
     """A batch file, expanded.
 
     Args:
@@ -175,7 +175,7 @@ class Batch:
     rows: tuple[Row, ...]
 
 
-def read_batch(path: Path, place: Place | None = None) -> Batch:
+def read_batch(path: Path, place: Place | None = None) -> BatchPlan:
     """Read a batch file and expand its rows: each is every video with every sound, every mask and every recipe.
 
     Args:
@@ -198,7 +198,7 @@ def read_batch(path: Path, place: Place | None = None) -> Batch:
         raise ConfigError(
             "{path} makes more than {most} edits; split it", path=path, most=MAX_EDITS
         )
-    return Batch(place, output, output / f"{path.stem}.manifest.jsonl", rows)
+    return BatchPlan(place, output, output / f"{path.stem}.manifest.jsonl", rows)
 
 
 def _read_file(path: Path) -> tuple[str, list[tuple[str, RowSettings | Message]]]:
@@ -400,7 +400,7 @@ def _recipe(
     return name, file, override(recipe, _own_settings(settings, place))
 
 
-def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str) -> Effect:
+def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str) -> AddedSound:
     """Return a further sound of an edit, from its name or its keys."""
     keys = {"sound": more} if isinstance(more, str) else more
     settings = settings_from(_normalized(keys, SoundSettings), SoundSettings)
@@ -409,7 +409,7 @@ def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str
     masks = [m for mask in settings.mask or (MaskRequest(),) for m in _masks(mask, place, video)]
     if len(sounds) != 1 or len(masks) != 1:
         raise ConfigError("also: each entry takes one sound and one place; add an entry for others")
-    return Effect(
+    return AddedSound(
         sound=sounds[0],
         driven_by=_driver(settings, place),
         mask=masks[0],

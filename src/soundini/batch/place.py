@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from typing import Any
 
+from soundini.base.files import PartialFile, home_folder, write_error, write_whole
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
-from soundini.files import PartialFile, home_folder, write_error, write_whole
 from soundini.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk
 
 _MARKS = ".marks"

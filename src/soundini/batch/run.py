@@ -11,9 +11,11 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from soundini._version import __version__
+from soundini import __version__
+from soundini.base.files import file_hash, sync_folder, write_error
+from soundini.base.generators import finish, map_events
 from soundini.batch.events import Begun, Lost
-from soundini.batch.file import Batch, Outcome, Row
+from soundini.batch.file import BatchPlan, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
 from soundini.editing.files import preparing_edit
@@ -21,8 +23,6 @@ from soundini.editing.models import ModelCache, weight_hashes
 from soundini.editing.ways import sampled_request
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
-from soundini.files import file_hash, sync_folder, write_error
-from soundini.generators import finish, map_events
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
 from soundini.media.layer import layer_files
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
@@ -37,7 +37,7 @@ RowEvent = Begun | Lost | EditEvent | Outcome
 class LocalBatch:
     """A batch that this process runs, row by row."""
 
-    def __init__(self, batch: Batch, models: ModelCache | None = None) -> None:
+    def __init__(self, batch: BatchPlan, models: ModelCache | None = None) -> None:
         self.batch = batch
         self.jobs = jobs_folder()
         self._models = ModelCache() if models is None else models

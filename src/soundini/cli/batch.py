@@ -15,11 +15,10 @@ from soundini.cli.options import Force, option, shown
 from soundini.errors import ConfigError, shell_command
 
 if TYPE_CHECKING:
-    from soundini.batch.file import Batch as Rows
-    from soundini.batch.file import Outcome, Row
+    from soundini.batch.cluster.connection import WorkerNeeds
+    from soundini.batch.file import BatchPlan, Outcome, Row
     from soundini.batch.run import LocalBatch
     from soundini.cli.progress import BatchProgress
-    from soundini.cluster.connection import WorkerNeeds
 
 
 @dataclass(frozen=True)
@@ -93,24 +92,24 @@ class Batch:
         return _print_summary(batch, ended)
 
     @contextmanager
-    def _runner(self, batch: Rows) -> Iterator[LocalBatch]:
+    def _runner(self, batch: BatchPlan) -> Iterator[LocalBatch]:
         """Provide what checks and edits the rows: this process, or a cluster."""
         if self.cluster is None:
             from soundini.batch.run import LocalBatch
 
             yield LocalBatch(batch)
             return
-        from soundini.cluster.connection import connected
+        from soundini.batch.cluster.connection import connected
 
         needs = self._needs()
         with connected(self.cluster):
-            from soundini.cluster.run import ClusterBatch
+            from soundini.batch.cluster.run import ClusterBatch
 
             with ClusterBatch(batch, needs, self.workers) as runner:
                 yield runner
 
     def _needs(self) -> WorkerNeeds:
-        from soundini.cluster.connection import WorkerNeeds
+        from soundini.batch.cluster.connection import WorkerNeeds
         from soundini.config.written import parse_bytes
 
         try:
@@ -179,7 +178,7 @@ def _check(runner: LocalBatch, progress: BatchProgress, *, again: bool, force: b
     return sorted(rows, key=lambda row: row.number)
 
 
-def _print_summary(batch: Rows, ended: list[tuple[Row, Outcome]]) -> int:
+def _print_summary(batch: BatchPlan, ended: list[tuple[Row, Outcome]]) -> int:
     """Print how the rows ended, and return the exit code."""
     failed = [(row, outcome) for row, outcome in ended if outcome.state == "failed"]
     skipped = sum(outcome.state == "skipped" for _, outcome in ended)

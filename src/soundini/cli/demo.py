@@ -35,8 +35,8 @@ class Demo:
 
     def run(self) -> int:
         """Make the sound, edit the clip, and print where the result is."""
-        from soundini.demo import END, FILE, PACKAGE, START, demo_clip
-        from soundini.weights.store import LIGHT_PACK
+        from soundini.media.synthetic import END, FILE, PACKAGE, START, demo_clip
+        from soundini.models.store import LIGHT_PACK
 
         own = self.video is not None
         video = self.video or demo_clip()
@@ -82,7 +82,7 @@ class Demo:
         return 0
 
     def _synthetic(self, name: str, what: str) -> str:
-        from soundini.demo import sounds
+        from soundini.media.synthetic import sounds
 
         path = self.output / f"{name}-synthetic.wav"
         sounds.write_wav(path, getattr(sounds, name)(4.0))
@@ -110,8 +110,8 @@ class Demo:
 def _has_clip() -> bool:
     """Download CLIP if it is missing. Without a network, say so and return False."""
     from soundini.cli.fetching import fetch
-    from soundini.joint.paper import import_open_clip
-    from soundini.weights.store import LIGHT_PACK
+    from soundini.models.store import LIGHT_PACK
+    from soundini.paper.joint.paper import import_open_clip
 
     print("\nNow the paper's method: guided diffusion with CLIP, in about a minute.")
     print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from soundini.cli.options import Models
 
 if TYPE_CHECKING:
-    from soundini.packs.pack import ModelPack
+    from soundini.paper.packs.pack import ModelPack
 
 _LOWEST_DRIVERS = {"11": 450, "12": 525, "13": 580}
 """NVIDIA's driver that a major version of CUDA needs on Linux (docs.nvidia.com, CUDA Compatibility)."""
@@ -40,8 +40,8 @@ class Doctor:
                 'none, so effects are only drawn; to sample, run in your clone: pip install ".[paper]"',
             )
             return 0
-        from soundini.compute import pick_device, pick_dtype
-        from soundini.packs.loading import load_pack
+        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.paper.packs.loading import load_pack
 
         _compute()
         device = pick_device()
@@ -58,8 +58,8 @@ def _print_row(name: str, value: object) -> None:
 def _compute() -> None:
     import torch
 
-    from soundini.compute import cuda_fault, pick_device, pick_dtype
-    from soundini.memory import free_bytes
+    from soundini.base.memory import free_bytes
+    from soundini.models.compute import cuda_fault, pick_device, pick_dtype
 
     device = pick_device()
     print("compute")
@@ -82,7 +82,7 @@ def check_cuda() -> None:
     """Print which driver this torch needs, and why it leaves a GPU alone."""
     import torch
 
-    from soundini.compute import cuda_fault
+    from soundini.models.compute import cuda_fault
 
     version = torch.version.cuda
     if version is None:
@@ -111,7 +111,7 @@ def _codecs() -> None:
 
 
 def _weights(pack: ModelPack) -> None:
-    from soundini.perceptual.distances import load_perceptual
+    from soundini.paper.perceptual.distances import load_perceptual
 
     print(f"weights ({pack.name})")
     files = pack.weight_files()
@@ -134,9 +134,9 @@ def _chosen(found: object, otherwise: str) -> str:
 
 def _speed(pack: ModelPack) -> None:
     """Print how the pack computes here, and how long sampling takes."""
+    from soundini.base.memory import free_bytes
     from soundini.config.presets import load_preset, preset_of
-    from soundini.memory import free_bytes
-    from soundini.sampling.cost import forecast
+    from soundini.paper.sampling.cost import forecast
 
     preset = preset_of(pack.name)
     recipe = load_preset(preset)

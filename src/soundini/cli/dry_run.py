@@ -20,6 +20,7 @@ from soundini.editing.models import ModelCache
 from soundini.editing.passes import Pass
 from soundini.editing.preview import Overview
 from soundini.errors import MaskError, Message, UnheardError
+from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
 
 
@@ -90,7 +91,7 @@ def _print_start(edit: FileEdit, frames: Sequence[int], seconds: float) -> None:
     print(f"frames       {len(frames)} ({frames[0]} to {frames[-1]}, {seconds:.2f} s)")
     use = "on cpu, without sampling"
     if edit.pack.has_prior:
-        pack = edit.pack.with_prior()
+        pack = with_prior(edit.pack)
         hears = f", hears with {pack.sound_encoder}" if pack.sound_encoder else ""
         use = f"on {pack.device}, flow {type(pack.flow).__name__}{hears}"
     print(f"models       {edit.pack.name} {use}")

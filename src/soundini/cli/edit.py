@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from rich.console import Console
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
+from soundini.base.files import file_hash
 from soundini.cli.files import check_picture, spread, strip, write_png
 from soundini.cli.options import (
     ClipOptions,
@@ -28,7 +29,6 @@ from soundini.cli.options import (
 )
 from soundini.config.presets import load_preset, override
 from soundini.errors import ConfigError, MaskError, Message
-from soundini.files import file_hash
 from soundini.request.edit import EditRequest
 from soundini.request.record import Record, versions
 

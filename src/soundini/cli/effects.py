@@ -53,8 +53,8 @@ class Effects:
 
 
 def _write_sounds(folder: Path) -> int:
-    from soundini.demo.sounds import write_wav
-    from soundini.demo.synthetic import SYNTHETIC, file_name
+    from soundini.media.synthetic.sounds import write_wav
+    from soundini.media.synthetic.synthetic import SYNTHETIC, file_name
 
     try:
         folder.mkdir(parents=True, exist_ok=True)

@@ -22,9 +22,9 @@ from soundini.cli.options import agreed
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
-    from soundini.weights.fetching import FetchEvent, FetchPlan, Need
-    from soundini.weights.importing import Imported
-    from soundini.weights.store import Entry
+    from soundini.models.store import Entry
+    from soundini.paper.weights.fetching import FetchEvent, FetchPlan, Need
+    from soundini.paper.weights.importing import Imported
 
 DECLINED = 1
 """Exit code if the user declines."""
@@ -38,8 +38,8 @@ def fetch(
     sound_encoder: str | None = None,
 ) -> int:
     """Print the plan, ask, then download and import the files."""
-    from soundini.weights.fetching import fetching, plan_fetch
-    from soundini.weights.store import LIGHT_PACK, PACKS
+    from soundini.models.store import LIGHT_PACK, PACKS
+    from soundini.paper.weights.fetching import fetching, plan_fetch
 
     plan = plan_fetch(names, sound_encoder=sound_encoder)
     _print_plan(plan)
@@ -112,7 +112,7 @@ def _check_disk(plan: FetchPlan) -> None:
 
 def _watch(fetched: Generator[FetchEvent, None, object]) -> None:
     """Download the files with progress bars, and print a line for each result."""
-    from soundini.weights.fetching import AddressFailed, Arrived
+    from soundini.paper.weights.fetching import AddressFailed, Arrived
 
     columns = (DownloadColumn(), TransferSpeedColumn(), TimeRemainingColumn())
     with Progress(

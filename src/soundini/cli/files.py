@@ -9,9 +9,9 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from soundini.base.files import check_target, check_writable, write_whole
 from soundini.config.written import CURVE_SUFFIXES
 from soundini.errors import ConfigError, MediaError
-from soundini.files import check_target, check_writable, write_whole
 from soundini.request.own_files import keep_other_files
 
 if TYPE_CHECKING:

@@ -134,8 +134,8 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         raise ConfigError(
             '--plot needs matplotlib; in your clone of soundini, run: pip install ".[benchmark]"'
         ) from None
+    from soundini.base.files import write_whole
     from soundini.effects.registry import all_effects
-    from soundini.files import write_whole
     from soundini.media.loudness import peaks
 
     colours = {name: effect.color for name, effect in all_effects().items()} | {"none": "#d6d3d1"}

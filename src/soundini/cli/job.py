@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from rich.console import Console
 
+from soundini.base.generators import finish
 from soundini.cli.files import check_curve, write_curve
 from soundini.cli.options import format_shares, print_warning, shown
 from soundini.cli.progress import (
@@ -23,7 +24,6 @@ from soundini.cli.progress import (
 )
 from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, shell_command
 from soundini.events import EditDone, EditEvent, FileDone
-from soundini.generators import finish
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from soundini.editing.edit import FileEdit
     from soundini.editing.passes import Pass
     from soundini.jobs.job import Job
-    from soundini.packs.files import Pack
+    from soundini.models.pack import Pack
     from soundini.request.edit import EditRequest
 
 

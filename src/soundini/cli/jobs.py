@@ -23,7 +23,7 @@ _Folder = Annotated[Path | None, arg(name="in", metavar="FOLDER", help_behavior_
 
 
 @dataclass(frozen=True)
-class List:
+class ListJobs:
     """List the jobs: name, state, progress, age, size, output."""
 
     folder: _Folder = None
@@ -82,9 +82,9 @@ class Jobs:
     """List the edits that were begun, or delete their jobs."""
 
     action: OmitSubcommandPrefixes[
-        Annotated[List, tyro.conf.subcommand("list")]
+        Annotated[ListJobs, tyro.conf.subcommand("list")]
         | Annotated[Clean, tyro.conf.subcommand("clean")]
-    ] = field(default_factory=List)
+    ] = field(default_factory=ListJobs)
 
     def run(self) -> int:
         return self.action.run()

@@ -13,7 +13,7 @@ from typing import Annotated
 
 import tyro
 
-from soundini._version import __version__
+from soundini import __version__
 from soundini.cli.batch import Batch
 from soundini.cli.demo import Demo
 from soundini.cli.doctor import Doctor

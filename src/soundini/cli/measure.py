@@ -18,11 +18,11 @@ from soundini.request.own_files import keep_other_files
 
 if TYPE_CHECKING:
     from soundini.events import TemporalFigures
-    from soundini.lab.judge import Judge
-    from soundini.lab.measure import EditMeasures
-    from soundini.lab.metrics import I3D
-    from soundini.lab.suite import BenchmarkJob, Suite
     from soundini.request.edit import EditRequest
+    from soundini_lab.judge import Judge
+    from soundini_lab.measure import EditMeasures
+    from soundini_lab.metrics import I3D
+    from soundini_lab.suite import BenchmarkJob, Suite
 
 BUILTIN = "builtin"
 PAPER = "paper"
@@ -49,7 +49,7 @@ class Measure:
         """Measure the edit and print the figures."""
         if self.json is not None and not self.force:
             keep_other_files([self.json])
-        from soundini.files import file_hash, write_whole
+        from soundini.base.files import file_hash, write_whole
         from soundini.request.paths import sidecar_path
         from soundini.request.record import Record
 
@@ -102,7 +102,7 @@ class Measure:
         """Measure one of the edit's sounds, and show the progress."""
         from rich.console import Console
 
-        from soundini.lab.measure import EditMeasures, measure_edit
+        from soundini_lab.measure import EditMeasures, measure_edit
 
         measures: EditMeasures | None = None
         with Console(soft_wrap=True).status("measuring") as status:
@@ -117,8 +117,8 @@ class Measure:
 
 def _sound_classes(text: str) -> list[str]:
     """Parse the classes of one or several sounds: ``fire``, ``Flames, rain`` or ``fire-to-rain``."""
-    from soundini.lab.data import CLASSES
     from soundini.soundtrack.names import class_of
+    from soundini_lab.data import CLASSES
 
     return [
         "-to-".join(class_of(word, CLASSES) for word in item.split("-to-"))
@@ -129,7 +129,7 @@ def _sound_classes(text: str) -> list[str]:
 
 def _open_judge(*, download: bool = True) -> Judge | None:
     """Load the judge, or print a warning and return None if it is not available."""
-    from soundini.lab.judge import Judge
+    from soundini_lab.judge import Judge
 
     try:
         return Judge.from_pretrained(download=download)
@@ -222,12 +222,12 @@ class Evaluate:
     def run(self) -> int:
         """Measure the requested parts and write the page."""
         from soundini.cli.progress import counter
-        from soundini.compute import pick_device, pick_dtype
         from soundini.config.presets import override
-        from soundini.lab.evaluation import EvaluationSettings, Results, Subject
-        from soundini.lab.evaluation_page import write_page
-        from soundini.lab.suite import load_clips
-        from soundini.packs.loading import load_pack
+        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.paper.packs.loading import load_pack
+        from soundini_lab.evaluation import EvaluationSettings, Results, Subject
+        from soundini_lab.evaluation_page import write_page
+        from soundini_lab.suite import load_clips
 
         if self.output.suffix.lower() != ".md":
             raise ConfigError(
@@ -306,9 +306,9 @@ class Benchmark:
         if self.suite == PAPER:
             return self._check_claims()
         from soundini.cli.progress import counter
-        from soundini.lab import report
-        from soundini.lab.builtin import make_builtin
-        from soundini.lab.suite import load_suite, plan_jobs, run_jobs
+        from soundini_lab import report
+        from soundini_lab.builtin import make_builtin
+        from soundini_lab.suite import load_suite, plan_jobs, run_jobs
 
         if self.page is not None and self.page.suffix.lower() != ".md":
             raise ConfigError(
@@ -353,14 +353,14 @@ class Benchmark:
         """Make the edits that the paper's claims need, and print and write the table."""
         if self.data or self.photographs or self.i3d or self.page or self.models != "embedded":
             raise ConfigError("the benchmark paper has its own clips and models; give only --run")
+        from soundini.base.files import write_error, write_whole
         from soundini.cli.files import check_picture, strip, write_png
         from soundini.cli.progress import counter
         from soundini.editing.editor import SoundEditor
-        from soundini.files import write_error, write_whole
-        from soundini.lab import claims
-        from soundini.lab.claim_edits import CASES, VARIANTS, Examiner
-        from soundini.lab.judge import Judge
-        from soundini.weights.store import LIGHT_PACK
+        from soundini.models.store import LIGHT_PACK
+        from soundini_lab import claims
+        from soundini_lab.claim_edits import CASES, VARIANTS, Examiner
+        from soundini_lab.judge import Judge
 
         editor = SoundEditor.from_pretrained(LIGHT_PACK)
         try:
@@ -387,8 +387,8 @@ class Benchmark:
         """Load the network for FVD if it was requested. The suite needs enough clips."""
         if self.i3d is None:
             return None
-        from soundini.lab.metrics import I3D, MIN_FRAMES
-        from soundini.weights.formats import read_i3d
+        from soundini.paper.weights.formats import read_i3d
+        from soundini_lab.metrics import I3D, MIN_FRAMES
 
         if len(suite.clips) < 2 or suite.frames < MIN_FRAMES:
             raise ConfigError(
@@ -429,8 +429,8 @@ class Make:
 
     def run(self) -> int:
         """Write the page and its key."""
-        from soundini.lab.study import key_path, write_study
-        from soundini.lab.suite import load_suite, plan_jobs
+        from soundini_lab.study import key_path, write_study
+        from soundini_lab.suite import load_suite, plan_jobs
 
         if self.output.suffix.lower() != ".html":
             raise ConfigError(
@@ -457,7 +457,7 @@ class Tally:
 
     def run(self) -> int:
         """Print a line for each question and pair of variants."""
-        from soundini.lab.study import read_votes, tally
+        from soundini_lab.study import read_votes, tally
 
         votes, warnings = read_votes(self.votes)
         for warning in warnings:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import tyro
 from tyro.conf import FlagCreatePairsOff, Positional, UseAppendAction, arg
 
+from soundini.base.settings_files import read_text
 from soundini.config.help import describe, values_of
 from soundini.config.presets import override, preset_of
 from soundini.config.recipe import Recipe
@@ -23,10 +24,15 @@ from soundini.config.short_names import OF_EDIT as EDIT_FLAGS
 from soundini.config.short_names import OF_MASK as MASK_FLAGS
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message, Option, message_of, shell_command
-from soundini.request.edit import EditRequest, Effect, MaskRequest, preset_for, recipe_of_next_sound
+from soundini.request.edit import (
+    AddedSound,
+    EditRequest,
+    MaskRequest,
+    preset_for,
+    recipe_of_next_sound,
+)
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
-from soundini.settings_files import read_text
 
 _CHOICE = "|"
 _OF_ALL = ("compute.", "output.", "joint.")
@@ -228,7 +234,7 @@ class EditOptions:
         return request if mask is not None else record.unpack_masks(request)
 
 
-def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
+def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSound]:
     """Return the further sounds of an edit, each with its place.
 
     The first ``--and`` changes the recipe file's second sound, and so on: what an option does not name stays as it is there.
@@ -237,7 +243,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
     texts = [[*assignments(c.edit_flags, c.mask_flags), *c.recipe.assignments()] for c in commands]
     shared = [text for own in texts for text in own if text.startswith(_OF_ALL)]
     settings["recipe"] = override(settings["recipe"], shared)
-    effects = [Effect.model_validate(stored) for stored in settings.get("also", ())]
+    effects = [AddedSound.model_validate(stored) for stored in settings.get("also", ())]
     for number, (command, own) in enumerate(zip(commands, texts, strict=True)):
         options = command.recipe
         if options.recipe or options.preset or options.models:
@@ -251,7 +257,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[Effect]:
         if number < len(effects):
             effect = effects[number].model_copy(update=given)
         else:
-            effect = Effect(**given, recipe=recipe_of_next_sound(settings["recipe"]))
+            effect = AddedSound(**given, recipe=recipe_of_next_sound(settings["recipe"]))
             effects.append(effect)
         effects[number] = effect.model_copy(update={"recipe": override(effect.recipe, own)})
         if not (effect.sound or effects[number].recipe.effect.name):

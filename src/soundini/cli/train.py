@@ -15,11 +15,11 @@ from soundini.cli.options import print_warning
 from soundini.errors import ConfigError, MediaError
 
 if TYPE_CHECKING:
-    from soundini.joint.embedded import EmbeddedJointSpace
-    from soundini.lab.loop import Workers
-    from soundini.lab.recipes import RecipeT, SoundEncoderRecipe
-    from soundini.lab.sound_encoder import ClipTargets
-    from soundini.packs.pack import ModelPack
+    from soundini.paper.joint.embedded import EmbeddedJointSpace
+    from soundini.paper.packs.pack import ModelPack
+    from soundini_lab.loop import Workers
+    from soundini_lab.recipes import RecipeT, SoundEncoderRecipe
+    from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
 _MAX_NAMES = 5
@@ -40,7 +40,7 @@ class Data:
     """The data folder."""
 
     def run(self) -> int:
-        from soundini.lab.data import index_folder
+        from soundini_lab.data import index_folder
 
         if self.what == "check":
             return self._check()
@@ -52,7 +52,7 @@ class Data:
         from rich.console import Console
         from rich.table import Table
 
-        from soundini.lab.data import KINDS, KNOWN_LABELS, check_manifest
+        from soundini_lab.data import KINDS, KNOWN_LABELS, check_manifest
 
         present = [kind for kind in KINDS if (self.folder / f"{kind}.csv").exists()]
         if not present:
@@ -93,7 +93,7 @@ class RunOptions:
 
     def settings(self, kind: type[RecipeT]) -> RecipeT:
         from soundini.config.presets import override
-        from soundini.lab.recipes import load_train_recipe
+        from soundini_lab.recipes import load_train_recipe
 
         return override(load_train_recipe(kind, self.recipe), self.set)
 
@@ -110,9 +110,9 @@ class PackOptions(RunOptions):
     """The pack whose weights are trained further."""
 
     def load_start(self, dtype: str) -> tuple[ModelPack, EmbeddedJointSpace]:
-        from soundini.compute import pick_device, pick_dtype
-        from soundini.lab.evaluation import joint_of
-        from soundini.packs.loading import load_pack
+        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.paper.packs.loading import load_pack
+        from soundini_lab.evaluation import joint_of
 
         pack = load_pack(self.start, dtype=pick_dtype(dtype, pick_device("cpu")))
         return pack, joint_of(pack, "start")
@@ -131,9 +131,9 @@ class TrainJoint(PackOptions):
     """The unpacked wheel of aisfx 0.1.2. Its network replaces the sound network, with a head fitted to your data."""
 
     def run(self) -> int:
-        from soundini.lab.joint import train_joint, with_classes
-        from soundini.lab.loop import Workers, write_joint
-        from soundini.lab.recipes import JointRecipe
+        from soundini_lab.joint import train_joint, with_classes
+        from soundini_lab.loop import Workers, write_joint
+        from soundini_lab.recipes import JointRecipe
 
         recipe = self.settings(JointRecipe)
         pack, start = self.load_start(recipe.dtype)
@@ -161,7 +161,7 @@ class TrainJudge:
     """No longer used."""
 
     def run(self) -> int:
-        from soundini.lab.judge import MODEL
+        from soundini_lab.judge import MODEL
 
         print_warning(f"nothing was trained: the judge is now {MODEL}, which needs no training")
         return 0
@@ -175,11 +175,11 @@ class TrainPrior(PackOptions):
     """
 
     def run(self) -> int:
-        from soundini.lab.composites import EFFECT_SHARES, PLAIN, CompositeCrops
-        from soundini.lab.loop import Workers, write_prior
-        from soundini.lab.photographs import LabelledImages
-        from soundini.lab.prior import HeldOutComposites, train_prior
-        from soundini.lab.recipes import PriorRecipe
+        from soundini_lab.composites import EFFECT_SHARES, PLAIN, CompositeCrops
+        from soundini_lab.loop import Workers, write_prior
+        from soundini_lab.photographs import LabelledImages
+        from soundini_lab.prior import HeldOutComposites, train_prior
+        from soundini_lab.recipes import PriorRecipe
 
         recipe = self.settings(PriorRecipe)
         if recipe.without_effect:
@@ -217,11 +217,11 @@ class TrainVqgan(RunOptions):
     """Folder of a VQGAN to train further. Default: random weights."""
 
     def run(self) -> int:
-        from soundini.baselines.vqgan import load_vqgan
-        from soundini.compute import pick_device, pick_dtype
-        from soundini.lab.photographs import LabelledImages
-        from soundini.lab.recipes import VqganRecipe
-        from soundini.lab.vqgan import begin_vqgan, train_vqgan, write_vqgan
+        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.paper.baselines.vqgan import load_vqgan
+        from soundini_lab.photographs import LabelledImages
+        from soundini_lab.recipes import VqganRecipe
+        from soundini_lab.vqgan import begin_vqgan, train_vqgan, write_vqgan
 
         recipe = self.settings(VqganRecipe)
         images = LabelledImages(self.data, evenness=recipe.evenness)
@@ -246,10 +246,10 @@ class TrainSceneParser(RunOptions):
     """Folder with the scene.safetensors to start from. Default: weights of ImageNet."""
 
     def run(self) -> int:
-        from soundini.lab.loop import write_half
-        from soundini.lab.recipes import SceneRecipe
-        from soundini.lab.scenes import LabelledScenes, SceneNetwork, begin_parser, train_parser
-        from soundini.parsing.parser import WEIGHTS_FILE
+        from soundini.scene.parser import WEIGHTS_FILE
+        from soundini_lab.loop import write_half
+        from soundini_lab.recipes import SceneRecipe
+        from soundini_lab.scenes import LabelledScenes, SceneNetwork, begin_parser, train_parser
 
         recipe = self.settings(SceneRecipe)
         scenes = LabelledScenes(self.data)
@@ -283,11 +283,11 @@ class TrainSoundEncoder(RunOptions):
     def run(self) -> int:
         import torch
 
-        from soundini.compute import multiplies_bfloat16, pick_device
-        from soundini.lab.loop import Workers
-        from soundini.lab.recipes import SoundEncoderRecipe
-        from soundini.lab.sound_encoder import new_encoder, train_sound_encoder
-        from soundini.weights.files import NOTE, write_safetensors
+        from soundini.models.compute import multiplies_bfloat16, pick_device
+        from soundini.paper.weights.files import NOTE, write_safetensors
+        from soundini_lab.loop import Workers
+        from soundini_lab.recipes import SoundEncoderRecipe
+        from soundini_lab.sound_encoder import new_encoder, train_sound_encoder
 
         if self.output.suffix != ".safetensors":
             raise ConfigError(
@@ -312,12 +312,12 @@ class TrainSoundEncoder(RunOptions):
 
     def _targets(self, recipe: SoundEncoderRecipe, workers: Workers) -> ClipTargets:
         """Load CLIP's embeddings of the clips, computing missing ones."""
-        from soundini.compute import pick_device
-        from soundini.files import file_hash, home_folder
-        from soundini.joint.paper import ClipTowers
-        from soundini.lab.sound_encoder import ClipTargetCache, find_files, read_manifest
-        from soundini.state_files import read_state
-        from soundini.weights.importing import ready_weights
+        from soundini.base.files import file_hash, home_folder
+        from soundini.models.compute import pick_device
+        from soundini.paper.joint.paper import ClipTowers
+        from soundini.paper.state_files import read_state
+        from soundini.paper.weights.importing import ready_weights
+        from soundini_lab.sound_encoder import ClipTargetCache, find_files, read_manifest
 
         available, missing = find_files(
             read_manifest(self.manifest or self.data / MANIFEST), self.data
@@ -378,7 +378,7 @@ def watch(events: Iterable[object], folder: Path, what: str, *, quiet: bool = Fa
     from soundini.cli.files import strip, write_png
     from soundini.cli.progress import counter
     from soundini.events import PicturesSeen
-    from soundini.lab.loop import SamplesReady, TrainStep
+    from soundini_lab.loop import SamplesReady, TrainStep
 
     if quiet:
         for _ in events:

@@ -62,7 +62,7 @@ class Web:
         limits = override(OWN_MACHINE if credentials is None else Limits(), self.set)
         keep = self._keep()
         if self.models != "embedded":
-            from soundini.packs.loading import load_encoders
+            from soundini.paper.packs.loading import load_encoders
 
             load_encoders(self.models)  # missing models are reported before the server listens
         listener = listen(self.host, self.port)

@@ -17,7 +17,7 @@ _Names = Positional[Annotated[tuple[str, ...], arg(metavar="NAME...")]]
 
 
 @dataclass(frozen=True)
-class List:
+class ListWeights:
     """List every checkpoint: whether it is installed, its purpose, licence and origin."""
 
     def run(self) -> int:
@@ -67,7 +67,7 @@ class Import:
     def run(self) -> int:
         """Convert each file. The published files can be deleted afterwards."""
         from soundini.cli.fetching import report_import
-        from soundini.weights.importing import import_checkpoint, import_folder
+        from soundini.paper.weights.importing import import_checkpoint, import_folder
 
         _require(self.paths, "name the files to import, or their folder")
         for path in self.paths:
@@ -84,8 +84,8 @@ class Where:
     """Print the folders of the weights. $SOUNDINI_HOME changes them."""
 
     def run(self) -> int:
-        from soundini.files import home_folder
-        from soundini.weights.store import downloads_folder, models_folder
+        from soundini.base.files import home_folder
+        from soundini.models.store import downloads_folder, models_folder
 
         print(f"home       {home_folder()}")
         print(f"downloads  {downloads_folder()}")
@@ -107,8 +107,8 @@ class MakeRandom:
     """Replace a file that soundini did not write."""
 
     def run(self) -> int:
+        from soundini.paper.weights.importing import make_random
         from soundini.request.own_files import keep_other_files
-        from soundini.weights.importing import make_random
 
         if not self.force:
             keep_other_files([self.output])
@@ -117,7 +117,7 @@ class MakeRandom:
 
 
 Action = (
-    Annotated[List, tyro.conf.subcommand("list")]
+    Annotated[ListWeights, tyro.conf.subcommand("list")]
     | Annotated[Fetch, tyro.conf.subcommand("fetch")]
     | Annotated[Verify, tyro.conf.subcommand("verify")]
     | Annotated[Import, tyro.conf.subcommand("import")]
@@ -142,7 +142,7 @@ def _require(given: tuple[object, ...], remedy: str) -> None:
 
 
 def _print_inventory(*, check: bool) -> int:
-    from soundini.weights.importing import inventory
+    from soundini.paper.weights.importing import inventory
 
     damaged = False
     for status in inventory(check=check):

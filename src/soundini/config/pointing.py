@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 
+from soundini.base.settings_files import parse_number
 from soundini.config.written import parse_moment, parse_time
 from soundini.errors import Message
-from soundini.settings_files import parse_number
 
 DETECTED = "auto"
 NO_TIMES = "none"

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
+from soundini.base.settings_files import parse_number
 from soundini.config.pointing import (
     DETECTED,
     parse_place,
@@ -29,7 +30,6 @@ from soundini.config.written import (
     parse_time,
 )
 from soundini.errors import Message
-from soundini.settings_files import parse_number
 
 _PARSERS = {
     "heard_as": parse_heard_as,

@@ -8,8 +8,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, ValidationIn
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticKnownError
 
+from soundini.base.settings_files import parse_number, parse_switch
 from soundini.errors import ConfigError, Message, message_of
-from soundini.settings_files import parse_number, parse_switch
 
 Share = Annotated[float, Field(ge=0, le=1)]
 SettingsT = TypeVar("SettingsT", bound=BaseModel)

@@ -13,14 +13,14 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any, Literal, cast, get_args
 
-from soundini.errors import ConfigError, Message, message_of
-from soundini.settings_files import (
+from soundini.base.settings_files import (
     parse_number,
     parse_seconds,
     parse_table,
     read_json,
     read_text,
 )
+from soundini.errors import ConfigError, Message, message_of
 
 Followed = Literal["off", "loudness", "onset", "beat"]
 """Property of a sound that the strength of the effect follows."""

@@ -13,17 +13,17 @@ from weakref import WeakKeyDictionary
 import cv2
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.config.pointing import Point
-from soundini.cues.camera import CameraPath
-from soundini.cues.matching import agreement
-from soundini.cues.shot import ShotFootage
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.kit.layout import SceneMap, Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
-from soundini.parsing.layers import FOREGROUND, PARTS
-from soundini.parsing.parser import embedded_parser
-from soundini.parsing.resize import shrink
+from soundini.scene.camera import CameraPath
+from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.matching import agreement
+from soundini.scene.parser import embedded_parser
+from soundini.scene.shot import ShotFootage
 
 MAX_VIEWS = 8
 """Copies that places of effects are chosen from, at most. They are spread evenly over the shot."""

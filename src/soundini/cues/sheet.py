@@ -14,16 +14,16 @@ import numpy as np
 
 from soundini.config.pointing import parse_place
 from soundini.config.recipe import DriftConfig, Recipe
-from soundini.cues.camera import CameraPath
 from soundini.cues.layouts import shot_layouts
 from soundini.cues.music import music_along
-from soundini.cues.picture import TONES
-from soundini.cues.stage import Stage
 from soundini.cues.strikes import earlier_strikes, lingering, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
+from soundini.scene.camera import CameraPath
+from soundini.scene.picture import TONES
+from soundini.scene.stage import Stage
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes
 

@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
-from soundini.cues.camera import CameraPath
-from soundini.cues.shot import ShotFootage
-from soundini.parsing.layers import PARTS
-from soundini.parsing.parser import embedded_parser
-from soundini.parsing.resize import shrink
+from soundini.scene.camera import CameraPath
+from soundini.scene.layers import PARTS
+from soundini.scene.parser import embedded_parser
+from soundini.scene.shot import ShotFootage
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import snowy_forms
 

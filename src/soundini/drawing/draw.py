@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cmath
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -11,22 +12,22 @@ from itertools import islice
 import cv2
 import numpy as np
 
-from soundini.boxes import Box, roi_box
+from soundini.base.boxes import Box, roi_box
+from soundini.base.pixels import grey
+from soundini.base.threads import one_thread, thread_count
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
-from soundini.cues.picture import Edges
 from soundini.cues.sheet import Cues
-from soundini.cues.stage import FAINTEST, Stage
 from soundini.drawing.film import in_tones, keeps_tones
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.effects.legacy import in_legacy_look
 from soundini.kit.compose import Take, draw_effects, find_spot
-from soundini.kit.layout import ShotLayout
+from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
-from soundini.kit.pixels import grey
 from soundini.kit.scene import Moment
-from soundini.parsing.parser import KEYFRAME_STEP, parse_along
-from soundini.threads import one_thread, thread_count
+from soundini.scene.parser import KEYFRAME_STEP, parse_along
+from soundini.scene.picture import Edges
+from soundini.scene.stage import FAINTEST, Stage
 
 SMALLEST_AMOUNT = 0.02
 """Amount of an effect below which nothing of it is visible."""
@@ -172,7 +173,7 @@ class Drawing:
         """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
 
         Returns:
-            Its name, its point and its box, see :meth:`Stage.in_frame`.
+            Its name, its point and its box, see :func:`_in_frame`.
         """
         columns = [column for column, effect in cue.effects.items() if effect.spot]
         strongest = max(columns, key=lambda column: cue.shares[0, column])
@@ -187,7 +188,7 @@ class Drawing:
         spot = find_spot(staged, parts, take, seed=self.recipe.seed, layout=layout)
         if spot is None:
             return None
-        return effect.name, *stage.in_frame(spot, size[1] / size[0])
+        return effect.name, *_in_frame(stage, spot, size[1] / size[0])
 
     def _draw_frame(
         self,
@@ -341,3 +342,19 @@ def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarra
 def _pair(values: np.ndarray) -> tuple[float, float]:
     right, down = values.tolist()
     return right, down
+
+
+def _in_frame(stage: Stage, spot: Spot, aspect: float) -> tuple[tuple[float, float], Edges]:
+    """Return the point (x, y) and the box of a spot on the stage, in fractions of the frame's sides.
+
+    Args:
+        aspect: width of the stage divided by its height.
+    """
+    point = complex(spot.column - aspect / 2, spot.row - 0.5) * cmath.rect(stage.room, stage.roll)
+    left, top, right, bottom = stage.edges
+    x = left + (right - left) * (0.5 + point.real / aspect)
+    y = top + (bottom - top) * (0.5 + point.imag)
+    aside = float(spot.width) / 2 * stage.room * (right - left) / aspect
+    height = float(spot.height) * stage.room * (bottom - top)
+    below = 0.0 if spot.is_foot else height / 2
+    return (x, y), (x - aside, y + below - height, x + aside, y + below)

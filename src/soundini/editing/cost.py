@@ -9,16 +9,16 @@ from functools import partial
 
 import numpy as np
 
+from soundini.base.memory import FREE_FRACTION, free_bytes, used_bytes
+from soundini.base.threads import thread_count
 from soundini.config.recipe import Recipe
 from soundini.config.written import parse_bytes
 from soundini.drawing.stream import DRAWING_SECONDS, Frame
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
-from soundini.memory import FREE_FRACTION, free_bytes, used_bytes
-from soundini.parsing.parser import KEYFRAME_STEP
-from soundini.threads import thread_count
-from soundini.weights.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK
+from soundini.scene.parser import KEYFRAME_STEP
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -54,7 +54,7 @@ def estimate(edit: FileEdit) -> Cost:
         if one.drawing is not None:
             seconds += _time_drawing(one, read) * one.edited_frames
         if one.sampler is not None:
-            from soundini.sampling.cost import time_sampling
+            from soundini.paper.sampling.cost import time_sampling
 
             seconds += time_sampling(one.sampler, read)
         used = used_bytes(one.sampler and one.sampler.pack.device)
@@ -91,7 +91,7 @@ def fit_to_memory(one: Pass) -> Pass:
         budget = min(budget, _LIMIT_FRACTION * parse_bytes(compute.memory) - used)
     need = _memory_need(one)
     if one.sampler is not None:
-        from soundini.sampling.cost import first_that_fits
+        from soundini.paper.sampling.cost import first_that_fits
 
         chosen = first_that_fits(chosen, need, budget)
     if compute.memory and need(chosen) > budget:
@@ -116,7 +116,7 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
 
     if one.sampler is None:
         return lambda _: with_frames(0, 0)
-    from soundini.sampling.cost import step_bytes
+    from soundini.paper.sampling.cost import step_bytes
 
     step = step_bytes(one.sampler)
     if one.sampler.pack.device.type != "cpu":

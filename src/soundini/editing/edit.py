@@ -17,10 +17,10 @@ from soundini.masks.requested import MaskSpool
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
+from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.record import Plugin
-from soundini.sampling.store import Progress, WarpSums, WindowStore
 from soundini.soundtrack.hearing import SoundTrack
 
 

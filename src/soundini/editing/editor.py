@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 import numpy as np
 from pydantic import ValidationError, validate_call
 
+from soundini.base.boxes import bounds
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
-from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
@@ -27,28 +27,29 @@ from soundini.editing.ways import sampled_request
 from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.masks.parts import masks_of_parts
-from soundini.masks.shapes import bounds, feather
+from soundini.masks.shapes import feather
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
-from soundini.packs.config import EMBEDDED
-from soundini.packs.files import Pack, embedded_pack
+from soundini.models.config import EMBEDDED
+from soundini.models.pack import Pack, embedded_pack
 from soundini.request.edit import (
     NO_SOUND,
+    AddedSound,
     EditRequest,
-    Effect,
     MaskRequest,
     is_sampled,
     preset_for,
     recipe_of_next_sound,
 )
 from soundini.request.paths import sidecar_path
+from soundini.scene.camera import CameraPath
 from soundini.soundtrack.align import PlacedSound, sound_start
 from soundini.soundtrack.hearing import hear
 
 if TYPE_CHECKING:
-    from soundini.packs.pack import ModelPack
-    from soundini.sampling.window import OwnTerm
+    from soundini.paper.packs.pack import ModelPack
+    from soundini.paper.sampling.window import OwnTerm
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -83,7 +84,7 @@ class SoundEditor:
     Args:
         pack: the models; see :meth:`from_pretrained`.
         terms: guidance terms in addition to the recipe's: a :class:`~soundini.WeightedTerm`, or a function
-            that makes one for each window from its :class:`~soundini.editing.window.WindowInputs` (source frames, mask, sound
+            that makes one for each window from its ``WindowInputs`` (source frames, mask, sound
             embeddings).
 
     Example:
@@ -254,7 +255,11 @@ class SoundEditor:
         _check_frames(frames)
         heard = None if sound is None else _as_sound(sound, sample_rate)
         placed = _placed(heard, settings, frame_rate)
-        pack = self.pack if self.terms or is_sampled(settings, models) else self._pack
+        pack = (
+            self.pack
+            if self.terms or settings.guidance.words or is_sampled(settings, models)
+            else self._pack
+        )
         edges = [i / frame_rate for i in range(len(frames) + 1)]
         if mask is None and region is None:
             region = suited_region(pack, settings, placed, (0, edges[-1]), iter(frames)) or None
@@ -321,8 +326,8 @@ class SoundEditor:
 
 def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
     with needing_torch():
-        from soundini.compute import check_sampling, pick_device, pick_dtype
-        from soundini.packs.loading import load_pack
+        from soundini.models.compute import check_sampling, pick_device, pick_dtype
+        from soundini.paper.packs.loading import load_pack
 
         chosen = pick_device(device)
         check_sampling(chosen)
@@ -572,14 +577,14 @@ def _effect(
     mask: str | Path | Mapping[int, str | Path] | None = None,
     paths: Sequence[str | Path] = (),
     **others: Any,
-) -> Effect:
+) -> AddedSound:
     """Return a sound and its place from the arguments of :func:`edit_file`."""
     if isinstance(mask, Mapping):
         paths = (*(f"{frame}={path}" for frame, path in mask.items()), *paths)
     elif mask is not None:
         paths = (mask, *paths)
     own = {name: others.pop(name, None) for name in _OF_ONE_SOUND}
-    return Effect(
+    return AddedSound(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
         mask=settings_from({"paths": tuple(map(str, paths)), **others}, MaskRequest),

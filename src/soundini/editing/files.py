@@ -9,6 +9,8 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.files import PartialFile, check_output, check_target, file_hash
+from soundini.base.generators import finish
 from soundini.editing.cost import fit_to_memory
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
@@ -16,17 +18,15 @@ from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import written_sound
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
-from soundini.files import PartialFile, check_output, check_target, file_hash
-from soundini.generators import finish
 from soundini.media.layer import check_layer, layer_notes, writing_layer
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
+from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs, versions
-from soundini.sampling.store import WindowStore
 
 
 def prepare_edit(request: EditRequest, pack: Pack | None = None) -> FileEdit:

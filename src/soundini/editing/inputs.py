@@ -14,7 +14,6 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
@@ -23,19 +22,21 @@ from soundini.editing.source import open_source
 from soundini.errors import MediaError, Message, Option, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.requested import MaskSpool, make_masks
-from soundini.masks.tracking import FLOW_SIDE
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph, open_again
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
+from soundini.models.store import LIGHT_PACK
+from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path
+from soundini.scene.camera import CameraPath
+from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
-from soundini.weights.store import LIGHT_PACK
 
 HEARD_PER_SECOND = 4
 GLIMPSED_FRAMES = 49
@@ -233,15 +234,15 @@ def suited_region(
     frames: Iterator[np.ndarray],
 ) -> str:
     """Name the parts of the scene that suit the material of an edit, or nothing if it paints none."""
-    if recipe.effect.name or not pack.has_prior or pack.with_prior().decoder is None:
+    if recipe.effect.name or not pack.has_prior or with_prior(pack).decoder is None:
         return ""
-    from soundini.sampling import painting
+    from soundini.paper.sampling import painting
 
     span = span[0], min(span[1], span[0] + SOUND_SECONDS.value)
     times = np.linspace(*span, 1 + math.ceil((span[1] - span[0]) * HEARD_PER_SECOND))
     track = track_of(pack, recipe, sound.along(times, span))
     glimpses = islice(frames, 0, GLIMPSED_FRAMES, GLIMPSE_STEP)
-    return painting.suited_region(track, pack.with_prior(), recipe.guidance.words, glimpses)
+    return painting.suited_region(track, with_prior(pack), recipe.guidance.words, glimpses)
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

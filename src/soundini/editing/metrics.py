@@ -9,10 +9,10 @@ from typing import Any
 import cv2
 import numpy as np
 
+from soundini.base.resize import fit_within
 from soundini.errors import needing_torch
 from soundini.events import SeamFigures, TemporalFigures
-from soundini.parsing.resize import fit_within
-from soundini.sampling.plan import Window
+from soundini.paper.sampling.plan import Window
 
 
 def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
@@ -91,7 +91,7 @@ class LazyWarpError(TemporalFigures):
         if name not in ("source", "edited", "pairs"):
             raise AttributeError(name)
         with needing_torch():
-            from soundini.sampling.coherence import measure_frames
+            from soundini.paper.sampling.coherence import measure_frames
 
         figures = measure_frames(*zip(*self._copies, strict=True)) or TemporalFigures(0.0, 0.0, 0)
         vars(self).update(vars(figures), _copies=[])

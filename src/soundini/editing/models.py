@@ -7,8 +7,9 @@ from pathlib import Path
 from soundini.config.recipe import ComputeConfig, JointConfig, Recipe
 from soundini.errors import needing_torch
 from soundini.hearing.listener import Listener
-from soundini.packs.config import EMBEDDED
-from soundini.packs.files import CLIP, Pack, clip_file, embedded_pack
+from soundini.models.config import EMBEDDED
+from soundini.models.pack import CLIP, Pack, embedded_pack
+from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, is_sampled
 
 
@@ -18,11 +19,11 @@ def load_models(request: EditRequest) -> Pack:
     encoder = request.recipe.joint.sound_encoder
     samples = _samples(request)
     is_plain = compute.device in ("auto", "cpu") and encoder == "auto"
-    if request.models == EMBEDDED and not samples and is_plain:
+    if request.models == EMBEDDED and not samples and not _has_words(request) and is_plain:
         return embedded_pack()
     with needing_torch():
-        from soundini.compute import check_sampling, pick_device, pick_dtype
-        from soundini.packs.loading import load_encoders, load_pack
+        from soundini.models.compute import check_sampling, pick_device, pick_dtype
+        from soundini.paper.packs.loading import load_encoders, load_pack
 
         device = pick_device(compute.device)
         chosen = {"device": device, "flow": compute.flow, "sound_encoder": encoder}
@@ -40,14 +41,20 @@ def load_listener(models: str) -> Listener | None:
     if models == EMBEDDED:
         return embedded_pack().listener
     with needing_torch():
-        from soundini.packs.loading import load_encoders
+        from soundini.paper.packs.loading import load_encoders
 
         return load_encoders(models).listener
 
 
 def suffices(pack: Pack, request: EditRequest) -> bool:
     """Return whether a pack that was loaded for the same models can do an edit."""
-    return pack.has_prior or not _samples(request)
+    if _samples(request):
+        return pack.has_prior
+    return type(pack) is not Pack or not _has_words(request)
+
+
+def _has_words(request: EditRequest) -> bool:
+    return any(recipe.guidance.words for recipe in request.recipes)
 
 
 def _samples(request: EditRequest) -> bool:
@@ -59,11 +66,13 @@ def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
     others: dict[str, Path] = {}
     for recipe in recipes:
         if recipe.guidance.words and not pack.reads_texts:
+            from soundini.paper.packs.pack import clip_file
+
             others[CLIP] = clip_file()
         if pack.has_prior:
-            from soundini.sampling.methods import extra_weights
+            from soundini.paper.sampling.methods import extra_weights
 
-            others |= extra_weights(pack.with_prior(), recipe)
+            others |= extra_weights(with_prior(pack), recipe)
     return pack.weight_hashes() | {name: pack.hash_of(path) for name, path in others.items()}
 
 

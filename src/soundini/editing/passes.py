@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import count
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
-from soundini.boxes import Box
+from soundini.base.boxes import Box
 from soundini.config.pointing import SAME_TIME, parse_place
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
@@ -25,10 +25,12 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
-from soundini.joint.protocol import KnowsSoundClasses
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
+from soundini.models.store import LIGHT_PACK
+from soundini.paper.joint.protocol import KnowsSoundClasses
+from soundini.paper.packs import with_prior
+from soundini.paper.sampling.store import Progress
 from soundini.request.edit import is_sampled
-from soundini.sampling.store import Progress
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import (
     Classes,
@@ -39,11 +41,11 @@ from soundini.soundtrack.hearing import (
     sound_warning,
 )
 from soundini.soundtrack.names import described_kind
-from soundini.weights.store import LIGHT_PACK
 
 if TYPE_CHECKING:
-    from soundini.sampling.sampler import Sampler
-    from soundini.sampling.window import OwnTerm
+    from soundini.paper.packs.pack import Encoders
+    from soundini.paper.sampling.sampler import Sampler
+    from soundini.paper.sampling.window import OwnTerm
 
 SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
@@ -315,16 +317,16 @@ def plan_pass(
     if samples and pack.reads_texts:  # CLIP makes the picture, and no effect does
         nothing = Classes((), track.meant.shares[:, :0])
         cues = write_cues(footage, nothing, driving, recipe)
-        if track.table and pack.with_prior().decoder and not recipe.guidance.words:
+        if track.table and with_prior(pack).decoder and not recipe.guidance.words:
             cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
     else:
         cues = write_cues(footage, track.meant, driving, recipe)
     sampler = None
     if samples:
-        from soundini.sampling.choice import plan_sampling
+        from soundini.paper.sampling.choice import plan_sampling
 
         sampler = plan_sampling(
-            pack.with_prior(),
+            with_prior(pack),
             recipe,
             track,
             cues,
@@ -370,7 +372,9 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     said = recipe.sound.heard_as
     described = ""
     if recipe.guidance.words and known and not said and not pack.reads_texts:
-        described = described_kind(recipe.guidance.words, pack.text_space)
+        described = described_kind(
+            recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
+        )
     return replace(listen(sound, listener, said or described), described=described)
 
 
@@ -379,7 +383,7 @@ def _is_sampled(pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: boo
     is_asked = is_sampled(recipe, pack.models) or (has_terms and recipe.method == "auto")
     if not (is_asked and pack.has_prior):
         return False
-    joint = pack.with_prior().joint
+    joint = with_prior(pack).joint
     if not isinstance(joint, KnowsSoundClasses):
         return not recipe.effect.name
     shown = shown_classes(track.meant, recipe.sound.typical)[0]

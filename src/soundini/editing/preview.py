@@ -12,12 +12,12 @@ from soundini.cues.strikes import least_strength, scaled_strength
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
-from soundini.packs.config import read_config
-from soundini.packs.files import find_pack
+from soundini.models.config import read_config
+from soundini.models.pack import find_pack
+from soundini.models.store import PACKS
 from soundini.request.edit import EditRequest
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
-from soundini.weights.store import PACKS
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""

@@ -9,15 +9,15 @@ from dataclasses import replace
 
 import numpy as np
 
-from soundini.boxes import Box
+from soundini.base.boxes import Box
+from soundini.base.resize import shrink
 from soundini.cues.sheet import Footage
 from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass
 from soundini.editing.sounds import load_sounds
 from soundini.media.photograph import open_again
-from soundini.packs.files import Pack
-from soundini.parsing.resize import shrink
+from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.soundtrack.align import PlacedSound
 

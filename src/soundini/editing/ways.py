@@ -9,11 +9,11 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ModelError, needing_torch
 from soundini.hearing.listener import NO_EFFECT
-from soundini.packs.config import EMBEDDED
-from soundini.packs.files import CLIP
+from soundini.models.config import EMBEDDED
+from soundini.models.pack import CLIP
+from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import EditRequest, is_sampled, preset_for
 from soundini.soundtrack.hearing import is_drawn
-from soundini.weights.store import LIGHT_PACK
 
 LEAST_SAMPLED = 0.2
 """Share of a sound that no effect draws, below which it is not sampled: a cough in a speech changes nothing."""
@@ -46,7 +46,7 @@ def sampled_request(
 
 def _require_clip(one: Pass, offer: Callable[[], object] | None) -> None:
     with needing_torch():
-        from soundini.weights.importing import converted_file
+        from soundini.paper.weights.importing import converted_file
 
     if offer is not None and not converted_file(CLIP).is_file():
         offer()

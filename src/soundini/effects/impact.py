@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, Spot, effect, rgb, smoothstep
 from soundini.kit.action import busiest, eager, loudest, origin, region_side
 from soundini.kit.fragments import ambient
 from soundini.kit.strokes import draw_strokes, shine
-from soundini.parsing.layers import FOREGROUND
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND
 
 FLASH = 0.11  # seconds in which the flash falls to a third
 JOLT = 0.13  # the same for the camera

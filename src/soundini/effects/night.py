@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import numpy as np
 
+from soundini.base.pixels import tint
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, dots, effect, rgb, smoothstep
 from soundini.kit.dusk import dark_sky, darken, darkness, moon, place_moon, stars
 from soundini.kit.lamps import glow, illuminate
 from soundini.kit.particles import scatter
-from soundini.kit.pixels import tint
 
 MOONLIGHT = (0.22, 0.34, 0.52)
 ZENITH = (0.015, 0.045, 0.14)

@@ -7,6 +7,8 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from soundini.base.pixels import grey, scale, tint
+from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
@@ -23,7 +25,6 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
-from soundini.kit.pixels import grey, scale, tint
 from soundini.kit.scene import lattice, read_lattice
 from soundini.kit.water import Basin
 from soundini.kit.water_light import (
@@ -38,7 +39,6 @@ from soundini.kit.water_light import (
     wet_bank,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
-from soundini.parsing.resize import shrink
 
 WATER = "#666240"  # its natural colour
 DEEP = (0.16, 0.18, 0.12)  # deep water, relative to daylight

@@ -1,7 +1,7 @@
 """The sea: waves roll in from the horizon, hide what is behind them, break, and run up a shore.
 
 Its surface has real heights. Fields are computed on a plane first, and then each pixel shows the nearest point of the surface.
-As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundini.parsing.layers.Layers.step`-th column.
+As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundini.scene.layers.Layers.step`-th column.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import tint
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
@@ -25,7 +26,6 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
-from soundini.kit.pixels import tint
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,

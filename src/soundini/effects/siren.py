@@ -8,12 +8,12 @@ import cv2
 import numpy as np
 from pydantic import Field
 
+from soundini.base.pixels import read, tint
+from soundini.base.resize import shrink
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, blur, effect, rgb
 from soundini.kit.dusk import dark_sky, darken, darkness
 from soundini.kit.ground import nearness
 from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illuminate
-from soundini.kit.pixels import read, tint
-from soundini.parsing.resize import shrink
 
 TWILIGHT = (0.18, 0.19, 0.27)
 ZENITH = (0.03, 0.05, 0.14)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import read
+from soundini.base.resize import shrink
 from soundini.kit import (
     Canvas,
     Color,
@@ -21,9 +23,7 @@ from soundini.kit import (
     smoothstep,
 )
 from soundini.kit.ground import vanishing_row
-from soundini.kit.pixels import read
 from soundini.kit.volumes import steady
-from soundini.parsing.resize import shrink
 
 SPACING = 3  # units between the points at which smoke is computed
 BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))  # nearness, size, height, thickness

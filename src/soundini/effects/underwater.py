@@ -7,6 +7,7 @@ import math
 import cv2
 import numpy as np
 
+from soundini.base.pixels import screen, tint
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
@@ -24,7 +25,6 @@ from soundini.kit import (
 from soundini.kit.ground import Plane, distance_of
 from soundini.kit.light import caustic_light, light_shafts
 from soundini.kit.particles import bubbles, scatter
-from soundini.kit.pixels import screen, tint
 from soundini.kit.waves import project_tile, waves
 
 WATER = "#2eb8e6"  # its natural colour

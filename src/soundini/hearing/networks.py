@@ -1,13 +1,13 @@
 """The embedded sound network, for inference.
 
-It is trained as ``ResidualSoundNetwork`` of :mod:`soundini.joint.embedded`.
+It is trained as ``ResidualSoundNetwork`` of :mod:`soundini.paper.joint.embedded`.
 """
 
 from pathlib import Path
 
 import numpy as np
 
-from soundini.dnn import Graph, Network, Value, reading_weights
+from soundini.base.dnn import Graph, Network, Value, reading_weights
 
 STRIDE = 8
 """Columns of the spectrogram per step."""

@@ -10,10 +10,10 @@ from types import MappingProxyType
 
 import numpy as np
 
+from soundini.base.settings_files import parse_table
 from soundini.config.section import suggest
 from soundini.errors import ConfigError, Message, message_of
 from soundini.hearing.listener import NO_EFFECT
-from soundini.settings_files import parse_table
 
 TABLE = Path(__file__).with_name("classes.csv")
 SAMPLED = "sampled"
@@ -27,7 +27,7 @@ NONE_LOGIT = -1.5
 
 
 @dataclass(frozen=True)
-class Motion:
+class MaterialMotion:
     """The motion of a material.
 
     Args:
@@ -42,25 +42,25 @@ class Motion:
 
 
 MOTIONS = {
-    "still": Motion(),
-    "blaze": Motion((0.0, -0.55), (0.008, 2.2), rises=0.45),
-    "creep": Motion((0.015, 0.02), (0.002, 0.25)),
-    "drift": Motion((0.035, 0.0), (0.003, 0.2)),
-    "fall": Motion((0.0, 0.3), (0.003, 1.5)),
-    "float": Motion((0.0, -0.05), (0.004, 0.5)),
-    "flow": Motion((0.22, 0.08), (0.004, 1.2)),
-    "gale": Motion((0.3, 0.0), (0.005, 1.0)),
-    "pour": Motion((0.1, 0.8)),
-    "pulse": Motion(ripple=(0.002, 2.0)),
-    "ripple": Motion((0.004, 0.0), (0.002, 0.8)),
-    "rise": Motion((0.02, -0.15), (0.005, 0.4)),
-    "surge": Motion((0.02, 0.1), (0.006, 0.7)),
-    "sway": Motion(ripple=(0.0015, 0.5)),
-    "swirl": Motion((0.03, 0.0), (0.012, 0.4)),
-    "tremble": Motion(ripple=(0.001, 6.0)),
-    "trickle": Motion((0.0, 0.02), (0.001, 0.6)),
-    "turn": Motion((0.006, 0.0)),
-    "waft": Motion((0.06, -0.01), (0.005, 0.25)),
+    "still": MaterialMotion(),
+    "blaze": MaterialMotion((0.0, -0.55), (0.008, 2.2), rises=0.45),
+    "creep": MaterialMotion((0.015, 0.02), (0.002, 0.25)),
+    "drift": MaterialMotion((0.035, 0.0), (0.003, 0.2)),
+    "fall": MaterialMotion((0.0, 0.3), (0.003, 1.5)),
+    "float": MaterialMotion((0.0, -0.05), (0.004, 0.5)),
+    "flow": MaterialMotion((0.22, 0.08), (0.004, 1.2)),
+    "gale": MaterialMotion((0.3, 0.0), (0.005, 1.0)),
+    "pour": MaterialMotion((0.1, 0.8)),
+    "pulse": MaterialMotion(ripple=(0.002, 2.0)),
+    "ripple": MaterialMotion((0.004, 0.0), (0.002, 0.8)),
+    "rise": MaterialMotion((0.02, -0.15), (0.005, 0.4)),
+    "surge": MaterialMotion((0.02, 0.1), (0.006, 0.7)),
+    "sway": MaterialMotion(ripple=(0.0015, 0.5)),
+    "swirl": MaterialMotion((0.03, 0.0), (0.012, 0.4)),
+    "tremble": MaterialMotion(ripple=(0.001, 6.0)),
+    "trickle": MaterialMotion((0.0, 0.02), (0.001, 0.6)),
+    "turn": MaterialMotion((0.006, 0.0)),
+    "waft": MaterialMotion((0.06, -0.01), (0.005, 0.25)),
 }
 
 
@@ -75,7 +75,7 @@ class Look:
 
     phrases: tuple[str, ...]
     parts: tuple[str, ...]
-    motion: Motion
+    motion: MaterialMotion
 
 
 @dataclass(frozen=True)
@@ -142,7 +142,7 @@ def _parse(line: int, row: dict[str, str]) -> SoundClass:
     return SoundClass(*look, name=cells("class")[0], effect=row["effect"])
 
 
-class Effects:
+class EffectShares:
     """Turns the logits of classes into shares of effects.
 
     An effect is as likely as its likeliest class, so it gains nothing from having many. Classes without an effect do not compete:

@@ -1,6 +1,6 @@
 """The sound tagger: which classes of AudioSet are heard at each moment, and which effects they call for.
 
-It is trained as ``TaggerNetwork`` of :mod:`soundini.lab.tagger`.
+It is trained as ``TaggerNetwork`` of :mod:`soundini_lab.tagger`.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from safetensors import safe_open
 
-from soundini.dnn import reading_weights
+from soundini.base.dnn import reading_weights
 from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import STRIDE, FeatureNetwork
 from soundini.hearing.segments import segment_steps, sharpen
-from soundini.hearing.table import Effects, SoundClass, read_table
+from soundini.hearing.table import EffectShares, SoundClass, read_table
 
 TAGGER_FILE = (
-    Path(__file__).parents[1] / "packs" / "embedded" / "joint" / "sound_network.safetensors"
+    Path(__file__).parents[1] / "models" / "embedded" / "joint" / "sound_network.safetensors"
 )
 TAG_LAYERS = ("wide", "hidden", "out")
 """The layers in that file that follow the features, which the embedded joint space uses too."""
@@ -138,7 +138,7 @@ class Tagger:
         Louder moments count more in the context, so the pause between two knocks is still heard as knocking. The context ends
         where the effect changes, unless its length is given.
         """
-        effects = Effects(self.effects)
+        effects = EffectShares(self.effects)
         of_effects = effects.shares(tags.logits)
         shares = effects.of_classes(of_effects, tags.logits)
         weights = np.sqrt(tags.power, dtype=float) + 1e-6

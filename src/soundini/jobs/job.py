@@ -15,7 +15,9 @@ from typing import Literal
 from filelock import FileLock
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from soundini._version import __version__
+from soundini import __version__
+from soundini.base.files import files_in, home_folder, take_lock, write_durably, write_error
+from soundini.base.settings_files import read_json
 from soundini.config.presets import differing, load_preset, preset_names, setting
 from soundini.config.stored import FORMAT, completed
 from soundini.editing.edit import FileEdit
@@ -23,16 +25,14 @@ from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
-from soundini.files import files_in, home_folder, take_lock, write_durably, write_error
 from soundini.jobs.cues import stored_cues
 from soundini.jobs.moved import Moves
 from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs, versions
-from soundini.settings_files import read_json
 
 RECORD = "job.json"
 JOB_PATIENCE = 0.5

@@ -8,8 +8,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from soundini.base.files import file_hash, files_in
 from soundini.errors import ConfigError, MediaError, Message, Option
-from soundini.files import file_hash, files_in
 from soundini.request.edit import EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import find_named

@@ -17,11 +17,11 @@ from typing import Any, TextIO
 import cv2
 import numpy as np
 
+from soundini.base.files import open_to_append, write_durably, write_error
 from soundini.errors import ConfigError
 from soundini.events import StepDone
-from soundini.files import open_to_append, write_durably, write_error
 from soundini.jobs.sealed import read_sealed, write_sealed
-from soundini.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
+from soundini.paper.sampling.store import FinishedWindow, Patch, RunningWindow, WarpSums
 
 WINDOWS = "windows"
 STATE = "state.safetensors"
@@ -32,7 +32,7 @@ _COLUMNS = ["step", "window", "term", "value"]
 
 
 class WindowFiles:
-    """A :class:`soundini.sampling.store.WindowStore` in a folder.
+    """A :class:`soundini.paper.sampling.store.WindowStore` in a folder.
 
     A finished window is one file with the change that sampling made to its frames, at the model's resolution. Earlier releases
     stored the edited part of each frame at full size as PNG, and such files are still read. The state of the running window is

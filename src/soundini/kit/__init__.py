@@ -1,11 +1,11 @@
 """What effects are made of. The names here are public; ``docs/effects.md`` shows how to use them."""
 
+from soundini.base.pixels import blend, blur, lerp, smoothstep
 from soundini.config.section import Section as Settings
 from soundini.kit.canvas import Canvas
 from soundini.kit.effect import Effect, effect
 from soundini.kit.layout import Shot, Spot
 from soundini.kit.particles import Particles, dots
-from soundini.kit.pixels import blend, blur, lerp, smoothstep
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.settings import Color, Factor, Size, Wind, recolor, rgb

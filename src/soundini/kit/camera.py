@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.kit.scene import Scene
 
 GUST_SPEED = 450.0  # at which gusts cross the picture, units per second

@@ -8,8 +8,8 @@ from functools import cached_property
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blend, screen, tint
 from soundini.kit import camera, grade, particles, surfaces, volumes
-from soundini.kit.pixels import blend, screen, tint
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb

@@ -7,7 +7,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import read
+from soundini.base.pixels import read
 
 TILE = 512
 HEADS = (46, 21, 10, 5)  # distances between heads of each size, pixels

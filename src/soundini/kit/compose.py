@@ -8,14 +8,14 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blend
+from soundini.base.seeds import stable_seed
 from soundini.config.section import Section
 from soundini.kit.effect import Effect
-from soundini.kit.footage import Footage
 from soundini.kit.layout import ShotLayout, Spot
-from soundini.kit.pixels import blend
 from soundini.kit.scene import Moment, Scene, matte_of
-from soundini.parsing.layers import Layers
-from soundini.seeds import stable_seed
+from soundini.scene.layers import Layers
+from soundini.scene.stock import Stock
 
 FULL_MASK = 3.0
 """Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge."""
@@ -69,12 +69,12 @@ def draw_effects(
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
     Args:
-        parts: the picture's :attr:`soundini.parsing.layers.Layers.shares`.
+        parts: the picture's :attr:`soundini.scene.layers.Layers.shares`.
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
-        is_legacy: draw as release 0.4 did, with soft figures and without matching the picture's :class:`Footage`.
+        is_legacy: draw as release 0.4 did, with soft figures and without matching the picture's :class:`Stock`.
     """
     source = np.multiply(picture, np.float32(1 / 255))
     is_masked = FULL_MASK * mask.min() < 1
@@ -99,4 +99,4 @@ def draw_effects(
     drawn = cv2.convertScaleAbs(drawn, alpha=255)
     if not takes or is_legacy:
         return drawn
-    return Footage.of(picture).filmed(picture, drawn, takes[0].moments[0].time)
+    return Stock.of(picture).filmed(picture, drawn, takes[0].moments[0].time)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blend, blur, grey, lerp, scale, screen, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import GRID_ROWS, SceneMap, Shot
 from soundini.kit.particles import dots, scatter
-from soundini.kit.pixels import blend, blur, grey, lerp, scale, screen, smoothstep, tint
 from soundini.kit.scene import Scene, lattice, read_lattice
 from soundini.kit.settings import RGB, rgb
-from soundini.parsing.resize import shrink
 
 FULL_DARK = 0.75  # amount from which it gets no darker
 DARK_ALREADY = 0.35  # brightness of a scene that needs no darkening

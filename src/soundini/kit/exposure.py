@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur
+from soundini.base.pixels import blur
 
 HEADROOM = 1.08  # value that the brightest channel of a lit thing nears, before it is clipped
 BLOOM = ((0.6, 0.012), (0.4, 0.05))  # share and width of each halo, picture heights

@@ -9,12 +9,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from soundini.base.pixels import read, smoothstep
+from soundini.base.resize import shrink
 from soundini.kit.exposure import expose, response
 from soundini.kit.particles import trails
-from soundini.kit.pixels import read, smoothstep
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
-from soundini.parsing.resize import shrink
 
 FILM = Path(__file__).with_name("flame.png")
 FLAME_STEPS = 240  # pictures after which the film repeats

@@ -5,9 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import LUMA, blend, blur, grey, scale, smoothstep, tint
+from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, tint
 from soundini.kit.scene import Scene
-from soundini.parsing.layers import LIVING, PARTS
+from soundini.scene.layers import LIVING, PARTS
 
 DUSK = (0.28, 0.38)  # mean light at dusk and by day, when bright things are sunlit and no lamps
 NEVER_LAMPS = ("ground", "water", "mountain", *LIVING)

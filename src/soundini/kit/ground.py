@@ -7,10 +7,10 @@ from copy import copy
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, lerp, smoothstep
+from soundini.base.pixels import blur, lerp, smoothstep
+from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
-from soundini.parsing.layers import FOREGROUND
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND
 
 FOCAL_LENGTH = 1.5  # picture heights
 MAX_TURN = 0.3  # distance that the vanishing point can have from the middle, picture widths

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from soundini.base.pixels import LUMA, blur, grey, scale, screen
+from soundini.base.resize import shrink
 from soundini.kit.canvas import Canvas
-from soundini.kit.pixels import LUMA, blur, grey, scale, screen
 from soundini.kit.scene import Scene
-from soundini.parsing.resize import shrink
 
 SPACING = 4  # units between the points of the grid on which light is computed
 PALE = 0.35  # fraction of their colour that things lose, since nothing reflects one colour only

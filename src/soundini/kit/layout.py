@@ -10,8 +10,8 @@ from typing import Any
 import cv2
 import numpy as np
 
-from soundini.parsing.layers import FOREGROUND, HORIZON_SHARE, PARTS, Layers
-from soundini.parsing.resize import shrink
+from soundini.base.resize import shrink
+from soundini.scene.layers import FOREGROUND, HORIZON_SHARE, PARTS, Layers
 
 GRID_ROWS = 54
 """Rows of the grid on which a shot's frames are judged."""
@@ -40,7 +40,7 @@ class View:
 
     Args:
         picture: of any size, ``[H, W, 3]`` in [0, 1] or ``uint8``.
-        shares: see :class:`soundini.parsing.layers.Layers`.
+        shares: see :class:`soundini.scene.layers.Layers`.
         camera: shift of the scene since the shot's first frame (right, down), frame heights.
         frame: its number in the shot.
     """

@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, read, smoothstep
 from soundini.kit.ground import Plane, nearness
-from soundini.kit.pixels import blur, read, smoothstep
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.waves import TILE, caustics, project_tile

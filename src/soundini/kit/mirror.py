@@ -5,11 +5,11 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blend, lerp, read, scale, smoothstep, tint
+from soundini.base.pixels import blend, lerp, read, scale, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin
-from soundini.parsing.layers import FOREGROUND
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND
 
 SPACING = 4  # units between its points
 ABOVE = 0.6  # how far the backdrop goes on above the picture, relative to its height

@@ -10,8 +10,9 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import BLUR_REACH, blur
-from soundini.kit.scene import Draws, Scene
+from soundini.base.pixels import BLUR_REACH, blur
+from soundini.base.seeds import Draws
+from soundini.kit.scene import Scene
 
 TILE_UNITS = 640  # after which falling particles repeat
 MAX_SLANT = 50.0  # columns for each row, of particles that fly level

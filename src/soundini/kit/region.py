@@ -7,7 +7,7 @@ from typing import Literal
 
 import numpy as np
 
-from soundini.kit.pixels import distance_inside, smoothstep
+from soundini.base.pixels import distance_inside, smoothstep
 from soundini.kit.scene import Scene
 
 Edge = Literal["parts", "wide", "narrow", "none"]

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import zlib
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, distance_inside, grey, smoothstep, wrap
+from soundini.base.resize import shrink
+from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
-from soundini.kit.pixels import blur, distance_inside, grey, smoothstep, wrap
-from soundini.parsing.layers import FOREGROUND, FOREGROUND_SHARE, LIVING, PARTS, Layers
-from soundini.parsing.resize import shrink
-
-if TYPE_CHECKING:
-    from soundini.kit.effect import Effect
+from soundini.scene.layers import FOREGROUND, FOREGROUND_SHARE, LIVING, PARTS, Layers
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
 FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
@@ -31,26 +28,16 @@ USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
 SettingsT = TypeVar("SettingsT")
 
 
-class Draws:
-    """Random choices that depend on a seed and a name alone.
+class Declared(Protocol):
+    """What a scene knows of the effect that is drawn into it."""
 
-    Args:
-        number: distinguishes several draws of one name.
-        variety: how far numbers can be from the middle of their range: all the way at 1, not at all at 0.
-    """
+    @property
+    def name(self) -> str: ...
 
-    def __init__(self, seed: int, name: str, number: int = 0, variety: float = 1.0) -> None:
-        self.variety = variety
-        self.rng = np.random.default_rng((seed, zlib.crc32(name.encode()), number & 0xFFFFFFFF))
+    @property
+    def needs(self) -> frozenset[str]: ...
 
-    def between(self, low: float, high: float) -> float:
-        """Draw a number from a range, uniformly."""
-        middle = (low + high) / 2
-        return float(middle + self.variety * (self.rng.uniform(low, high) - middle))
-
-    def normal(self, deviation: float) -> float:
-        """Draw a number around 0 with the given standard deviation."""
-        return float(self.rng.normal(0, deviation)) * self.variety
+    def sites_in(self, shot: Shot) -> list[Any]: ...
 
 
 @lru_cache(maxsize=256)
@@ -106,7 +93,7 @@ class Scene(Generic[SettingsT]):
 
     Args:
         picture: the whole frame, ``[H, W, 3]`` in [0, 1]. It must not be changed.
-        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.parsing.layers.PARTS`.
+        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.layers.PARTS`.
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
         amount: how much of the effect, above 0 and up to 1. Half the amount changes the picture about half as much.
         shot_layout: None chooses :attr:`layout` from this frame alone.
@@ -124,7 +111,7 @@ class Scene(Generic[SettingsT]):
     shot_layout: ShotLayout | None = None
     settings: SettingsT = None  # pyright: ignore[reportAssignmentType]
     variety: float = 0.4
-    effect: Effect | None = None
+    effect: Declared | None = None
     _behind: dict[float, np.ndarray] = field(default_factory=dict, init=False, repr=False)
     _coarse_parts: dict[str, np.ndarray] = field(default_factory=dict, init=False, repr=False)
 

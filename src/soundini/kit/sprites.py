@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur
+from soundini.base.pixels import blur
 from soundini.kit.scene import Scene
 
 SUBPIXEL_BITS = 4

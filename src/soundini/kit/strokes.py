@@ -5,11 +5,11 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, screen
+from soundini.base.resize import shrink
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
-from soundini.kit.pixels import blur, screen
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
-from soundini.parsing.resize import shrink
 
 LEVELS = 12  # of brightness; the lines of each are drawn in one call
 HALOS = ((0.55, 0.8), (0.8, 5.0))  # brightness, and width in cells of the scene's grid

@@ -5,13 +5,13 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, grey, mirrored_rows, scale, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.kit import particles
 from soundini.kit.camera import warp
 from soundini.kit.ground import ground_noise
-from soundini.kit.pixels import blur, grey, mirrored_rows, scale, smoothstep, tint
 from soundini.kit.scene import Scene
-from soundini.parsing.layers import FOREGROUND, PARTS
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND, PARTS
 
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition

@@ -13,7 +13,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.kit.effect import Effect
 from soundini.kit.scene import Moment, Scene
-from soundini.parsing.layers import PARTS, Layers, unknown
+from soundini.scene.layers import PARTS, Layers, unknown
 
 SIZE = (216, 384)
 TINY = (36, 64)

@@ -5,12 +5,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import add_scaled, blur, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
-from soundini.kit.pixels import add_scaled, blur, smoothstep, tint
 from soundini.kit.scene import Scene
-from soundini.parsing.layers import PARTS
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import PARTS
 
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed

@@ -1,7 +1,7 @@
 """What the sea and rivers have in common: a place in the scene, things that stand in the water, and daylight on it.
 
 Waves and reflections are wider than high, so they are computed at every second column of large pictures, see
-:attr:`soundini.parsing.layers.Layers.step`. ``[r, w]`` is a field with these columns, from the first row of the water on.
+:attr:`soundini.scene.layers.Layers.step`. ``[r, w]`` is a field with these columns, from the first row of the water on.
 ``[R, w]`` goes on below the picture, because waves can rise into it from there.
 """
 
@@ -12,18 +12,18 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.kit.ground import FARTHEST, nearness, nearness_below
-from soundini.kit.layout import WHITE
-from soundini.kit.pixels import (
+from soundini.base.pixels import (
     distance_inside,
     grey,
     lerp,
     read,
     smoothstep,
 )
+from soundini.base.resize import shrink
+from soundini.kit.ground import FARTHEST, nearness, nearness_below
+from soundini.kit.layout import WHITE
 from soundini.kit.scene import Scene
-from soundini.parsing.layers import FOREGROUND
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
 HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it

@@ -8,12 +8,12 @@ from functools import cache, lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blend, blur, lerp, read, scale, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.kit.ground import FOCAL_LENGTH
 from soundini.kit.mirror import mirror_image, seen_in_waves
-from soundini.kit.pixels import blend, blur, lerp, read, scale, smoothstep, tint
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin, daylight, sunlight
-from soundini.parsing.resize import shrink
 
 EYE_LEVEL = 0.14  # above the end of water in front, picture heights
 LEAST_GLOSS = 0.04  # reflectance when seen from above

@@ -10,9 +10,9 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.pixels import blur, read, wrap
+from soundini.base.seeds import Draws
 from soundini.kit.ground import Plane
-from soundini.kit.pixels import blur, read, wrap
-from soundini.kit.scene import Draws
 
 TILE = 256
 FOAM_HOLES = (90, 700)  # large and small holes of the foam in a tile

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.settings_files import parse_seconds
 from soundini.errors import MaskError, MediaError, Message, Option
 from soundini.masks.pictures import (
     ARRAY,
@@ -22,7 +23,6 @@ from soundini.masks.pictures import (
 )
 from soundini.masks.values import Meaning, Picture
 from soundini.media.video import Video
-from soundini.settings_files import parse_seconds
 
 _IMAGES = {
     *(".png", ".jpg", ".jpeg", ".jfif", ".bmp", ".tif", ".tiff", ".webp", ".gif"),

@@ -8,8 +8,8 @@ import cv2
 import numpy as np
 
 from soundini.errors import MaskError
-from soundini.parsing.layers import FOREGROUND, PARTS, Layers
-from soundini.parsing.parser import embedded_parser, parse_along
+from soundini.scene.layers import FOREGROUND, PARTS, Layers
+from soundini.scene.parser import embedded_parser, parse_along
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""

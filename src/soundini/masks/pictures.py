@@ -13,6 +13,7 @@ import numpy as np
 from av.video.frame import VideoFrame as AvFrame
 from PIL import ExifTags, Image, ImageOps
 
+from soundini.base.settings_files import read_text
 from soundini.errors import MaskError, MediaError, Message
 from soundini.masks.shapes import shape_mask
 from soundini.masks.values import Picture
@@ -22,7 +23,6 @@ from soundini.media.limits import MAX_PIXELS, check_frame_number
 from soundini.media.opening import check_readable, is_still_image, read_still_image, reason
 from soundini.media.rare import duration_ms
 from soundini.media.video import alpha_of
-from soundini.settings_files import read_text
 
 _FORMATS = ("PNG", "JPEG", "BMP", "TIFF", "WEBP", "GIF", "PPM", "JPEG2000", "AVIF")
 """Formats that Pillow may try. Some of its others, such as PostScript, start programs."""

@@ -7,17 +7,17 @@ from typing import get_args
 
 import numpy as np
 
-from soundini.boxes import Box
+from soundini.base.boxes import Box, bounds
+from soundini.base.resize import shrink
 from soundini.config.recipe import RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.masks.masks import Masks, listed
 from soundini.masks.parts import masks_of_parts
-from soundini.masks.shapes import ShapeKind, bounds, dilate, feather, shape_mask
-from soundini.masks.tracking import track_masks
+from soundini.masks.shapes import ShapeKind, dilate, feather, shape_mask
 from soundini.media.video import Video
-from soundini.parsing.resize import shrink
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
+from soundini.scene.tracking import track_masks
 
 WEAK_MASK = 0.5
 """A mask that is nowhere brighter than this gives a warning."""

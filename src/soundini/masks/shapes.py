@@ -6,9 +6,8 @@ from typing import Literal
 import cv2
 import numpy as np
 
-from soundini.boxes import Box
+from soundini.base.settings_files import parse_number
 from soundini.errors import MaskError
-from soundini.settings_files import parse_number
 
 ShapeKind = Literal["box", "ellipse", "polygon"]
 
@@ -148,21 +147,6 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     ramp = (distance == 0).astype(np.float32)
     ramp[near] = 0.5 * (1 + np.cos(np.pi * np.minimum(distance[near] / reach[holes[near]], 1)))
     return np.maximum(mask, ramp, dtype=np.float32)
-
-
-def bounds(mask: np.ndarray) -> Box | None:
-    """Return the box of everything above 0, or None for an empty mask."""
-    covered = mask > 0
-    rows = np.flatnonzero(covered.any(1))
-    columns = np.flatnonzero(covered.any(0))
-    if len(rows) == 0:
-        return None
-    return Box(
-        int(columns[0]),
-        int(rows[0]),
-        int(columns[-1] - columns[0] + 1),
-        int(rows[-1] - rows[0] + 1),
-    )
 
 
 def overlay(rgb: np.ndarray, mask: np.ndarray) -> np.ndarray:

@@ -23,8 +23,7 @@ from av.video.reformatter import ColorRange, Colorspace, Interpolation
 from PIL import Image
 from PIL.PngImagePlugin import PngInfo
 
-from soundini.errors import MediaError, Message
-from soundini.files import (
+from soundini.base.files import (
     PartialFile,
     check_target,
     check_writable,
@@ -33,6 +32,7 @@ from soundini.files import (
     replace_folder,
     write_error,
 )
+from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
 from soundini.media.containers import read_at
 from soundini.media.video import Video

@@ -38,7 +38,7 @@ _H264_IDR = 5
 _START_CODE = re.compile(rb"\x00\x00\x01(.)", re.DOTALL)
 
 
-class Entry(NamedTuple):
+class SeekPoint(NamedTuple):
     """A keyframe at which decoding can start: its timestamp in ticks of the stream, and its frame number."""
 
     pts: int
@@ -71,7 +71,7 @@ def frame_ticks(path: Path) -> tuple[int | None, ...] | None:
         return None
 
 
-def find_entry(info: VideoInfo, index: int) -> Entry | None:
+def find_entry(info: VideoInfo, index: int) -> SeekPoint | None:
     """Return the last keyframe from which a frame and all later ones decode as they do from the beginning.
 
     The result is None if that is the first frame, or if the packets do not show the frames exactly.
@@ -95,7 +95,7 @@ def find_entry(info: VideoInfo, index: int) -> Entry | None:
     if index >= len(shown) or len(set(shown)) < len(shown):
         return None
     pts = max((key for key in keys if key <= shown[index]), default=None)
-    return None if pts is None else Entry(pts, shown.index(pts))
+    return None if pts is None else SeekPoint(pts, shown.index(pts))
 
 
 @once_per_file()

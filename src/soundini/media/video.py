@@ -27,7 +27,7 @@ from soundini.media.containers import is_cut_off
 from soundini.media.hdr import SdrConverter
 from soundini.media.limits import VIDEO_SECONDS, IdleTimeout, check_frame_number
 from soundini.media.opening import frames_of, open_input, packets_of, reason
-from soundini.media.packets import RESTART, Entry, find_entry, frame_ticks
+from soundini.media.packets import RESTART, SeekPoint, find_entry, frame_ticks
 from soundini.media.video_info import Filters, VideoInfo, read_info, stream_duration, video_stream
 
 _MIN_SKIPPED_FRAMES = 24
@@ -267,7 +267,7 @@ class Video:
                     self._open.remove(container)
 
     def _timed(
-        self, container: InputContainer, stream: VideoStream, entry: Entry | None
+        self, container: InputContainer, stream: VideoStream, entry: SeekPoint | None
     ) -> Iterator[tuple[int, AvFrame, Fraction, Fraction]]:
         """Add the time and the duration of each frame. The duration depends on the next frame."""
         info = self.info
@@ -308,7 +308,7 @@ class Video:
         return stated or 1 / self.info.frame_rate
 
     def _decoded(
-        self, container: InputContainer, stream: VideoStream, entry: Entry | None
+        self, container: InputContainer, stream: VideoStream, entry: SeekPoint | None
     ) -> Iterator[AvFrame]:
         """Decode the frames. Any damage becomes an error that names the frame."""
         count = 0 if entry is None else entry.index

@@ -18,8 +18,8 @@ import numpy as np
 from av.video.frame import PictureType
 from av.video.frame import VideoFrame as AvFrame
 
+from soundini.base.files import PartialFile, check_output, write_error
 from soundini.errors import MediaError, Message
-from soundini.files import PartialFile, check_output, write_error
 from soundini.media.color import COMMON, RGB, ColorConverter, ColorTags
 from soundini.media.output_sound import AudioMode, OutputSound, chapters_between
 from soundini.media.sound import Sound
@@ -72,7 +72,7 @@ class VideoWriter:
             first frame. It does not change the times of frames.
         end: The source time at which the source's sound ends, or None for all of it.
         fields: Which field comes first in interlaced frames, see :func:`soundini.media.video_info.written_fields`.
-        token: Names the file while it grows, see :class:`~soundini.files.PartialFile`.
+        token: Names the file while it grows, see :class:`~soundini.base.files.PartialFile`.
 
     Attributes:
         warnings: Differences from what was requested, in one line each, such as a source without sound.

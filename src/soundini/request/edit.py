@@ -16,9 +16,9 @@ from pydantic import (
 from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
-from soundini.packs.config import EMBEDDED, preset_changes
+from soundini.models.config import EMBEDDED, preset_changes
+from soundini.models.store import LIGHT_PACK
 from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
-from soundini.weights.store import LIGHT_PACK
 
 OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
@@ -74,7 +74,7 @@ class MaskRequest(Section):
         )
 
 
-class Effect(Section):
+class AddedSound(Section):
     """One more sound of an edit, and its place. :class:`EditRequest` describes the fields."""
 
     sound: str = NO_SOUND
@@ -111,7 +111,7 @@ class EditRequest(Section):
     models: str = "embedded"
     start: str | None = None
     end: str | None = None
-    also: tuple[Effect, ...] = ()
+    also: tuple[AddedSound, ...] = ()
 
     @field_validator("video")
     @classmethod

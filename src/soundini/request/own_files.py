@@ -5,10 +5,10 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
+from soundini.base.files import file_hash
+from soundini.base.settings_files import read_json
 from soundini.errors import ConfigError, Option
-from soundini.files import file_hash
 from soundini.request.paths import is_record_of, sidecar_path
-from soundini.settings_files import read_json
 
 _HEAD = 512
 """Bytes in which a mark is searched."""

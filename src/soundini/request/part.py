@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from itertools import takewhile
 
+from soundini.base.settings_files import parse_seconds
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Option
 from soundini.media.video import Video
-from soundini.settings_files import parse_seconds
 
 QUICK_FRAMES = 900
 QUICK_PIXELS = 10**9

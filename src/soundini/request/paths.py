@@ -8,7 +8,7 @@ import unicodedata
 from pathlib import Path
 from urllib.parse import unquote
 
-from soundini.settings_files import read_json
+from soundini.base.settings_files import read_json
 
 _FRAME = re.compile("[0-9]{1,9}")
 

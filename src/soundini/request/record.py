@@ -16,11 +16,12 @@ from pydantic import (
     ValidationError,
 )
 
-from soundini._version import __version__
+from soundini import __version__
+from soundini.base.files import check_target, file_hash, files_in, write_whole
+from soundini.base.settings_files import read_json
 from soundini.config.presets import recipe_from
 from soundini.config.stored import FORMAT, completed
 from soundini.errors import ConfigError, MediaError
-from soundini.files import check_target, file_hash, files_in, write_whole
 from soundini.media.file_cache import once_per_file
 from soundini.request.edit import EditRequest, change_paths
 from soundini.request.paths import (
@@ -30,7 +31,6 @@ from soundini.request.paths import (
     resolve_named,
     sidecar_path,
 )
-from soundini.settings_files import read_json
 
 _OUTPUTS = ("output", "layer")
 _WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 import numpy as np
 
@@ -12,7 +13,6 @@ from soundini.config.written import SaidSound, parse_heard_as
 from soundini.effects.registry import all_effects, broken_effects, find_effect
 from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT
-from soundini.joint.protocol import EmbedsText
 
 NEUTRAL_WORDS = """
 a an and as at before behind below between by during from in inside into near of off on onto or outside over
@@ -171,15 +171,15 @@ _LEAST_LIKENESS = 0.3
 """Cosine between a text and the words for a kind below which the text describes something else."""
 
 
-def described_kind(text: str, space: EmbedsText) -> str:
+def described_kind(text: str, embed: Callable[[Sequence[str]], Any]) -> str:
     """Return the kind whose words a text is most like, such as "fire" for "a burning car".
 
-    It is empty if the text describes something else.
+    It is empty if the text describes something else. ``embed`` turns texts into a tensor with a row for each.
     """
     effects = all_effects()
     words = [(name.replace("_", " and "), *effect.words) for name, effect in effects.items()]
     sentences = [f"a photo of {' or '.join(of_effect)}" for of_effect in words]
-    embeds = space.embed_text([text, *sentences]) - space.embed_text(_SCENE).mean(0)
+    embeds = embed([text, *sentences]) - embed(_SCENE).mean(0)
     described, *kinds = embeds / embeds.norm(dim=-1, keepdim=True).clamp_min(1e-12)
     likeness = {name: float(described @ kind) for name, kind in zip(effects, kinds, strict=True)}
     best = max(likeness, key=likeness.__getitem__)

@@ -37,11 +37,11 @@ from soundini.web.views import (
     FileView,
     Heard,
     JobView,
+    JsonRecord,
     Marks,
     OverlayProgress,
     Price,
     Restored,
-    View,
 )
 
 PREFIX = "/api/v1"
@@ -59,7 +59,7 @@ Draft = Annotated[
 ]
 
 
-class OverlayView(View):
+class OverlayView(JsonRecord):
     """A film that shows the mask."""
 
     name: str
@@ -68,7 +68,7 @@ class OverlayView(View):
     """Its address."""
 
 
-class Naming(View):
+class Naming(JsonRecord):
     """A new name for a job."""
 
     label: Annotated[str, Field(min_length=1, max_length=1000)]

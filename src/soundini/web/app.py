@@ -17,7 +17,7 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import RedirectResponse
 from starlette.types import ASGIApp
 
-from soundini._version import __version__
+from soundini import __version__
 from soundini.config.section import wrong
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.web.api import PREFIX, make_router

@@ -8,14 +8,14 @@ from contextlib import closing
 from urllib.parse import urlsplit
 
 from soundini.errors import ModelError, SoundiniError, needing_torch
+from soundini.models.store import LIGHT_PACK, entries
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
-from soundini.weights.store import LIGHT_PACK, entries
 
 _LOG = logging.getLogger("soundini.web")
 
 
-class Clip:
+class SharedClip:
     """CLIP on this machine. All visitors share it, and its download.
 
     Every method raises a :class:`~soundini.errors.ModelError` in the light installation.
@@ -66,7 +66,7 @@ class Clip:
 
     def _state(self) -> ClipState:
         with self._loading, needing_torch():
-            from soundini.weights.importing import converted_file
+            from soundini.paper.weights.importing import converted_file
 
         if self._thread.is_alive():
             return "downloading"
@@ -77,7 +77,7 @@ class Clip:
         return "failed" if self._has_failed else "missing"
 
     def _fetch(self) -> None:
-        from soundini.weights.fetching import AddressFailed, Arrived, fetching, plan_fetch
+        from soundini.paper.weights.fetching import AddressFailed, Arrived, fetching, plan_fetch
 
         try:
             with closing(fetching(plan_fetch([self._entry.name]))) as events:

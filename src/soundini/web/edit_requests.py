@@ -7,21 +7,21 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.files import write_whole
+from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.editing.source import open_source
 from soundini.errors import ConfigError, MaskError
-from soundini.files import write_whole
 from soundini.masks.masks import read_mask_image
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.media.photograph import Photograph
-from soundini.parsing.resize import shrink
-from soundini.request.edit import EditRequest, Effect, MaskRequest
+from soundini.models.store import LIGHT_PACK
+from soundini.request.edit import AddedSound, EditRequest, MaskRequest
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile
 from soundini.web.views import VideoFacts
-from soundini.weights.store import LIGHT_PACK
 
 _EIGHT = 8
 
@@ -43,7 +43,7 @@ def edit_request(
     effects = []
     for alone, recipe in zip(form.each, recipes, strict=True):
         sound = str(files[alone.sound].path) if alone.sound in files else alone.sound
-        effect = Effect(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
+        effect = AddedSound(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
         effects.append(
             _drawn(effect) if form.is_described and alone.description is None else effect
         )
@@ -82,7 +82,7 @@ def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFac
             )
 
 
-def _drawn(effect: Effect) -> Effect:
+def _drawn(effect: AddedSound) -> AddedSound:
     """Keep the light pack from sampling a sound, and from choosing a region for it."""
     mask = effect.mask if effect.mask.has_region else MaskRequest(whole_frame=True)
     return effect.model_copy(update={"mask": mask, "recipe": effect.recipe.replace(method="drawn")})

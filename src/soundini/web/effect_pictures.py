@@ -11,12 +11,12 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.generators import finish
 from soundini.cues.sheet import Footage
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
 from soundini.events import FrameDone
-from soundini.generators import finish
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest, preset_for

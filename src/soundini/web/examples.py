@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from soundini.demo import demo_clip
 from soundini.errors import MediaError
+from soundini.media.synthetic import demo_clip
 from soundini.web.form import EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
@@ -39,8 +39,8 @@ def example_names() -> tuple[str, ...]:
 
 def synthetic_sound(effect: str, seconds: int, folder: Path) -> Path:
     """Return a WAV file that suits an effect. It is written once, below the server's folder."""
-    from soundini.demo.sounds import write_wav
-    from soundini.demo.synthetic import SYNTHETIC, file_name
+    from soundini.media.synthetic.sounds import write_wav
+    from soundini.media.synthetic.synthetic import SYNTHETIC, file_name
 
     name = effect if effect in SYNTHETIC else _ANY_EFFECT
     path = folder / "examples" / f"{seconds}s" / file_name(name)
@@ -58,7 +58,7 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
         folder: the server's folder, where files of examples are made once.
         keep: stores a file for the visitor, and returns its id.
     """
-    from soundini.files import write_whole
+    from soundini.base.files import write_whole
     from soundini.masks.pictures import mask_png
     from soundini.masks.shapes import shape_mask
     from soundini.media.video import Video

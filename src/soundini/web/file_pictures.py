@@ -43,7 +43,7 @@ class FilePictures:
 
     def small_frame(self, owner: str, file_id: str, index: int, side: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``, made smaller if a side has more than ``side`` pixels."""
-        from soundini.parsing.resize import fit_within
+        from soundini.base.resize import fit_within
 
         return fit_within(self.frame(owner, file_id, index), side)
 

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.cues.camera import CameraPath
 from soundini.cues.sheet import Footage, Picked
 from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.masks.tracking import FLOW_SIDE
 from soundini.media.video import Video
 from soundini.request.part import part_bounds
+from soundini.scene.camera import CameraPath
+from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
 

@@ -12,9 +12,9 @@ from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
+from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import preset_for
 from soundini.web.limits import Limits, about
-from soundini.weights.store import LIGHT_PACK
 
 if TYPE_CHECKING:
     from soundini.web.views import VideoFacts

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.resize import fit_within
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
@@ -18,7 +19,6 @@ from soundini.jobs.job import Job, read_record
 from soundini.media.color import COMMON
 from soundini.media.video import Video
 from soundini.media.writer import VideoWriter
-from soundini.parsing.resize import fit_within
 from soundini.request.edit import SELF, EditRequest
 from soundini.web.edit_requests import preview_frames
 from soundini.web.form import EditForm

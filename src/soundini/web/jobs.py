@@ -17,6 +17,8 @@ from typing import Any
 
 import numpy as np
 
+from soundini.base.files import write_durably
+from soundini.base.settings_files import read_json
 from soundini.errors import ConfigError, Message, SoundiniError
 from soundini.events import (
     EditDone,
@@ -27,8 +29,6 @@ from soundini.events import (
     MasksReady,
     StepDone,
 )
-from soundini.files import write_durably
-from soundini.settings_files import read_json
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.uploads import ID, clean_label, last_used, owner_folder

@@ -7,6 +7,7 @@ from contextlib import closing
 from dataclasses import dataclass, fields, replace
 from typing import Generic, TypeVar
 
+from soundini.base.generators import finish
 from soundini.config.recipe import SoundConfig
 from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
@@ -14,9 +15,8 @@ from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.replanning import ReadEdit
 from soundini.effects.registry import all_effects
-from soundini.generators import finish
 from soundini.media.video import Video, VideoFrame
-from soundini.packs.files import Pack
+from soundini.models.pack import Pack
 from soundini.request.edit import NO_SOUND, EditRequest
 from soundini.web.footage import FootageKey, StillFootage, key_of
 from soundini.web.form import EditForm

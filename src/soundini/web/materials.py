@@ -9,9 +9,9 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.files import write_whole
 from soundini.editing.edit import FileEdit
-from soundini.files import write_whole
-from soundini.sampling.store import FinishedWindow, RunningWindow
+from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 
 MATERIAL = "material.npy"
 """File in a job's folder with the latents of a few keyframes."""
@@ -22,7 +22,7 @@ Materials = Sequence[Path | None]
 
 @dataclass(frozen=True)
 class MaterialKeeper:
-    """A :class:`~soundini.sampling.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
+    """A :class:`~soundini.paper.sampling.store.WindowStore` that writes the first material of an edit, and resumes nothing."""
 
     path: Path
 

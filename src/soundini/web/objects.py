@@ -3,9 +3,9 @@
 import cv2
 import numpy as np
 
-from soundini.parsing.layers import PARTS, Layers
-from soundini.parsing.parser import embedded_parser
-from soundini.parsing.resize import fit_within
+from soundini.base.resize import fit_within
+from soundini.scene.layers import PARTS, Layers
+from soundini.scene.parser import embedded_parser
 
 _SIDE = 320
 """Pixels of the longer side of the picture in which an object is searched."""

@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.config.recipe import Recipe
+from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
 from soundini.web.form import EditForm, steps_of
 
 if TYPE_CHECKING:
-    from soundini.packs.files import Pack
+    from soundini.models.pack import Pack
 
 DOWNLOAD_FACTOR = 1.2
 """A frame of a download takes that factor more processor time than one that was played."""
@@ -50,12 +51,12 @@ class Pace:
 
     def calibrate(self, pack: Pack) -> None:
         """Count the threads, and time the diffusion network on small squares if it is loaded."""
-        from soundini.threads import thread_count
+        from soundini.base.threads import thread_count
 
-        if pack.has_prior and pack.with_prior().decoder is None and not self._pixel_seconds:
-            from soundini.diffusion.timing import time_network
+        if pack.has_prior and with_prior(pack).decoder is None and not self._pixel_seconds:
+            from soundini.paper.diffusion.timing import time_network
 
-            seconds, side = time_network(pack.with_prior().denoiser)
+            seconds, side = time_network(with_prior(pack).denoiser)
             self._pixel_seconds = seconds / side**2
         self._threads = thread_count()
 

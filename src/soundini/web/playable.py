@@ -7,9 +7,9 @@ from pathlib import Path
 
 import cv2
 
-from soundini.demo.sounds import write_wav
 from soundini.media.photograph import Photograph
 from soundini.media.sound import load_sound
+from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter

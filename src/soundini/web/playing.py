@@ -17,18 +17,18 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
+from soundini.base.files import write_whole
+from soundini.base.generators import finish
 from soundini.editing.edit import FileEdit
 from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
-from soundini.files import write_whole
-from soundini.generators import finish
 from soundini.media.video import Video
-from soundini.packs.files import Pack
-from soundini.parsing.parser import KEYFRAME_STEP
+from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
+from soundini.scene.parser import KEYFRAME_STEP
 from soundini.web.footage import key_of, reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview

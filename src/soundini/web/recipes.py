@@ -8,21 +8,21 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from soundini.base.settings_files import read_json
 from soundini.config.presets import differing, preset_names
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.request.edit import SELF, Effect, MaskRequest, preset_for, recipe_of_next_sound
+from soundini.models.store import LIGHT_PACK
+from soundini.request.edit import SELF, AddedSound, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
-from soundini.settings_files import read_json
 from soundini.web.form import FIELD_SETTINGS, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
-from soundini.weights.store import LIGHT_PACK
 
 _NAMES = "names"
 """Key of a recipe under which the visitor's names of its files are stored."""
@@ -108,7 +108,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     if settings.get("models", models) != models:
         left_out.append("models")
     also = [
-        _further_sound(Effect.model_validate(stored), recipe, find)
+        _further_sound(AddedSound.model_validate(stored), recipe, find)
         for stored in settings.get("also", ())
     ]
     if not all(also):
@@ -143,7 +143,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
 
 
 def _further_sound(
-    effect: Effect, first: Recipe, find: Callable[[FileKind, object], str]
+    effect: AddedSound, first: Recipe, find: Callable[[FileKind, object], str]
 ) -> dict[str, Any]:
     """Return the fields of a further sound, or none if a form cannot hold them or a file is missing.
 

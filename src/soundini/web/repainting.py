@@ -10,9 +10,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.sampling.painting import MaterialSampler, Painter, Surface
-from soundini.sampling.plan import Window
-from soundini.sampling.sampler import Sampler, Steps, WindowEditor
+from soundini.paper.sampling.painting import MaterialSampler, PaintedRegion, Painter
+from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor
 
 _KEYFRAME_SECONDS = 1.2
 """Time in which a material changes from one of its keyframes into the next."""
@@ -55,7 +55,7 @@ class _Repainter(Painter):
         super().__init__(sampler, steps)
         self._latent_at = sampler.latent_at
 
-    def paint(self, surface: Surface, latents: Tensor | None) -> Iterator[np.ndarray]:
+    def paint(self, surface: PaintedRegion, latents: Tensor | None) -> Iterator[np.ndarray]:
         window = surface.window
         known = [self._latent_at(window.start + keyframe) for keyframe in window.sampled]
         return super().paint(surface, torch.stack(known))

@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 from filelock import FileLock
 
+from soundini.base.files import home_folder, take_lock, write_error, write_whole
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, Message, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
-from soundini.files import home_folder, take_lock, write_error, write_whole
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
-from soundini.web.clip import Clip
+from soundini.web.clip import SharedClip
 from soundini.web.examples import bring_example, synthetic_sound
 from soundini.web.file_pictures import FilePictures, shrunk
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
-    from soundini.packs.files import Pack
+    from soundini.models.pack import Pack
     from soundini.web.effect_pictures import EffectPictures
     from soundini.web.materials import Materials
     from soundini.web.overlays import OverlayState
@@ -77,7 +77,7 @@ class EditService(FilePictures):
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
             self._copying = threading.Lock()
-            self.clip = Clip(limits, self._loading)
+            self.clip = SharedClip(limits, self._loading)
             self._pace = Pace(models)
             self._overlays: dict[str, OverlayState] = {}
             self.queue = JobQueue(folder, limits, keep, self._load, self._run)
@@ -137,7 +137,7 @@ class EditService(FilePictures):
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
         """The classes of sounds that the models know. Models that understand texts have none."""
-        from soundini.packs.files import sound_classes
+        from soundini.models.pack import sound_classes
         from soundini.soundtrack.names import sayable
 
         with self._loading:

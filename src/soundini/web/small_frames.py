@@ -10,10 +10,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.masks.tracking import FLOW_SIDE
+from soundini.base.resize import shrink
 from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
-from soundini.parsing.resize import shrink
+from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.limits import MIB
 
 _LARGE = 500_000

@@ -22,10 +22,10 @@ from uuid import UUID
 
 from pydantic import ConfigDict, Field
 
+from soundini.base.files import rename_over, write_durably, write_error
+from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.errors import ConfigError, MediaError, Message
-from soundini.files import rename_over, write_durably, write_error
 from soundini.media.containers import boxes, read_at
-from soundini.settings_files import MAX_JSON, read_json
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
 

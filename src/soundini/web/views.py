@@ -53,7 +53,7 @@ Words = TypeVar("Words")
 """The type of sentences in a record: messages, or text in one language."""
 
 
-class View(BaseModel):
+class JsonRecord(BaseModel):
     """A record that JSON can hold."""
 
     model_config = ConfigDict(frozen=True, use_attribute_docstrings=True)
@@ -64,7 +64,7 @@ class View(BaseModel):
         return cls.__name__
 
 
-class VideoFacts(View):
+class VideoFacts(JsonRecord):
     """The facts of a video."""
 
     width: int
@@ -90,7 +90,7 @@ class VideoFacts(View):
         return self.height, self.width
 
 
-class FileView(View):
+class FileView(JsonRecord):
     """An uploaded file."""
 
     id: str
@@ -103,7 +103,7 @@ class FileView(View):
     """Facts of a video; null for other files."""
 
 
-class Restored(View):
+class Restored(JsonRecord):
     """The form of a recipe, as far as it can be carried out here."""
 
     form: EditForm
@@ -115,7 +115,7 @@ class Restored(View):
     """Names of the missing ``video`` and ``sound``, if the recipe contains them."""
 
 
-class Heard(View):
+class Heard(JsonRecord):
     """The analysed sound along the part that is edited."""
 
     seconds: float
@@ -142,7 +142,7 @@ class Heard(View):
     """Second of the recording at which its loudest moment begins."""
 
 
-class Price(View):
+class Price(JsonRecord):
     """The time that an edit would take."""
 
     frames: int
@@ -153,7 +153,7 @@ class Price(View):
     """Estimated seconds of the edit on this machine; None before anything is measured."""
 
 
-class HandleView(View):
+class HandleView(JsonRecord):
     """Where an effect stands in one frame, in shares of its width and height. It may be outside the frame."""
 
     effect: str
@@ -172,7 +172,7 @@ class HandleView(View):
     """``place`` without the points of this shot. Add ``;x,y@frame`` to move the effect here alone."""
 
 
-class Marks(View):
+class Marks(JsonRecord):
     """When and where the effect of a sound is."""
 
     times: tuple[float, ...] | None = None
@@ -185,7 +185,7 @@ class Marks(View):
     """Where it stands in frame ``at``."""
 
 
-class ClipView(View):
+class ClipView(JsonRecord):
     """CLIP, the model that a ``description`` needs."""
 
     state: ClipState
@@ -200,7 +200,7 @@ class ClipView(View):
     """Its licence."""
 
 
-class OverlayProgress(View):
+class OverlayProgress(JsonRecord):
     """The progress of an overlay."""
 
     share: float | None = None
@@ -211,14 +211,14 @@ class OverlayProgress(View):
     """Number in the video of the last frame that is drawn."""
 
 
-class ExampleView(View):
+class ExampleView(JsonRecord):
     """An example to try."""
 
     name: str
     """The class of its sound, which is synthesised."""
 
 
-class Summary(View, Generic[Words]):
+class Summary(JsonRecord, Generic[Words]):
     """Figures of a finished edit."""
 
     frames: int
@@ -241,7 +241,7 @@ class Summary(View, Generic[Words]):
     """Differences from the request, one line each."""
 
 
-class JobView(View, Generic[Words]):
+class JobView(JsonRecord, Generic[Words]):
     """A job as its owner sees it."""
 
     label: str

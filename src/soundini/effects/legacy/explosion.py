@@ -5,7 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import grey, scale, tint
 from soundini.effects.explosion import Burst, ExplosionSettings, burst_of
+from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, billows
 from soundini.effects.legacy.fire import heat_color
 from soundini.kit import (
     Canvas,
@@ -15,10 +17,8 @@ from soundini.kit import (
     lerp,
     recolor,
 )
-from soundini.kit.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, billows
 from soundini.kit.flames import FIRE
 from soundini.kit.particles import GRAVITY
-from soundini.kit.pixels import grey, scale, tint
 
 LIGHT = (1.0, 0.56, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)

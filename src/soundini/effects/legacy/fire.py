@@ -8,6 +8,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.pixels import read, scale, tint
+from soundini.base.resize import shrink
 from soundini.effects.fire import (
     FireSettings,
     flames_of,
@@ -27,9 +29,7 @@ from soundini.kit.flames import (
     Flames,
     flame_film,
 )
-from soundini.kit.pixels import read, scale, tint
-from soundini.parsing.layers import FOREGROUND, LIVING
-from soundini.parsing.resize import shrink
+from soundini.scene.layers import FOREGROUND, LIVING
 
 LIGHT = (1.0, 0.52, 0.18)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)

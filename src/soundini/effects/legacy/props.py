@@ -9,9 +9,10 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import blur, scale, smoothstep, tint
-from soundini.kit.scene import Draws, Scene, lattice, read_lattice
-from soundini.parsing.layers import LIVING
+from soundini.base.pixels import blur, scale, smoothstep, tint
+from soundini.base.seeds import Draws
+from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.scene.layers import LIVING
 
 LOGS = 14  # in a heap; their lengths are fractions of the flames' height
 LOG_LENGTH = 0.5

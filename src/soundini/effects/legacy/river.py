@@ -8,6 +8,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.pixels import scale, tint
+from soundini.base.resize import shrink
 from soundini.effects.legacy.props import SHAPES, Stone, wakes
 from soundini.effects.legacy.water import reflection, upright_foam, with_foam
 from soundini.effects.river import WATER, WIDTH, Course, RiverSettings, channel, course_of
@@ -21,10 +23,8 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import Plane
-from soundini.kit.pixels import scale, tint
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, waves
-from soundini.parsing.resize import shrink
 
 DEEP = (0.25, 0.24, 0.15)  # deep water, relative to daylight
 CLEAR = 14.0  # depth at which a third of the ground's light is left, units

@@ -5,6 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from soundini.base.pixels import scale, tint
 from soundini.effects.legacy.water import reflection, upright_foam, with_foam
 from soundini.effects.sea import WATER, SeaSettings
 from soundini.kit import (
@@ -18,7 +19,6 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
-from soundini.kit.pixels import scale, tint
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, waves
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.kit.pixels import (
+from soundini.base.pixels import (
     blend,
     mirrored_rows,
     read,
@@ -13,10 +13,10 @@ from soundini.kit.pixels import (
     tint,
     wrap,
 )
+from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
 from soundini.kit.water import sunlight
 from soundini.kit.waves import TILE, foam_texture
-from soundini.parsing.resize import shrink
 
 SHAKE = (0.04, 0.16)  # shift of reflections by waves, far away and near, picture heights
 

@@ -1,0 +1,55 @@
+"""Keep the import paths that earlier releases documented."""
+
+import sys
+from collections.abc import Sequence
+from importlib import import_module
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+
+MOVED = {
+    "soundini.editing.request": (
+        "soundini.request.edit",
+        "soundini.request.paths",
+        "soundini.request.record",
+    ),
+    "soundini.editing.window": ("soundini.paper.sampling.window",),
+    "soundini.flow.protocol": ("soundini.paper.flow.protocol",),
+    "soundini.guidance.compose": ("soundini.paper.guidance.compose",),
+    "soundini.guidance.context": ("soundini.paper.guidance.terms",),
+    "soundini.guidance.terms": ("soundini.paper.guidance.terms",),
+    "soundini.joint.protocol": ("soundini.paper.joint.protocol",),
+    "soundini.media.repair": ("soundini.media.notes",),
+    "soundini.packs.loading": ("soundini.paper.packs.loading",),
+    "soundini.packs.pack": ("soundini.paper.packs.pack", "soundini.paper.packs.loading"),
+    "soundini.parsing.layers": ("soundini.scene.layers",),
+    "soundini.perceptual.protocol": ("soundini.paper.perceptual.protocol",),
+    "soundini.training.joint": ("soundini_lab.joint",),
+}
+"""Modules that are gone, and those that have their names now."""
+
+RENAMED = {"AddedSound": "Effect"}
+"""What a name was called in the module that is gone."""
+
+_PACKAGES = {name.rpartition(".")[0] for name in MOVED}
+
+
+class _Finder(MetaPathFinder, Loader):
+    """Is asked last, so it only answers for modules that have no file."""
+
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        if fullname not in MOVED and fullname not in _PACKAGES:
+            return None
+        return ModuleSpec(fullname, self, is_package=fullname in _PACKAGES)
+
+    def exec_module(self, module: ModuleType) -> None:
+        for home in MOVED.get(module.__name__, ()):
+            for name, value in vars(import_module(home)).items():
+                if not name.startswith("_"):
+                    setattr(module, RENAMED.get(name, name), value)
+
+
+def keep_old_paths() -> None:
+    sys.meta_path.append(_Finder())

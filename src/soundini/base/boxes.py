@@ -1,0 +1,116 @@
+"""Rectangles in a frame, in pixels."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+
+import numpy as np
+
+MAX_ASPECT = 2.0
+
+
+@dataclass(frozen=True)
+class Box:
+    """A rectangle of at least one pixel, given by its top left corner. It may extend beyond the frame."""
+
+    x: int
+    y: int
+    width: int
+    height: int
+
+    def __post_init__(self) -> None:
+        if self.width < 1 or self.height < 1:
+            raise ValueError(f"a box has at least one pixel, not {self.width}x{self.height}")
+
+    @property
+    def right(self) -> int:
+        """One past the last column."""
+        return self.x + self.width
+
+    @property
+    def bottom(self) -> int:
+        """One past the last row."""
+        return self.y + self.height
+
+    def union(self, other: Box) -> Box:
+        """Return the smallest box that contains both."""
+        x = min(self.x, other.x)
+        y = min(self.y, other.y)
+        return Box(x, y, max(self.right, other.right) - x, max(self.bottom, other.bottom) - y)
+
+    def within(self, frame_size: tuple[int, ...]) -> tuple[slice, slice] | None:
+        """Return the covered rows and columns of a frame, or None."""
+        rows = slice(max(self.y, 0), min(self.bottom, frame_size[0]))
+        columns = slice(max(self.x, 0), min(self.right, frame_size[1]))
+        if rows.start >= rows.stop or columns.start >= columns.stop:
+            return None
+        return rows, columns
+
+
+def roi_box(
+    mask_bounds: Box, frame_size: tuple[int, int], *, pad: float = 0.25, min_size: int = 64
+) -> Box:
+    """Return the padded box in which a region is edited.
+
+    Each side has at least ``min_size`` pixels. If the frame has room, the longer side is at most
+    twice the shorter one. The box is inside the frame unless ``min_size`` is larger than the frame.
+
+    Args:
+        mask_bounds: The region over the whole clip.
+        pad: Margin on each side, as a fraction of the region's width or height, 0 or more.
+    """
+    if pad < 0:
+        raise ValueError(f"pad must be at least 0, not {pad}")
+    rows, columns = frame_size
+    width = min(mask_bounds.width + 2 * round(pad * mask_bounds.width), columns)
+    height = min(mask_bounds.height + 2 * round(pad * mask_bounds.height), rows)
+    width = max(width, min_size)
+    height = max(height, min_size)
+    if width > MAX_ASPECT * height:
+        height = max(height, min(math.ceil(width / MAX_ASPECT), rows))
+    elif height > MAX_ASPECT * width:
+        width = max(width, min(math.ceil(height / MAX_ASPECT), columns))
+    x = _place(mask_bounds.x + mask_bounds.width / 2, width, columns)
+    y = _place(mask_bounds.y + mask_bounds.height / 2, height, rows)
+    return Box(x, y, width, height)
+
+
+def edit_size(box: Box, long_side: int, multiple: int) -> tuple[int, int]:
+    """Return the height and width at which a box is edited.
+
+    The aspect ratio is as close to that of the box as ``multiple`` allows.
+
+    Args:
+        long_side: Longer side, in pixels.
+        multiple: The model's total stride. Both sides are multiples of it.
+    """
+    scale = long_side / max(box.width, box.height)
+
+    def fit(side: int) -> int:
+        return max(multiple, round(side * scale / multiple) * multiple)
+
+    return fit(box.height), fit(box.width)
+
+
+def _place(centre: float, side: int, frame_side: int) -> int:
+    """Return the first pixel of a side, centred on a point if it fits."""
+    first = round(centre - side / 2)
+    if side > frame_side:
+        return (frame_side - side) // 2
+    return min(max(first, 0), frame_side - side)
+
+
+def bounds(mask: np.ndarray) -> Box | None:
+    """Return the box of everything above 0, or None for an empty mask."""
+    covered = mask > 0
+    rows = np.flatnonzero(covered.any(1))
+    columns = np.flatnonzero(covered.any(0))
+    if len(rows) == 0:
+        return None
+    return Box(
+        int(columns[0]),
+        int(rows[0]),
+        int(columns[-1] - columns[0] + 1),
+        int(rows[-1] - rows[0] + 1),
+    )

@@ -1,0 +1,34 @@
+"""Seeds and random choices that are the same on every machine."""
+
+import hashlib
+import zlib
+
+import numpy as np
+
+
+def stable_seed(*numbers: int) -> int:
+    """Hash integers to a 63-bit seed."""
+    digest = hashlib.blake2b("/".join(map(str, numbers)).encode(), digest_size=8).digest()
+    return int.from_bytes(digest, "little") >> 1
+
+
+class Draws:
+    """Random choices that depend on a seed and a name alone.
+
+    Args:
+        number: distinguishes several draws of one name.
+        variety: how far numbers can be from the middle of their range: all the way at 1, not at all at 0.
+    """
+
+    def __init__(self, seed: int, name: str, number: int = 0, variety: float = 1.0) -> None:
+        self.variety = variety
+        self.rng = np.random.default_rng((seed, zlib.crc32(name.encode()), number & 0xFFFFFFFF))
+
+    def between(self, low: float, high: float) -> float:
+        """Draw a number from a range, uniformly."""
+        middle = (low + high) / 2
+        return float(middle + self.variety * (self.rng.uniform(low, high) - middle))
+
+    def normal(self, deviation: float) -> float:
+        """Draw a number around 0 with the given standard deviation."""
+        return float(self.rng.normal(0, deviation)) * self.variety

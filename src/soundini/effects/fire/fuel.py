@@ -1,0 +1,210 @@
+"""Choose what burns in a shot."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import smoothstep
+from soundini.kit.layout import GRID_ROWS, Shot, View
+from soundini.scene.layers import LIVING
+
+MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
+MIN_WORTH = 0.002  # of a site, below which nothing burns there
+SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no gate or trough
+LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
+FOLLOWED = 0.8  # fraction of the views that must show it at one position
+OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
+PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
+NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
+ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
+FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
+TRAILING = 0.02  # speed at which flames trail far behind a vehicle, picture heights a frame
+LEAN = 0.7  # see Flames.lean, at the highest speed
+
+
+@dataclass(frozen=True)
+class FireSite:
+    """A site that burns. Lengths are frame heights.
+
+    Args:
+        row: of the fire's foot.
+        left: first column that burns.
+        right: last column that burns.
+        height: of the highest flames.
+        bare: whether no trees or bushes grow there, so that it needs wood.
+    """
+
+    row: float
+    left: float
+    right: float
+    height: float
+    bare: bool = False
+
+
+def what_burns(shot: Shot) -> list[dict[str, Any]]:
+    """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
+    vehicle = _followed_vehicle(shot)
+    # The trees behind a portrait show nothing that a fire could stand on.
+    portrait = shot.coverage(*LIVING) > PORTRAIT
+    bases = ("ground",) if portrait else ("ground", "plants", "mountain")
+    outdoors = shot.coverage(*bases) >= OUTDOORS
+    chosen = _choose_sites(shot) if outdoors and vehicle is None else []
+    if vehicle is None and shot.coverage("water") > OUTDOORS:
+        chosen = chosen or _choose_sites(shot, afloat=True)
+        # Dark water can be taken for a bank. The wood drifts there.
+        chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
+    paths = [_follow(shot, frame, site) for frame, site in chosen]
+    return [
+        {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
+        | ({"lean": lean} if vehicle else {})
+        for frame, lean in enumerate(_leans(shot))
+    ]
+
+
+def _leans(shot: Shot) -> list[float]:
+    """Return how far flames trail behind what the camera follows, in each frame."""
+    frames, first = np.unique([view.frame for view in shot.views], return_index=True)
+    if len(frames) < 2:
+        return [0.0] * len(shot)
+    speeds = np.gradient([shot.views[number].camera[0] for number in first], frames)
+    return (LEAN * np.tanh(np.interp(range(len(shot)), frames, speeds) / TRAILING)).tolist()
+
+
+def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
+    """Return a site in each frame of a shot, given the frame in which it was chosen."""
+    half = (site.right - site.left) / 2
+    return [
+        FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
+        for row, column, scale in shot.track(frame, site.row, site.left + half)
+    ]
+
+
+def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
+    """Return the row and column of a large vehicle that most frames show there, or None."""
+    always = np.mean([view.parts("vehicle") > SURE for view in shot.views], 0) >= FOLLOWED
+    if float(always.mean()) < LARGE_VEHICLE:
+        return None
+    rows, columns = np.nonzero(always)
+    return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
+
+
+def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSite]]:
+    """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
+
+    Each comes with the frame in which it is there.
+
+    Args:
+        afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
+    """
+    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
+    shifts = shot.shifts
+    first = -shifts.max(0)
+    size = np.array(sites[0].worth.shape) - shifts.min(0) - first
+    open_views = list(range(len(sites)))
+    chosen: list[tuple[int, FireSite]] = []
+    while open_views and len(chosen) < MAX_FIRES:
+        total = np.zeros(size, np.float32)
+        for number in open_views:
+            top, left = -shifts[number] - first
+            worth = sites[number].worth
+            total[top : top + worth.shape[0], left : left + worth.shape[1]] += worth
+        if float(total.max()) < MIN_WORTH * len(open_views):
+            break
+        cell = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
+        best = max(open_views, key=lambda n: sites[n].worth_at(cell + shifts[n]))
+        chosen.append((shot.views[best].frame, sites[best].site(cell + shifts[best])))
+        left_over = [n for n in open_views if sites[n].seen_at(cell + shifts[n]) < 0.3]
+        open_views = [n for n in left_over if n != best]
+    return chosen
+
+
+@dataclass(frozen=True)
+class _Ratings:
+    """Rate the cells of a frame for a fire, on a grid of :data:`GRID_ROWS` rows.
+
+    Args:
+        fuel: how well it burns there.
+        plants: fraction of trees and bushes around it.
+        worth: how good a fire there would look.
+        seen: how well it would be in sight.
+        heights: how high its flames would be at each row, frame heights.
+    """
+
+    fuel: np.ndarray
+    plants: np.ndarray
+    worth: np.ndarray
+    seen: np.ndarray
+    heights: np.ndarray
+
+    @classmethod
+    def of(cls, view: View, *, afloat: bool) -> _Ratings:
+        fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
+        horizon = view.horizon
+        rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
+        columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS
+        near = np.clip((rows - horizon) / max(1 - horizon, 0.1), 0, 1)
+        heights = 0.3 + 0.42 * near
+        seen = smoothstep(rows / heights, 0.5, 1.2) * smoothstep(1 - rows, 0.02, 0.12)
+        aside = np.minimum(columns, columns[-1] + 0.5 / GRID_ROWS - columns)
+        seen = seen * smoothstep(aside, 0.05, 0.35)
+        # Flames would hide behind whoever stands where they rise.
+        living = view.parts(*LIVING)
+        body = (GRID_ROWS // 4 | 1, GRID_ROWS // 4 | 1)
+        hidden = cv2.blur(living, body, anchor=(body[0] // 2, body[1] - 1))
+        free = np.clip(1 - 4 * hidden, 0, 1)
+        around = (GRID_ROWS // 4 | 1, 3)
+        ground = cv2.blur(fuel, around)
+        if not afloat:
+            ground *= np.clip(1 - 8 * cv2.blur(view.parts("water"), around), 0, 1)
+        worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
+        return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
+
+    def worth_at(self, cell: np.ndarray) -> float:
+        return self._read(self.worth, cell)
+
+    def seen_at(self, cell: np.ndarray) -> float:
+        return self._read(self.seen, cell)
+
+    def site(self, cell: np.ndarray) -> FireSite:
+        """Return the fire at a cell. It spreads as far as what burns there, the farther the better it burns."""
+        row, column = cell.tolist()
+        high = float(self.heights[row])
+        burns = cv2.blur(self.fuel, (3, 3))[row]
+        poor = np.flatnonzero(burns < 0.6 * burns[column])
+        reach = GRID_ROWS * high * (0.15 + 1.3 * float(min(burns[column], 1)))
+        left = max([column - reach, *poor[poor < column]])
+        right = min([column + reach, *poor[poor > column]])
+        return FireSite(
+            (row + 0.5) / GRID_ROWS,
+            (left + 0.5) / GRID_ROWS,
+            (right + 0.5) / GRID_ROWS,
+            high,
+            bare=float(self.plants[row, column]) < NEEDS_WOOD,
+        )
+
+    @staticmethod
+    def _read(field: np.ndarray, cell: np.ndarray) -> float:
+        inside = (cell >= 0).all() and (cell < field.shape).all()
+        return float(field[tuple(cell)]) if inside else 0.0
+
+
+def _fuel_in(view: View) -> np.ndarray:
+    """Return how well each cell burns, in [0, 1]. People, animals, water and the sky do not."""
+    red, green, blue = cv2.split(view.colors)
+    # Dry grass is rougher than sand.
+    light = view.picture[..., 1].astype(np.float32) / (255 if view.picture.dtype == np.uint8 else 1)
+    rough = np.sqrt(np.maximum(view.on_grid(light * light) - green * green, 0))
+    dry = smoothstep(red - blue, 0.05, 0.2) * smoothstep(rough, *ROUGH)
+    grass = smoothstep(green - np.maximum(red, blue), 0, 0.05)
+    grown = FUEL["grown"] * np.maximum(dry, grass)
+    ground = view.parts("ground")
+    near_ground = cv2.blur(ground, (1, 7), anchor=(0, 0))
+    fuel = view.parts("plants") * (0.5 + 0.5 * np.clip(2 * near_ground, 0, 1))
+    fuel += ground * (FUEL["bare"] + grown)
+    fuel += view.parts("mountain", "other") * (FUEL["wall"] + grown)
+    fuel += view.parts("building") * FUEL["wall"] * np.clip(2 * near_ground, 0, 1)
+    return fuel

@@ -1,0 +1,1 @@
+"""Where models are: the embedded pack, the registry of downloads, and the device that they run on."""

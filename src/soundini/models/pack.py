@@ -1,0 +1,128 @@
+"""The files of a model pack. They are enough to draw, and need no torch."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from safetensors import SafetensorError, safe_open
+
+from soundini.base.files import file_hash, is_of_system
+from soundini.errors import ModelError
+from soundini.hearing.listener import Listener
+from soundini.hearing.tagger import embedded_tagger
+from soundini.models.config import EMBEDDED, embedded_folder
+from soundini.models.store import PACKS
+
+WEIGHT_SUFFIXES = (".safetensors",)
+CLIP = "clip_vit_b32"
+"""Name of the CLIP weights that texts need."""
+JOINT = "joint"
+"""Subfolder of a pack with its joint space."""
+VQGAN_FOLDER = "vqgan"
+"""Subfolder of a pack with its VQGAN, which only a baseline uses."""
+DEBUG_CLASSES = ("one", "two")
+"""The kinds of sound of the pack ``debug``."""
+
+
+@dataclass(frozen=True)
+class Pack:
+    """A pack of which no network is loaded. It hears with the embedded one.
+
+    Args:
+        folder: None for a pack made in memory or from several folders.
+        hashed: cache of :meth:`hash_of`, by path.
+    """
+
+    name: str
+    folder: Path | None
+    hashed: dict[Path, str] = field(default_factory=dict, repr=False, compare=False, kw_only=True)
+
+    sound_encoder = ""
+
+    @property
+    def models(self) -> str:
+        """What a request calls this pack."""
+        return EMBEDDED if self.folder == embedded_folder() else str(self.folder or self.name)
+
+    @property
+    def listener(self) -> Listener | None:
+        """What tells the kinds of sound apart, or None if the pack has no words for them."""
+        return embedded_tagger()
+
+    @property
+    def has_prior(self) -> bool:
+        return False
+
+    @property
+    def reads_texts(self) -> bool:
+        """Whether the pack has a space for texts of its own."""
+        return False
+
+    def weight_files(self) -> dict[str, Path]:
+        """Return the weight files by name, without those for baselines."""
+        if self.folder is None:
+            return {}
+        joint = joint_folder(self.folder)
+        files = {path.relative_to(self.folder).as_posix(): path for path in self.folder.rglob("*")}
+        files |= {path.relative_to(joint.parent).as_posix(): path for path in joint.rglob("*")}
+        weights = {
+            n: p
+            for n, p in sorted(files.items())
+            if p.suffix in WEIGHT_SUFFIXES and not is_of_system(p)
+        }
+        return {n: p for n, p in weights.items() if Path(n).parts[0] != VQGAN_FOLDER}
+
+    def is_shipped(self, name: str) -> bool:
+        """Return whether a weight file comes with soundini. Other releases may have another one."""
+        if self.folder is None:
+            return False
+        in_joint = Path(name).parts[0] == JOINT
+        return embedded_folder() == (joint_folder(self.folder).parent if in_joint else self.folder)
+
+    def weight_hashes(self) -> dict[str, str]:
+        """Return the SHA-256 of every weight file by its name."""
+        return {name: self.hash_of(path) for name, path in self.weight_files().items()}
+
+    def hash_of(self, path: Path) -> str:
+        """Return the SHA-256 of a weight file, which is read only once."""
+        if path not in self.hashed:
+            self.hashed[path] = file_hash(path)
+        return self.hashed[path]
+
+
+def embedded_pack() -> Pack:
+    return Pack(EMBEDDED, embedded_folder())
+
+
+def find_pack(name: str | Path) -> Path:
+    """Return the folder of a pack, given ``embedded`` or a path."""
+    folder = embedded_folder() if str(name) == EMBEDDED else Path(name)
+    if not folder.is_dir():
+        raise ModelError(
+            "there is no model pack {name!r}; use embedded, debug, paper-cpu, paper-256, paper-512, "
+            "paper-512-uncond, or the path of a pack's folder",
+            name=str(name),
+        )
+    return folder
+
+
+def joint_folder(folder: Path) -> Path:
+    """Return the folder of a pack's joint space, or the embedded one."""
+    return folder / JOINT if (folder / JOINT).is_dir() else embedded_folder() / JOINT
+
+
+def sound_classes(name: str | Path) -> tuple[str, ...]:
+    """List the kinds of sound that a pack tells apart. Packs with a text tower have none."""
+    if str(name) == "debug":
+        return DEBUG_CLASSES
+    if str(name) in PACKS:
+        return ()
+    path = joint_folder(find_pack(name)) / "prototypes.safetensors"
+    try:
+        with safe_open(path, "np") as file:
+            return tuple(sorted(file.keys()))
+    except (OSError, SafetensorError) as error:
+        raise ModelError(
+            "cannot read {file}: {why}; fix it or reinstall the pack", file=path, why=error
+        ) from None

@@ -1,0 +1,172 @@
+"""The registry of published checkpoints, their folders, and checks of their sizes and hashes."""
+
+import functools
+import hashlib
+from importlib.util import find_spec
+from pathlib import Path
+
+from pydantic.dataclasses import dataclass
+
+from soundini.base.files import file_hash, home_folder
+from soundini.base.settings_files import read_yaml
+from soundini.errors import ModelError
+
+LIGHT_PACK = "paper-cpu"
+"""The pack of the paper whose prior needs no weights."""
+
+PACKS = ("paper-256", "paper-512", "paper-512-uncond", LIGHT_PACK)
+"""Names of the packs of the paper."""
+
+SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audio")
+"""Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
+
+OWN_SOUND_ENCODER = "soundini_audio"
+"""The sound encoder in the package, for the same space. It takes the place of a missing one."""
+
+
+@dataclass(frozen=True)
+class Source:
+    file: str
+    """Name in the downloads folder. This is the published name, unless that is as vague as "last.ckpt"."""
+    urls: tuple[str, ...]
+    """Addresses of this file, in order of preference."""
+    sha256: str | None = None
+    sha256_prefix: str | None = None
+    """First digits of the hash, if only these are published, as in torchvision's file names."""
+    git_blob: str | None = None
+    """Name of the file's git object, if it is published, see :func:`git_blob`."""
+    bytes: int | None = None
+    about_bytes: int | None = None
+    """Approximate size, if the exact one is not published."""
+    licence: str | None = None
+    """Licence of this file, if it differs from the entry's."""
+    package_file: str | None = None
+    """Path of this file in a Python package that contains it, beginning with the package's name."""
+
+    @property
+    def fingerprint(self) -> str:
+        """The published size and hash, as text."""
+        if self.sha256 or self.sha256_prefix:
+            known = [f"sha256 {self.sha256 or f'{self.sha256_prefix}...'}"]
+        elif self.git_blob:
+            known = [f"git blob {self.git_blob}"]
+        else:
+            known = ["no published sha256"]
+        if self.bytes is not None:
+            known.insert(0, f"{self.bytes:,} bytes")
+        return ", ".join(known)
+
+
+@dataclass(frozen=True)
+class Entry:
+    name: str
+    """Name of its format, see :mod:`soundini.paper.weights.formats`."""
+    sources: tuple[Source, ...]
+    """Published files with these weights, in order of preference."""
+    licence: str
+    purpose: str
+    numbers: int
+    """Lower bound for the number of weights in the file."""
+    packs: tuple[str, ...] = ()
+    restriction: str = ""
+    """Restrictions of the licence, or doubts about it. Empty for a free licence."""
+
+    @property
+    def file(self) -> str:
+        return self.sources[0].file
+
+    @property
+    def origin(self) -> str:
+        """Address, size and hash of the preferred file."""
+        first = self.sources[0]
+        return f"{first.urls[0]} ({first.fingerprint})"
+
+    def least_bytes(self, source: Source) -> int:
+        """Return the published size, or else that in half precision."""
+        return source.bytes or 2 * self.numbers
+
+    @property
+    def expected_bytes(self) -> int:
+        """Published download size, or else an estimate for float32."""
+        first = self.sources[0]
+        return first.bytes or first.about_bytes or 4 * self.numbers
+
+
+@functools.cache
+def entries() -> tuple[Entry, ...]:
+    listed = read_yaml(Path(__file__).with_name("registry.yaml"))
+    return tuple(Entry(name, **fields) for name, fields in listed.items())
+
+
+def find_entry(name: str) -> Entry:
+    for entry in entries():
+        if entry.name == name:
+            return entry
+    names = ", ".join((*PACKS, *(entry.name for entry in entries())))
+    raise ModelError(
+        "there are no weights {name!r} in the registry; use one of {names}", name=name, names=names
+    )
+
+
+def git_blob(path: Path) -> str:
+    """Compute a git object name: the SHA-1 of ``blob``, size and content."""
+    start = f"blob {path.stat().st_size}\0".encode()
+    with path.open("rb") as file:
+        return hashlib.file_digest(
+            file, lambda: hashlib.sha1(start, usedforsecurity=False)
+        ).hexdigest()
+
+
+def wrong_size(size: int, source: Source, least_bytes: int = 0) -> str:
+    """Describe how a size differs from the published one, if it does."""
+    if source.bytes is not None and size != source.bytes:
+        return f"it has {size:,} bytes, not {source.bytes:,}"
+    if size < least_bytes:
+        return f"it has {size:,} bytes, and the weights have at least {least_bytes:,}"
+    return ""
+
+
+def mismatch(path: Path, source: Source, least_bytes: int = 0) -> str:
+    """Describe how a file differs from the published one, if it does."""
+    if wrong := wrong_size(path.stat().st_size, source, least_bytes):
+        return wrong
+    expected = source.sha256 or source.sha256_prefix
+    if expected is not None and not (actual := file_hash(path)).startswith(expected):
+        return f"its sha256 is {actual}, not {expected}"
+    if source.git_blob is not None and (actual := git_blob(path)) != source.git_blob:
+        return f"its git blob is {actual}, not {source.git_blob}"
+    return ""
+
+
+def models_folder() -> Path:
+    """Return the folder of converted weights."""
+    return home_folder() / "models"
+
+
+def downloads_folder() -> Path:
+    """Return the folder for published files, from ``fetch`` or copied by users."""
+    return home_folder() / "downloads"
+
+
+def downloads(entry: Entry) -> list[tuple[Path, Source]]:
+    """List the files of an entry that exist in the downloads folder or in an installed package."""
+    files = [(downloads_folder() / source.file, source) for source in entry.sources]
+    files += [(_packaged(s.package_file), s) for s in entry.sources if s.package_file is not None]
+    return [(path, source) for path, source in files if path.is_file()]
+
+
+def _packaged(package_file: str) -> Path:
+    """Return the path of a package's file, which does not exist if the package is not installed."""
+    package, _, name = package_file.partition("/")
+    spec = find_spec(package)
+    folders = (spec and spec.submodule_search_locations) or [package]
+    return Path(folders[0]) / name
+
+
+def by_hand(entry: Entry) -> str:
+    """Explain how to install a checkpoint without a network."""
+    target = downloads_folder() / entry.file
+    return (
+        f"Get {entry.origin} on another machine, put it in {target.parent} as {target.name}, "
+        f"then run: soundini weights import {target}"
+    )

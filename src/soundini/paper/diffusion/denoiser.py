@@ -1,0 +1,316 @@
+"""A common interface of pixel-space U-Nets, whether they predict eps or v."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from contextlib import nullcontext
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal, Protocol
+
+import torch
+import torch.nn.functional as F
+from safetensors.torch import load_file
+from torch import Tensor, nn
+
+from soundini.paper.diffusion.noise import stable_seed
+from soundini.paper.diffusion.schedule import NoiseSchedule
+from soundini.paper.diffusion.transfer import send
+
+CONDITION_FILE = "condition.safetensors"
+PredictionType = Literal["epsilon", "v_prediction"]
+ClassLabel = int | Literal["random"]
+"""Label for a class-conditional model: the same at every step, or a random one for each step."""
+
+
+class ConditionEmbedding(nn.Module):
+    """Maps a condition to a vector that is added to the timestep embedding.
+
+    A zero vector is the empty condition, a unit vector the full one. A new embedding adds nothing, so the output of an
+    unconditional network stays the same until the embedding is trained.
+
+    Shape:
+        ``[B, dim]`` -> ``[B, time_dim]``.
+    """
+
+    def __init__(self, dim: int, time_dim: int) -> None:
+        super().__init__()
+        self.dim = dim
+        with torch.device("meta"):  # leaves the global random state unchanged
+            self.inner = nn.Linear(dim, time_dim)
+            self.outer = nn.Linear(time_dim, time_dim)
+        generator = torch.Generator().manual_seed(0)
+        # unit-length input then gives output of unit variance
+        self.inner.weight = nn.Parameter(torch.empty(time_dim, dim).normal_(generator=generator))
+        self.inner.bias = nn.Parameter(torch.zeros(time_dim))
+        self.outer.weight = nn.Parameter(torch.zeros(time_dim, time_dim))
+        self.outer.bias = nn.Parameter(torch.zeros(time_dim))
+
+    @classmethod
+    def from_folder(cls, folder: Path) -> ConditionEmbedding | None:
+        """Load a denoiser's embedding, or return None if it has none."""
+        path = folder / CONDITION_FILE
+        if not path.exists():
+            return None
+        state = {k: v.float() for k, v in load_file(path).items()}
+        time_dim, dim = state["inner.weight"].shape
+        embedding = cls(dim, time_dim)
+        embedding.load_state_dict(state)
+        return embedding
+
+    def forward(self, condition: Tensor) -> Tensor:
+        return self.outer(nn.functional.silu(self.inner(condition)))
+
+
+@dataclass(frozen=True)
+class Prediction:
+    """A denoiser's prediction for x_t. Frames are ``[T, 3, H, W]``.
+
+    Args:
+        variance_mix: v in [-1, 1] of a learned-range variance (Nichol & Dhariwal 2021), or None.
+        score_shift: the guidance that is added to the score grad log p(x_t), or None.
+        diagnostics: metrics to report, such as the loss of each guidance term.
+        decoded: the frames that ``pred_xstart`` decodes to if it is a latent, otherwise None.
+        lost_guidance: whether no frame had a finite gradient, as a scalar on the device; None without guidance.
+    """
+
+    eps: Tensor
+    pred_xstart: Tensor
+    variance_mix: Tensor | None = None
+    score_shift: Tensor | None = None
+    diagnostics: Mapping[str, Tensor] = field(default_factory=dict)
+    decoded: Tensor | None = None
+    lost_guidance: Tensor | None = None
+
+
+class Denoise(Protocol):
+    """The interface of denoisers that a sampler needs."""
+
+    def __call__(self, x: Tensor, t: int) -> Prediction:
+        """Predict for ``x [T, 3, H, W]`` at timestep ``t``."""
+        ...
+
+
+_SEEN_CHANNELS = 4
+
+
+def seen_channels(source: Tensor, mask: Tensor | None = None) -> Tensor:
+    """Concatenate the extra inputs of a network that sees the source.
+
+    A source of zeros and a mask of ones (the default) mean that the source is withheld, as in training.
+
+    Shape:
+        ``source``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T, 4, H, W]``.
+    """
+    return torch.cat([source, torch.ones_like(source[:, :1]) if mask is None else mask], 1)
+
+
+class _GradientScaler:
+    """Scales each frame's gradient inside the network to a maximum of 1, to stay in the range of float16."""
+
+    _size: Tensor
+
+    def enter(self, x: Tensor) -> Tensor:
+        """Undo the scaling of the gradient at the network's input."""
+        if x.requires_grad:
+            x = x.clone()
+            x.register_hook(lambda gradient: gradient * self._size)
+        return x
+
+    def leave(self, out: Tensor) -> Tensor:
+        """Scale the gradient at the network's output."""
+        if out.requires_grad:
+            out.register_hook(self._scale)
+        return out
+
+    def _scale(self, gradient: Tensor) -> Tensor:
+        self._size = gradient.abs().amax((1, 2, 3), keepdim=True).clamp_min(1e-30)
+        return gradient / self._size
+
+
+class UNetDenoiser(nn.Module):
+    """Wraps a diffusers ``UNet2DModel`` (or any module called as ``unet(x, t).sample``).
+
+    Args:
+        unet: the network. With ``2 * channels`` outputs, the second half is a learned-range variance.
+        schedule: the schedule of its training. ``t`` is passed to the network unchanged.
+        unshuffle: the network's input is ``pixel_unshuffle(x, unshuffle)``. 1 for a plain pixel model.
+        stride: height and width of frames must be multiples of this.
+        autocast: dtype of the network's arithmetic, or None for the dtype of the frames.
+        clip_xstart: clamp ``pred_xstart`` to [-1, 1], and adjust ``eps`` to match.
+        sees_source: the network takes the clean source frame and the mask as extra channels, see :func:`seen_channels`.
+
+    Shape:
+        ``x``: ``[T, 3, H, W]`` with H, W multiples of ``stride``.
+    """
+
+    def __init__(
+        self,
+        unet: nn.Module,
+        schedule: NoiseSchedule,
+        *,
+        prediction_type: PredictionType = "epsilon",
+        unshuffle: int = 1,
+        stride: int = 16,
+        autocast: torch.dtype | None = None,
+        clip_xstart: bool = False,
+        num_classes: int | None = None,
+        condition: ConditionEmbedding | None = None,
+        sees_source: bool = False,
+        memory_format: torch.memory_format = torch.channels_last,
+    ) -> None:
+        super().__init__()
+        self.memory_format = memory_format
+        # not diffusers' own to(), which imports half of diffusers
+        nn.Module.to(unet.eval().requires_grad_(False), memory_format=memory_format)  # pyright: ignore
+        self.unet = unet
+        self.schedule = schedule
+        self.prediction_type: PredictionType = prediction_type
+        self.unshuffle = unshuffle
+        self.stride = stride
+        self.autocast = autocast
+        self.clip_xstart = clip_xstart
+        self.num_classes = num_classes
+        self.sees_source = sees_source
+        self._compiled = False
+        self.condition: ConditionEmbedding | None = None
+        if condition is not None:
+            self.take_condition(condition)
+
+    def take_condition(self, condition: ConditionEmbedding) -> None:
+        """Set the condition embedding of a ``UNet2DModel`` without classes."""
+        self.condition = condition.eval().requires_grad_(False)
+        self.unet.class_embedding = nn.Identity()
+
+    def see_source(self) -> None:
+        """Add input channels for the source and the mask to a ``UNet2DModel``.
+
+        Their weights are zero, so the output stays the same until the network is trained.
+        """
+        if self.sees_source:
+            return
+        old = self.unet.get_submodule("conv_in")
+        assert isinstance(old, nn.Conv2d)
+        added = _SEEN_CHANNELS * self.unshuffle**2
+        kernel = (int(old.kernel_size[0]), int(old.kernel_size[1]))
+        wider = nn.Conv2d(old.in_channels + added, old.out_channels, kernel, padding=old.padding)  # pyright: ignore
+        with torch.no_grad():
+            wider.weight.zero_()
+            wider.weight[:, : old.in_channels] = old.weight
+            if wider.bias is not None and old.bias is not None:
+                wider.bias.copy_(old.bias)
+        wider = wider.to(old.weight.device).to(memory_format=self.memory_format)  # pyright: ignore
+        self.unet.set_submodule("conv_in", wider.requires_grad_(old.weight.requires_grad))
+        self.unet.register_to_config(in_channels=wider.in_channels)  # pyright: ignore
+        self.sees_source = True
+
+    @property
+    def time_dim(self) -> int:
+        """Length of the network's timestep embedding."""
+        return int(self.unet.get_submodule("time_embedding.linear_2").out_features)  # pyright: ignore
+
+    def recompute_activations(self, enabled: bool) -> None:
+        """Switch gradient checkpointing of the network on or off."""
+        if hasattr(self.unet, "enable_gradient_checkpointing"):
+            switch = "enable" if enabled else "disable"
+            getattr(self.unet, f"{switch}_gradient_checkpointing")()
+
+    def compile_network(self, **options: Any) -> None:
+        """Compile the network with ``torch.compile`` at its next call."""
+        if not self._compiled:
+            self.unet.compile(**options)
+            self._compiled = True
+
+    def class_labels(
+        self, count: int, t: int, label: ClassLabel = "random", seed: int = 0
+    ) -> Tensor | None:
+        """Choose class labels for frames, or return None for no classes.
+
+        A random label depends only on the seed and the timestep, so all frames of a step share it.
+        """
+        if self.num_classes is None:
+            return None
+        chosen = stable_seed(seed, t) % self.num_classes if label == "random" else label
+        if not 0 <= chosen < self.num_classes:
+            raise ValueError(f"there are classes 0 to {self.num_classes - 1}, not {chosen}")
+        return torch.full((count,), chosen)
+
+    def output(
+        self,
+        x: Tensor,
+        t: int | Tensor,
+        condition: Tensor | None = None,
+        seen: Tensor | None = None,
+    ) -> Tensor:
+        """Return the network's raw output, in float32.
+
+        Args:
+            t: one timestep for all frames, or one for each.
+            condition: class labels (default: random ones from seed 0), or condition vectors for a network that takes
+                embeddings (default: the empty condition).
+            seen: source and mask from :func:`seen_channels`, for a network that sees them (default: withheld).
+
+        Shape:
+            ``x``: ``[T, 3, H, W]``; ``condition``: ``[T]`` or ``[T, D]``; ``seen``: ``[T, 4, H, W]``; returns
+            ``[T, 3 or 6, H, W]``.
+        """
+        if condition is None:
+            condition = self._default_condition(x, t)
+        dtype = x.dtype
+        weights = next(self.unet.parameters(), x).dtype
+        scaler = _GradientScaler() if torch.float16 in (weights, self.autocast) else None
+        if scaler is not None:
+            x = scaler.enter(x)
+        if self.sees_source:
+            seen = seen_channels(torch.zeros_like(x)) if seen is None else seen
+            x = torch.cat([x, seen.to(x)], 1)
+        h = F.pixel_unshuffle(x, self.unshuffle) if self.unshuffle > 1 else x
+        if weights in (torch.bfloat16, torch.float16):
+            h = h.to(weights)
+        h = h.contiguous(memory_format=self.memory_format)
+        steps = t if isinstance(t, Tensor) else torch.full((len(x),), t, device=x.device)
+        arithmetic = (
+            nullcontext()
+            if self.autocast is None
+            else torch.autocast(x.device.type, dtype=self.autocast)
+        )
+        with arithmetic:
+            labels = {}
+            if condition is not None:
+                condition = send(condition, x.device)
+                labels["class_labels"] = (
+                    condition if self.condition is None else self.condition(condition)
+                )
+            out = self.unet(h, steps, **labels).sample
+        out = (F.pixel_shuffle(out, self.unshuffle) if self.unshuffle > 1 else out).to(dtype)
+        return out if scaler is None else scaler.leave(out)
+
+    def _default_condition(self, x: Tensor, t: int | Tensor) -> Tensor | None:
+        if self.condition is not None:
+            return x.new_zeros(len(x), self.condition.dim)
+        return None if isinstance(t, Tensor) else self.class_labels(len(x), t)
+
+    def interpret(self, x: Tensor, t: int, out: Tensor) -> Prediction:
+        """Convert the raw output to a :class:`Prediction`. Differentiable.
+
+        eps-prediction: x_0 = (x_t - sqrt(1 - abar) eps) / sqrt(abar).
+        v-prediction (Salimans & Ho 2022): x_0 = sqrt(abar) x_t - sqrt(1 - abar) v, eps = sqrt(1 - abar) x_t + sqrt(abar) v.
+        """
+        abar = self.schedule.abar(t)
+        a = math.sqrt(abar)
+        s = math.sqrt(1.0 - abar)
+        value, mix = (out[:, :3], out[:, 3:]) if out.shape[1] == 6 else (out, None)
+        if self.prediction_type == "epsilon":
+            xstart = (x - s * value) / a
+            eps = value
+        else:
+            xstart = a * x - s * value
+            eps = s * x + a * value
+        if self.clip_xstart:
+            xstart = xstart.clamp(-1, 1)
+            eps = (x - a * xstart) / max(s, 1e-8)
+        return Prediction(eps=eps, pred_xstart=xstart, variance_mix=mix)
+
+    def forward(self, x: Tensor, t: int) -> Prediction:
+        return self.interpret(x, t, self.output(x, t))

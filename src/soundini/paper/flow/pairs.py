@@ -1,0 +1,283 @@
+"""Flows between neighbouring frames, and averages and errors along them."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import torch
+from torch import Tensor
+
+from soundini.paper.flow.protocol import EstimatesNeighbours, FlowEstimator
+from soundini.paper.flow.warp import occlusion, warp
+
+_BATCH_SIZE = 4
+"""Pairs of frames."""
+
+
+@dataclass(frozen=True)
+class FlowPairs:
+    """Flows between neighbours in a window of T frames, and the occlusions.
+
+    Attributes:
+        visible_fwd: 1 where a pixel of frame i is visible in frame i+1, otherwise 0.
+        visible_bwd: 1 where a pixel of frame i+1 is visible in frame i, otherwise 0.
+
+    Shape:
+        flows: ``[T-1, 2, H, W]``; visibilities: ``[T-1, 1, H, W]``, in [0, 1].
+    """
+
+    flow_fwd: Tensor
+    flow_bwd: Tensor
+    visible_fwd: Tensor
+    visible_bwd: Tensor
+
+    @classmethod
+    def still(cls, visible: Tensor) -> "FlowPairs":
+        """Make pairs between which nothing moves, given what is visible in both frames of each."""
+        flow = torch.zeros_like(visible).expand(-1, 2, -1, -1)
+        return cls(flow, flow, visible, visible)
+
+    def __len__(self) -> int:
+        return self.flow_fwd.shape[0]
+
+    def window(self, start: int, stop: int) -> "FlowPairs":
+        """Return the pairs among frames ``start`` to ``stop - 1``."""
+        pairs = slice(start, max(stop - 1, start))
+        return FlowPairs(*(field[pairs] for field in self._fields()))
+
+    def followed_by(self, later: "FlowPairs") -> "FlowPairs":
+        """Append the pairs of the following frames."""
+        fields = zip(self._fields(), later._fields(), strict=True)
+        return FlowPairs(*(torch.cat(both) for both in fields))
+
+    def to(
+        self, device: torch.device | str | None = None, dtype: torch.dtype | None = None
+    ) -> "FlowPairs":
+        return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
+
+    def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
+        """Return (flow, visibility, source, target) for both directions."""
+        earlier = slice(None, -1)
+        later = slice(1, None)
+        return (
+            (self.flow_fwd, self.visible_fwd, earlier, later),
+            (self.flow_bwd, self.visible_bwd, later, earlier),
+        )
+
+    def _fields(self) -> tuple[Tensor, Tensor, Tensor, Tensor]:
+        return self.flow_fwd, self.flow_bwd, self.visible_fwd, self.visible_bwd
+
+
+def estimate_pairs(frames: Tensor, estimator: FlowEstimator) -> FlowPairs:
+    """Estimate the flow between neighbours, in both directions.
+
+    The flows are differentiable in ``frames`` if the estimator is.
+
+    Shape:
+        ``frames``: ``[T, 3, H, W]``, T >= 1. A single frame has no pairs.
+    """
+    earlier = frames[:-1]
+    later = frames[1:]
+    if isinstance(estimator, EstimatesNeighbours) and len(earlier):
+        flow_fwd, flow_bwd = estimator.between_neighbours(frames, _BATCH_SIZE)
+    else:
+        flow_fwd = _estimate(earlier, later, estimator)
+        flow_bwd = _estimate(later, earlier, estimator)
+    return FlowPairs(
+        flow_fwd,
+        flow_bwd,
+        1 - occlusion(flow_fwd, flow_bwd),
+        1 - occlusion(flow_bwd, flow_fwd),
+    )
+
+
+def _estimate(source: Tensor, target: Tensor, estimator: FlowEstimator) -> Tensor:
+    if source.shape[0] == 0:
+        return source.new_zeros(0, 2, *source.shape[-2:])
+    batches = zip(source.split(_BATCH_SIZE), target.split(_BATCH_SIZE), strict=True)
+    return torch.cat([estimator(a, b) for a, b in batches])
+
+
+_HIDDEN_WEIGHT = 1e-3
+"""Weight of a keyframe's value at occluded points.
+
+It only matters for points that are occluded in both keyframes, for which the nearer keyframe counts more.
+"""
+
+
+def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
+    """Average every frame with its warped neighbours.
+
+    Occluded points are left out. One round gives a frame and each visible neighbour the same weight. ``r`` rounds reach ``r``
+    frames in both directions. Their weights are close to a Gaussian with a standard deviation of sqrt(2 r / 3) frames.
+
+    Shape:
+        ``x``: ``[T, C, H, W]`` with ``T = len(pairs) + 1``; returns the same shape.
+    """
+    for _ in range(rounds):
+        total = x.clone()
+        weight = torch.ones_like(x[:, :1])
+        for flow, visible, source, target in pairs.directions():
+            total[source] += visible * warp(x[target], flow)
+            weight[source] += visible
+        x = total / weight
+    return x
+
+
+def settle(
+    change: Tensor, scene: FlowPairs, effect: FlowPairs | None = None, rounds: int = 1
+) -> Tensor:
+    """Average a change over time, along the motion in the frames.
+
+    The part that is fixed to the scene (darker light, wet ground) is averaged along the scene's flow. The rest (flames, drops)
+    is averaged along the flow of the effect. Parts that follow either motion stay sharp, and flicker fades.
+
+    Args:
+        effect: flow of the effect, or None if it moves with the scene.
+        rounds: see :func:`smooth_along`. With 0 the change is returned as it is.
+
+    Shape:
+        ``change``: ``[T, 3, H, W]``; returns the same shape.
+    """
+    on_scene = smooth_along(change, scene, rounds)
+    if effect is None or rounds == 0:
+        return on_scene
+    return on_scene + smooth_along(change - on_scene, effect, rounds)
+
+
+def carry_between(
+    known: Tensor, cover: Tensor, keyframes: Sequence[int], frames: Tensor, flow: FlowEstimator
+) -> Tensor:
+    """Interpolate values between keyframes, along the flow.
+
+    For frame i between keyframes a and b, f_k is the flow from i to keyframe k, and w_a = (b - i) / (b - a), w_b = 1 - w_a:
+
+        out_i(p) = sum_k w_k v_k(p) known_k(p + f_k(p)) / sum_k w_k v_k(p),   k in {a, b}
+
+    v_k(p) is 1 if the point p of frame i is visible in keyframe k and ``cover`` includes it. A point that is occluded in one
+    keyframe is taken from the other, and a point that is occluded in both is a mixture. After the last keyframe, only that one is
+    used.
+
+    f_k is estimated directly between frame i and the keyframe. Chaining the flows of neighbours accumulates errors and was less
+    accurate at every distance from 2 to 8 frames.
+
+    Args:
+        known: values at the keyframes.
+        cover: weight of these values, in [0, 1].
+        keyframes: indices of the keyframes, ascending from 0.
+
+    Shape:
+        ``known``: ``[K, C, H, W]``; ``cover``: ``[K, 1, H, W]``; ``frames``: ``[T, 3, H, W]``; returns ``[T, C, H, W]``, with
+        ``known`` at the keyframes.
+    """
+    out = known.new_empty(len(frames), *known.shape[1:])
+    out[list(keyframes)] = known
+    ends = [*keyframes[1:], len(frames)]
+    for number, (start, end) in enumerate(zip(keyframes, ends, strict=True)):
+        for i in range(start + 1, end):
+            between = number + 1 < len(keyframes)
+            near = [start, i, end] if between else [start, i]
+            pairs = estimate_pairs(frames[near], flow)
+            paths = [(number, pairs.flow_bwd[:1], pairs.visible_bwd[:1], end - i)]
+            if between:
+                paths.append((number + 1, pairs.flow_fwd[1:], pairs.visible_fwd[1:], i - start))
+            total = torch.zeros_like(known[:1])
+            weight = torch.zeros_like(cover[:1])
+            for keyframe, path, visible, closeness in paths:
+                side = slice(keyframe, keyframe + 1)
+                contribution = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
+                total += contribution * warp(known[side], path)
+                weight += contribution
+            out[i] = (total / weight)[0]
+    return out
+
+
+def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) -> Tensor:
+    """Interpolate smooth values between keyframes, from frame to frame along the flow.
+
+    Small errors of the flow do not show in them, so this can do without the flows that :func:`carry_between` estimates.
+
+    Args:
+        keyframes: indices of the keyframes, ascending from 0.
+        pairs: flow between all neighbouring frames.
+
+    Shape:
+        ``known``: ``[K, C, H, W]``; returns ``[len(pairs) + 1, C, H, W]``, with ``known`` at the keyframes.
+    """
+    out = [*known.new_zeros(len(pairs) + 1, 1, *known.shape[1:])]
+    for value, start, end in zip(known, keyframes, [*keyframes[1:], len(out)], strict=True):
+        out[start] = value[None]
+        for i in range(start, end - 1):
+            out[i + 1] = _next(out[i], pairs.flow_bwd[i], pairs.visible_bwd[i])
+    for value, start, end in zip(known[1:], keyframes, keyframes[1:], strict=False):
+        later = value[None]
+        for i in range(end - 1, start, -1):
+            later = _next(later, pairs.flow_fwd[i], pairs.visible_fwd[i])
+            out[i] = torch.lerp(out[i], later, (i - start) / (end - start))
+    return torch.cat(out)
+
+
+def _next(value: Tensor, flow: Tensor, visible: Tensor) -> Tensor:
+    """Move values to a neighbouring frame. Where they were occluded, they stay."""
+    return torch.lerp(value, warp(value, flow[None]), visible)
+
+
+def warp_error(
+    frames: Tensor,
+    pairs: FlowPairs,
+    mask: Tensor | None = None,
+    effect: FlowPairs | None = None,
+) -> Tensor:
+    """Measure how frames differ from their warped neighbours.
+
+    For pair i this is ``mean |x_{i+1}(p + flow_fwd(p)) - x_i(p)|`` over the visible pixels p of frame i, averaged with the error
+    in the other direction. A direction without visible pixels is ignored. The measure follows Lai et al., ECCV 2018, but uses
+    both directions and the L1 norm.
+
+    To compare an edit with its source, use the pairs of the source for both. The source has an error too, from sensor noise,
+    blur and inexact flow. If the edit has a similar error, it flickers no more than its source.
+
+    Args:
+        frames: frames in [-1, 1]. The error is in the same units, 0 to 2.
+        mask: weight of each pixel, or None for the whole frame.
+        effect: flow of an effect that does not move with the scene. For each pixel, the motion with the smaller error counts, if
+            it is visible along both.
+
+    Shape:
+        ``frames``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; returns ``[T-1]``, 0 for pairs without visible pixels.
+    """
+
+    def difference(flow: Tensor, source: slice, target: slice) -> Tensor:
+        return (warp(frames[target], flow) - frames[source]).abs().mean(dim=1, keepdim=True)
+
+    def one_direction(direction: int) -> tuple[Tensor, Tensor]:
+        flow, _, source, target = pairs.directions()[direction]
+        error = difference(flow, source, target)
+        weight = _weights(pairs, mask)[direction]
+        if effect is not None:
+            effect_flow, visible, *_ = effect.directions()[direction]
+            smaller = torch.minimum(error, difference(effect_flow, source, target))
+            error = torch.where(visible > 0.5, smaller, error)
+        area = weight.sum(dim=(1, 2, 3))
+        # torch.where, because the error of an occluded pixel may be infinite or NaN
+        total = torch.where(weight > 0, error * weight, 0).sum(dim=(1, 2, 3))
+        return total / torch.where(area > 0, area, 1), (area > 0).to(error.dtype)
+
+    mean_fwd, is_visible_fwd = one_direction(0)
+    mean_bwd, is_visible_bwd = one_direction(1)
+    return (mean_fwd + mean_bwd) / (is_visible_fwd + is_visible_bwd).clamp(min=1)
+
+
+def visible_share(pairs: FlowPairs, mask: Tensor | None = None) -> Tensor:
+    """Compute the fraction of pixels that :func:`warp_error` uses, ``[T-1]``."""
+    weight_fwd, weight_bwd = _weights(pairs, mask)
+    if mask is None:
+        return (weight_fwd + weight_bwd).mean(dim=(1, 2, 3)) / 2
+    area = (mask[:-1] + mask[1:]).sum(dim=(1, 2, 3))
+    return (weight_fwd + weight_bwd).sum(dim=(1, 2, 3)) / area.clamp(min=1e-6)
+
+
+def _weights(pairs: FlowPairs, mask: Tensor | None) -> list[Tensor]:
+    return [
+        visible if mask is None else visible * mask[source]
+        for _, visible, source, _ in pairs.directions()
+    ]

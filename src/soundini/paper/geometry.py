@@ -1,0 +1,80 @@
+"""Crop a region of frames and masks, and resize it to the model's resolution."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+
+from soundini.base.boxes import Box
+
+
+def to_model(
+    frames: Iterable[np.ndarray],
+    box: Box,
+    size: tuple[int, int],
+    *,
+    device: torch.device | str = "cpu",
+) -> torch.Tensor:
+    """Crop frames to a box, and convert them for the model.
+
+    The resize is bicubic with antialiasing. Where the box extends beyond the frame, the frame's edge is repeated.
+
+    Shape:
+        ``frames``: ``[T, H, W, 3]``, ``uint8`` or float in [0, 1]; returns ``[T, 3, h, w]`` in [-1, 1].
+    """
+    pictures = []
+    for frame in frames:
+        # torch resizes 8-bit pictures far faster than floats
+        picture = torch.from_numpy(_crop(frame, box)).permute(2, 0, 1)[None]
+        if tuple(picture.shape[-2:]) != tuple(size):
+            picture = F.interpolate(
+                picture, size=size, mode="bicubic", align_corners=False, antialias=True
+            )
+        largest = 255.0 if frame.dtype == np.uint8 else 1.0
+        pictures.append((picture.float() / largest).clamp(0, 1) * 2 - 1)
+    return torch.cat(pictures).contiguous().to(device)
+
+
+def mask_to_model(
+    masks: Iterable[np.ndarray],
+    box: Box,
+    size: tuple[int, int],
+    *,
+    device: torch.device | str = "cpu",
+) -> torch.Tensor:
+    """Crop masks to a box and resize them to the model's size.
+
+    The resize is bilinear with antialiasing, so the mask stays in [0, 1] without ringing.
+    Outside the frame the mask is 0.
+
+    Shape:
+        ``masks``: ``[T, H, W]``; returns ``[T, 1, h, w]``.
+    """
+    resized: list[torch.Tensor] = []
+    previous: np.ndarray | None = None
+    for mask in masks:
+        if mask is previous:  # many frames often share one mask
+            resized.append(resized[-1])
+            continue
+        previous = mask
+        crop = torch.from_numpy(_crop(mask, box, edge=False)).float()[None, None]
+        crop = F.interpolate(crop, size=size, mode="bilinear", align_corners=False, antialias=True)
+        resized.append(crop.clamp(0, 1))
+    return torch.cat(resized).to(device)
+
+
+def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:
+    """Crop ``[H, W, ...]`` to a box, padded with its edge or with 0."""
+    rows, columns = frame.shape[:2]
+    if box.y >= 0 and box.x >= 0 and box.bottom <= rows and box.right <= columns:
+        return np.ascontiguousarray(frame[box.y : box.bottom, box.x : box.right])
+    y = np.arange(box.y, box.bottom)
+    x = np.arange(box.x, box.right)
+    crop = frame[y.clip(0, rows - 1)][:, x.clip(0, columns - 1)]
+    if not edge:
+        inside = ((y >= 0) & (y < rows))[:, None] & ((x >= 0) & (x < columns))
+        crop = crop * inside.astype(crop.dtype)
+    return np.ascontiguousarray(crop)

@@ -1,0 +1,400 @@
+"""The guidance losses, and the state of a sampling step that they see."""
+
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Protocol, TypeVar
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.paper.diffusion.transfer import send
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.flow.warp import warp
+from soundini.paper.joint.protocol import EmbedsImages, JointSpace
+from soundini.paper.perceptual.protocol import PerceptualDistance
+
+Value = TypeVar("Value")
+_CELLS = 12
+"""Rows and columns of the grid on which the centres of local views are chosen."""
+
+
+@dataclass
+class GuidanceContext:
+    """The state of a sampling step that guidance terms see.
+
+    Gradients are taken with respect to ``x`` and ``pred_xstart``.
+
+    Args:
+        x_in: sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t, the input of the image encoder.
+        generator: random generator for the augmentations of this step.
+        carried: for a prior that paints, the material that each frame carries along the flow; otherwise None.
+
+    Shape:
+        ``x``, ``pred_xstart``, ``x_in``: ``[T, 3, H, W]``.
+    """
+
+    x: Tensor
+    pred_xstart: Tensor
+    x_in: Tensor
+    t: int
+    num_timesteps: int
+    generator: torch.Generator
+    _memo: dict[int, object] = field(default_factory=dict)
+    carried: Tensor | None = None
+
+    @property
+    def progress(self) -> float:
+        """Progress (T - t) / T, from 0 for noise to 1 for clean frames."""
+        return (self.num_timesteps - self.t) / self.num_timesteps
+
+    def once(self, owner: object, compute: Callable[[], Value]) -> Value:
+        """Compute a value that several terms share, once per step."""
+        key = id(owner)
+        if key not in self._memo:
+            self._memo[key] = compute()
+        return self._memo[key]  # type: ignore[return-value]
+
+
+class GuidanceTerm(Protocol):
+    """A differentiable loss on the frames of a window, independent of the other terms."""
+
+    name: str
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        """Compute the loss of each frame, ``[T]``. It is 0 where the term does not apply."""
+        ...
+
+
+@dataclass(frozen=True)
+class AugmentConfig:
+    """Settings of the random affine views of a region.
+
+    Args:
+        views: number of views per frame and step. The first one is the region without augmentation.
+        min_scale: smallest side of a view, as a fraction of the region's side.
+        max_scale: largest side of a view, as a fraction of the region's side.
+        rotation: maximum rotation in degrees, in both directions.
+        shift: maximum shift of a full-size view, as a fraction of the region's side.
+        local: cut the views by :func:`local_views` instead of :func:`affine_views`.
+        size: side of a view in pixels, or 0 for the image encoder's own.
+        noise: standard deviation of the noise that is added to a view.
+    """
+
+    views: int = 4
+    min_scale: float = 0.5
+    max_scale: float = 1.1
+    rotation: float = 10.0
+    shift: float = 0.1
+    local: bool = False
+    size: int = 0
+    noise: float = 0.0
+
+
+def affine_views(
+    images: Tensor,
+    region: tuple[float, float, float, float],
+    size: int,
+    config: AugmentConfig,
+    generator: torch.Generator,
+) -> Tensor:
+    """Crop the same random views from every frame.
+
+    All frames share the geometry of a view, so that they differ only in their content. Frames that would be shrunk are
+    average-pooled first, to avoid aliasing.
+
+    Args:
+        region: left, top, right, bottom in pixels. A view is a square with the longer side.
+        generator: a generator on the CPU.
+
+    Shape:
+        ``images``: ``[T, C, H, W]``; returns ``[views, T, C, size, size]``.
+    """
+    count, _, height, width = images.shape
+    left, top, right, bottom = region
+    side = max(right - left, bottom - top)
+    factor = max(1, int(side / size))
+    pooled = F.avg_pool2d(images, factor, ceil_mode=True) if factor > 1 else images
+    draw = torch.rand(4, config.views, generator=generator).double()
+    low = math.log(config.min_scale)
+    high = math.log(config.max_scale)
+    scale = torch.exp(low + (high - low) * draw[0])
+    angle = (2 * draw[1] - 1) * math.radians(config.rotation)
+    # a small view can be anywhere in the region, and a large one can at least move by ``shift``
+    reach = torch.maximum((1 - scale) / 2, torch.full_like(scale, config.shift))
+    shift_x, shift_y = (2 * draw[2:] - 1) * reach
+    # the first view is not augmented
+    scale[0] = 1.0
+    angle[0] = 0.0
+    shift_x[0] = 0.0
+    shift_y[0] = 0.0
+    centre_x = (left + right) / width - 1
+    centre_y = (top + bottom) / height - 1
+    span_x = side / width
+    span_y = side / height
+    theta = torch.zeros(config.views, 2, 3, dtype=torch.float64)
+    theta[:, 0, 0] = scale * span_x * angle.cos()
+    theta[:, 0, 1] = -scale * span_x * angle.sin()
+    theta[:, 0, 2] = centre_x + 2 * shift_x * span_x
+    theta[:, 1, 0] = scale * span_y * angle.sin()
+    theta[:, 1, 1] = scale * span_y * angle.cos()
+    theta[:, 1, 2] = centre_y + 2 * shift_y * span_y
+    grids = F.affine_grid(
+        send(theta, images.device, images.dtype),
+        [config.views, images.shape[1], size, size],
+        align_corners=False,
+    )
+    views = [
+        F.grid_sample(
+            pooled, grid.expand(count, -1, -1, -1), padding_mode="border", align_corners=False
+        )
+        for grid in grids
+    ]
+    return torch.stack(views)
+
+
+def local_views(
+    images: Tensor, mask: Tensor, size: int, config: AugmentConfig, generator: torch.Generator
+) -> Tensor:
+    """Crop random views around points of each frame's region, some of them mirrored.
+
+    Unlike :func:`affine_views`, they show the surroundings too, and each frame has its own. Their scale is a fraction of the
+    root of the region's area.
+
+    Args:
+        generator: a generator on the CPU.
+
+    Shape:
+        ``images``: ``[T, C, H, W]``; ``mask``: ``[T, 1, H, W]``, on the CPU; returns ``[views, T, C, size, size]``.
+    """
+    count, _, height, width = images.shape
+    draw = torch.rand(3, count, config.views, generator=generator)
+    scale = config.min_scale * (config.max_scale / config.min_scale) ** draw[0]
+    side = (scale * mask.sum((1, 2, 3)).sqrt()[:, None]).clamp(max=min(height, width))
+    angle = (2 * draw[1] - 1) * math.radians(config.rotation)
+    mirror = torch.where(draw[2] < 0.5, -1.0, 1.0)
+    # points deep inside the region are the likeliest
+    depth = F.adaptive_avg_pool2d(mask, _CELLS).flatten(1) ** 3 + 1e-12
+    cell = torch.multinomial(depth, config.views, replacement=True, generator=generator)
+    cells = torch.stack([cell % _CELLS, cell // _CELLS], -1)
+    centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _CELLS - 1
+    span = side[..., None] / torch.tensor([width, height])
+    centre = centre.clamp(span - 1, 1 - span)
+    turn = torch.stack([mirror * angle.cos(), -angle.sin(), mirror * angle.sin(), angle.cos()], -1)
+    theta = torch.cat([span[..., None] * turn.unflatten(-1, (2, 2)), centre[..., None]], -1)
+    grids = F.affine_grid(
+        send(theta.flatten(0, 1), images.device).to(images.dtype),
+        [count * config.views, images.shape[1], size, size],
+        align_corners=False,
+    )
+    views = F.grid_sample(
+        images, grids.view(count, -1, size, 2), padding_mode="reflection", align_corners=False
+    )
+    # An image encoder's gradient has a pattern of single pixels, which would be woven into the picture.
+    views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
+    smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
+    return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
+
+
+class RegionEmbeddings:
+    """Embeds the masked region of every frame, once per step for all terms."""
+
+    def __init__(self, joint: EmbedsImages, mask: Tensor, augment: AugmentConfig) -> None:
+        self.joint = joint
+        self.mask = mask
+        self.augment = augment
+        self.region = mask_region(mask)
+        self._cpu_mask = mask.float().cpu() if augment.local else mask
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        """Return the embeddings of this step's views, ``[views, T, D]``."""
+        return context.once(self, lambda: self._embed(context))
+
+    def _embed(self, context: GuidanceContext) -> Tensor:
+        augment = self.augment
+        generator = context.generator
+        size = min(augment.size or self.joint.image_size, self.joint.image_size)
+        if augment.local:
+            views = local_views(context.x_in, self._cpu_mask, size, augment, generator)
+        else:
+            views = affine_views(context.x_in * self.mask, self.region, size, augment, generator)
+        if augment.noise:
+            noise = torch.randn(views.shape, generator=generator)
+            views = views + augment.noise * send(noise, views.device)
+        return self.joint.embed_images(views.flatten(0, 1)).unflatten(0, views.shape[:2])
+
+
+class SoundGuidance:
+    """The loss L_SG = d_cos(f_v(x_in · m), f_s(s)), averaged over the views (Soundini, section 3).
+
+    Shape:
+        ``sound_embeds``: ``[T, D]``; calls return ``[T]`` in [0, 2].
+    """
+
+    name = "sound"
+
+    def __init__(self, embeddings: RegionEmbeddings, sound_embeds: Tensor) -> None:
+        self.embeddings = embeddings
+        self.sound_embeds = sound_embeds
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        return (1 - (self.embeddings(context) * self.sound_embeds).sum(-1)).mean(0)
+
+
+class TextGuidance(SoundGuidance):
+    """Like :class:`SoundGuidance`, but with a text embedding ``[D]`` for all frames."""
+
+    name = "text"
+
+
+@torch.no_grad()
+def region_similarity(
+    joint: JointSpace, frames: Tensor, mask: Tensor, sound_embeds: Tensor
+) -> Tensor:
+    """Compute the cosine between each frame's region and sound, ``[T]``."""
+    plain = AugmentConfig(views=1)
+    region = mask_region(mask)
+    views = affine_views(frames * mask, region, joint.image_size, plain, torch.Generator())
+    return (joint.embed_images(views[0]) * sound_embeds).sum(-1)
+
+
+class DirectionalSoundGuidance:
+    """The loss L_DSG = d_cos(dv, dz): the region should change in the direction of the sound.
+
+    Pairs of frames whose sound does not change, or hardly, have no meaningful direction and are ignored.
+
+    Args:
+        min_change: ignore pairs with a dz of this length or less, 0 to 2. Rounding errors of unit embeddings are about 1e-7.
+
+    Shape:
+        ``sound_embeds``: ``[T, D]``; calls return ``[T]``. Each frame gets half of the loss of each of its pairs.
+    """
+
+    name = "directional"
+
+    def __init__(
+        self, embeddings: RegionEmbeddings, sound_embeds: Tensor, min_change: float = 1e-2
+    ) -> None:
+        self.embeddings = embeddings
+        self.change = sound_embeds.diff(dim=0)
+        self.active = (self.change.norm(dim=-1) > min_change).to(sound_embeds)
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        image_change = self.embeddings(context).diff(dim=1)
+        similarity = F.cosine_similarity(image_change, self.change.expand_as(image_change), dim=-1)
+        per_pair = (1 - similarity).mean(0) * self.active
+        return pairs_to_frames(per_pair)
+
+
+def pairs_to_frames(per_pair: Tensor) -> Tensor:
+    """Split the loss of each pair between its frames: ``[T - 1]`` -> ``[T]``."""
+    return 0.5 * (F.pad(per_pair, (0, 1)) + F.pad(per_pair, (1, 0)))
+
+
+def mask_region(mask: Tensor) -> tuple[float, float, float, float]:
+    """Return the left, top, right and bottom of a window's masks, in pixels: where they exceed 0.5, or else 0."""
+    covered = mask.amax((0, 1)) > 0.5
+    if not bool(covered.any()):
+        covered = mask.amax((0, 1)) > 0
+    rows, columns = (torch.nonzero(covered.any(dim)).flatten() for dim in (1, 0))
+    if len(rows) == 0:
+        return 0.0, 0.0, float(mask.shape[-1]), float(mask.shape[-2])
+    return float(columns[0]), float(rows[0]), float(columns[-1] + 1), float(rows[-1] + 1)
+
+
+EstimatePairs = Callable[[Tensor], FlowPairs]
+
+
+class FlowGuidance:
+    """The loss L_flow: each predicted clean frame should resemble its neighbours warped onto it.
+
+    xbar_{i+1}(p) = x0_i(p + F_{i+1->i}(p)) and xbar_i(p) = x0_{i+1}(p + F_{i->i+1}(p)). The loss is the squared difference over
+    the whole frame, for pixels that are visible in both. ``ramp`` multiplies it by (T - t) / T.
+
+    Args:
+        pairs: flow between neighbours, estimated once on the source, or a function that estimates it on the predicted clean
+            frames at every step, as the paper does. It is differentiable if the estimator is.
+        anchor: a finished frame before the first, in the same coordinates. ``pairs`` then start with its pair.
+        effect: flow of an effect that does not move with the scene, for the same pairs. Each pixel then follows the motion that
+            fits it better.
+    """
+
+    name = "flow"
+
+    def __init__(
+        self,
+        pairs: FlowPairs | EstimatePairs,
+        *,
+        anchor: Tensor | None = None,
+        ramp: bool = True,
+        effect: FlowPairs | None = None,
+    ) -> None:
+        self.pairs = pairs
+        self.anchor = anchor
+        self.ramp = ramp
+        self.effect = effect
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        frames = context.pred_xstart if context.carried is None else context.carried
+        if self.anchor is not None:
+            frames = torch.cat([self.anchor, frames])
+        pairs = self.pairs if isinstance(self.pairs, FlowPairs) else self.pairs(frames)
+        errors = _squared_errors(frames, pairs)
+        if self.effect is not None:
+            with_effect = _squared_errors(frames, self.effect, hidden=torch.inf)
+            errors = [torch.minimum(a, b) for a, b in zip(errors, with_effect, strict=True)]
+        forward, backward = (error.mean((1, 2, 3)) for error in errors)
+        per_frame = pairs_to_frames(forward + backward)
+        if self.anchor is not None:
+            per_frame = per_frame[1:]
+        return per_frame * (context.progress if self.ramp else 1.0)
+
+
+def _squared_errors(frames: Tensor, pairs: FlowPairs, hidden: float = 0.0) -> list[Tensor]:
+    """Compute squared differences between frames and their warped next and previous ones, ``[T - 1, 1, H, W]`` each.
+
+    Points that are occluded in the neighbour get the value ``hidden``.
+    """
+    first = frames[:-1]
+    second = frames[1:]
+    forward = (warp(second, pairs.flow_fwd) - first).square().mean(1, keepdim=True)
+    backward = (warp(first, pairs.flow_bwd) - second).square().mean(1, keepdim=True)
+    return [
+        torch.where(pairs.visible_fwd > 0.5, forward, hidden),
+        torch.where(pairs.visible_bwd > 0.5, backward, hidden),
+    ]
+
+
+class BackgroundGuidance:
+    """The loss L_back = L1(x0 (1 - m), x (1 - m)) + LPIPS(x0 (1 - m), x (1 - m)), or L1 alone without ``perceptual``.
+
+    Both parts are means over the whole frame, as in the paper and its authors' code, so a smaller background has less weight.
+    """
+
+    name = "background"
+
+    def __init__(
+        self, source: Tensor, mask: Tensor, perceptual: PerceptualDistance | None = None
+    ) -> None:
+        self.keep = 1 - mask
+        self.source = source * self.keep
+        self.perceptual = perceptual
+        self.target = None if perceptual is None else perceptual.prepare(self.source)
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        kept = context.pred_xstart * self.keep
+        loss = (kept - self.source).abs().mean((1, 2, 3))
+        if self.perceptual is not None and self.target is not None:
+            loss = loss + self.perceptual.distance_to(self.target, kept)
+        return loss
+
+
+class RangeGuidance:
+    """The loss mean((x0 - clamp(x0, -1, 1))²) of each frame, which penalises values outside [-1, 1]."""
+
+    name = "range"
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        x = context.pred_xstart
+        return (x - x.clamp(-1, 1)).square().mean((1, 2, 3))

@@ -1,0 +1,75 @@
+"""soundini's own place for a sound in the space of CLIP: the phrases of what is heard in it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.table import SoundClass
+from soundini.hearing.tagger import Tagger
+
+if TYPE_CHECKING:
+    from soundini.paper.joint.paper import ClipTowers
+
+SHARPNESS = 4
+"""Exponent of the shares of classes. A mixture of many phrases shows none of them."""
+SMALLEST_SHARE = 0.05
+OTHER_PHRASES = 0.2
+"""Weight of each further phrase of a class, beside its first."""
+
+
+def shown_shares(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
+    """Sharpen the shares of classes, ``[T, classes]``. Speech and silence only count where nothing else is heard."""
+    shown = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
+    sharp = (shares * shown / shares.max(1, keepdims=True)) ** SHARPNESS
+    sharp *= sharp >= SMALLEST_SHARE * sharp.max(1, keepdims=True)
+    return (sharp / sharp.sum(1, keepdims=True)).astype(np.float32)
+
+
+class PhraseSpace(nn.Module):
+    """CLIP's towers, with the tagger as the sound encoder."""
+
+    def __init__(self, clip: ClipTowers, tagger: Tagger) -> None:
+        super().__init__()
+        self.clip = clip
+        self.tagger = tagger
+        self.dim = clip.dim
+        self.image_size = clip.image_size
+        self.sample_rate = tagger.sample_rate
+        self.window_seconds = tagger.window_seconds
+
+    def embed_images(self, images: Tensor) -> Tensor:
+        return self.clip.embed_images(images)
+
+    def embed_text(self, texts: Sequence[str]) -> Tensor:
+        return self.clip.embed_text(texts)
+
+    def embed_sound(
+        self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
+    ) -> Tensor:
+        shares = self.tagger(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
+        return self.embed_classes(shares, self.tagger.table).to(waveform.device)
+
+    def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:
+        """Mix the phrases of the classes of a table: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""
+        shares = shown_shares(shares, table)
+        mixed = torch.zeros(len(shares), self.dim)
+        for column, row in zip(shares.T, table.values(), strict=True):
+            if column.any():
+                embeds = self.embed_text([f"a photo of {phrase}" for phrase in row.phrases]).cpu()
+                embed = F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
+                mixed += torch.from_numpy(column)[:, None] * embed
+        return F.normalize(mixed, dim=-1)
+
+    def parkable(self) -> list[nn.Module]:
+        return self.clip.text_parts()
+
+    def park(self) -> None:
+        for network in self.parkable():
+            network.to("cpu")

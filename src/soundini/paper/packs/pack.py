@@ -1,0 +1,160 @@
+"""A model pack: a denoiser, a joint space and other models that belong together."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import TypeGuard
+
+import torch
+from safetensors.torch import load_file
+
+from soundini.errors import ModelError, Option
+from soundini.hearing.listener import Listener
+from soundini.hearing.tagger import embedded_tagger
+from soundini.models.config import embedded_folder
+from soundini.models.pack import CLIP, Pack, joint_folder
+from soundini.models.store import OWN_SOUND_ENCODER
+from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.paper.diffusion.secondary import SecondaryDenoiser
+from soundini.paper.flow.protocol import FlowEstimator
+from soundini.paper.joint.embedded import EmbeddedJointSpace
+from soundini.paper.joint.listener import JointListener
+from soundini.paper.joint.paper import ClipTowers
+from soundini.paper.joint.phrases import PhraseSpace
+from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
+from soundini.paper.state_files import read_state
+from soundini.paper.surfaces.looks import Looks
+from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.paper.weights.importing import converted_file
+
+
+@dataclass(frozen=True)
+class Encoders(Pack):
+    """A pack without its prior: the joint space of images and sounds, and optical flow.
+
+    This is enough for measuring.
+
+    Args:
+        perceptual_folder: folder that may contain LPIPS weights, or None.
+        weights: its weight files by name, or None for those in ``folder``.
+        sound_encoder: name of the sound encoder if the pack has several, otherwise empty.
+    """
+
+    joint: JointSpace
+    flow: FlowEstimator
+    perceptual_folder: Path | None = None
+    weights: Mapping[str, Path] | None = None
+    sound_encoder: str = ""
+
+    @cached_property
+    def listener(self) -> Listener | None:  # pyright: ignore[reportIncompatibleMethodOverride]
+        is_embedded = self.folder and joint_folder(self.folder).parent == embedded_folder()
+        is_tagged = is_embedded and isinstance(self.joint, EmbeddedJointSpace)
+        if is_tagged or isinstance(self.joint, PhraseSpace):
+            return embedded_tagger()
+        return JointListener(self.joint) if isinstance(self.joint, NamesSounds) else None
+
+    @property
+    def reads_texts(self) -> bool:
+        return isinstance(self.joint, EmbedsText)
+
+    @cached_property
+    def clip(self) -> EmbedsText:
+        """The space of texts and pictures: CLIP, which is on the CPU at first.
+
+        Raises:
+            ModelError: it is not installed.
+        """
+        return ClipTowers(read_state(clip_file()))
+
+    @property
+    def text_space(self) -> EmbedsText:
+        """The space in which texts are compared with pictures: the pack's own, or :attr:`clip`."""
+        return self.joint if isinstance(self.joint, EmbedsText) else self.clip
+
+    def weight_files(self) -> dict[str, Path]:
+        return super().weight_files() if self.weights is None else dict(self.weights)
+
+    def is_shipped(self, name: str) -> bool:
+        return name == OWN_SOUND_ENCODER or super().is_shipped(name)
+
+
+@dataclass(frozen=True)
+class ModelPack(Encoders):
+    """All models of an edit.
+
+    Args:
+        denoiser: the diffusion prior.
+        secondary_file: weights of a small denoiser for gradients, or None.
+        decoder: turns what the prior samples into materials, or None if it samples frames.
+    """
+
+    denoiser: UNetDenoiser = field(kw_only=True)
+    secondary_file: Path | None = field(default=None, kw_only=True)
+    decoder: MaterialDecoder | None = field(default=None, kw_only=True)
+
+    @cached_property
+    def looks(self) -> Looks:
+        """The kinds of material, in the pack's joint space."""
+        assert isinstance(self.joint, EmbedsText)
+        return Looks(self.joint)
+
+    @cached_property
+    def secondary(self) -> SecondaryDenoiser:
+        """The small denoiser for ``guidance.gradient=secondary``.
+
+        It is loaded once.
+
+        Raises:
+            ModelError: the pack has none, or its file is damaged.
+        """
+        if self.secondary_file is None:
+            raise ModelError(
+                "guidance.gradient=secondary needs a small denoiser, and the models {models} have none; "
+                "for paper-256 run: soundini weights fetch secondary, otherwise use exact or fast",
+                models=self.name,
+            )
+        try:
+            network = SecondaryDenoiser.from_state(load_file(self.secondary_file))
+        except Exception as error:  # the parser can fail with any exception
+            raise ModelError(
+                "cannot read {file}; import its checkpoint again", file=self.secondary_file
+            ) from error
+        return network.to(self.device)
+
+    @property
+    def has_prior(self) -> bool:
+        return True
+
+    @property
+    def device(self) -> torch.device:
+        """Where the denoiser is."""
+        return next(self.denoiser.parameters()).device
+
+
+def paints(pack: Pack) -> TypeGuard[ModelPack]:
+    """Return whether a pack samples materials, with which frames are painted."""
+    return isinstance(pack, ModelPack) and pack.decoder is not None
+
+
+def check_sound_encoder(name: str | Path, sound_encoder: str) -> None:
+    """Refuse to choose a sound encoder if there is only one."""
+    if sound_encoder != "auto":
+        raise ModelError(
+            "the models {models} have their own sound encoder; leave joint.sound_encoder=auto, "
+            "or use {option}",
+            models=name,
+            option=Option("models", "paper-256"),
+        )
+
+
+def clip_file() -> Path:
+    """Return the weights of the CLIP for texts, or raise a :class:`ModelError` if they are not installed."""
+    path = converted_file(CLIP)
+    if not path.is_file():
+        raise ModelError(
+            "{option} needs CLIP, which is not installed; run: soundini weights fetch clip_vit_b32",
+            option=Option("guidance.text"),
+        )
+    return path

@@ -1,0 +1,170 @@
+"""Estimate the time and memory of sampling, and choose settings that fit into the memory."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+import torch
+
+from soundini.base.memory import FREE_FRACTION, free_bytes
+from soundini.config.presets import override, setting
+from soundini.config.recipe import ComputeConfig, Recipe
+from soundini.drawing.stream import Frame
+from soundini.events import FitStepDone, StepDone
+from soundini.paper.diffusion.timing import time_network
+from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.sampling.footprint import footprint
+from soundini.paper.sampling.methods import METHODS
+from soundini.paper.sampling.painting import MaterialSampler
+from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.sampler import Sampler
+from soundini.paper.sampling.store import Progress
+
+_TIMED_FRAMES = 4
+"""The most frames that a step is timed on."""
+_TIMED_STEPS = 2
+"""The first step also warms up caches. The second one counts."""
+_PAINTING_BYTES = 260
+_PAINTING_STEPS = 0.15e-6
+"""Bytes that a pixel takes while it is painted, and its time in sampling steps."""
+_GUIDANCE = 1.35
+"""Time of a guided step, in steps without guidance."""
+
+
+def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfig, float]:
+    """Return how a pack computes on this machine, and the seconds for some square frames."""
+    side = -(-recipe.region.size // pack.denoiser.stride) * pack.denoiser.stride
+    taken = footprint(pack, recipe, (side, side))
+    exact = recipe.guidance.gradient == "exact"
+    free = FREE_FRACTION * free_bytes(pack.device)
+    chosen = first_that_fits(
+        recipe, lambda way: taken.need(way.window.frames, way.compute, exact=exact), free
+    )
+    steps = METHODS["soundini"].evaluations(recipe, pack)
+    if paints(pack):  # one material serves all frames
+        return chosen.compute, _time_views(pack, recipe) * steps
+    seconds, timed_side = time_network(pack.denoiser)
+    window = recipe.window
+    overlapped = frames * window.frames / (window.frames - window.overlap)
+    scale = _GUIDANCE * (side / timed_side) ** 2
+    return chosen.compute, seconds * scale * steps * overlapped
+
+
+def _time_views(pack: ModelPack, recipe: Recipe) -> float:
+    """Return the seconds of a step whose cost is the image encoder's."""
+    augment = recipe.guidance.augment
+    side = min(augment.size or pack.joint.image_size, pack.joint.image_size)
+    views = torch.zeros(augment.views * recipe.window.frames, 3, side, side, device=pack.device)
+    began = time.perf_counter()
+    with torch.enable_grad():
+        (gradient,) = torch.autograd.grad(
+            pack.joint.embed_images(views.requires_grad_()).sum(), views
+        )
+    float(gradient.sum())  # reading the result waits for the device
+    return _GUIDANCE * (time.perf_counter() - began)
+
+
+def first_that_fits(recipe: Recipe, need: Callable[[Recipe], float], budget: float) -> Recipe:
+    """Return the fastest way to compute within the budget, or the leanest of all."""
+    ways = list(ways_to_compute(recipe))
+    return next((way for way in ways if need(way) <= budget), ways[-1])
+
+
+def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
+    """Yield the recipe with its open settings chosen, from the fastest way to the leanest.
+
+    All frames pass the network at once; then they pass in chunks, or activations are computed twice; then both. With a limit
+    in ``compute.memory``, windows become shorter after that. ``bench/paper_scale.py`` measures them.
+    """
+    compute = recipe.compute
+    frames = recipe.window.frames
+    chunks = [compute.chunk]
+    if compute.chunk == "auto" or compute.memory:
+        widest = min(compute.chunk or frames, frames) if compute.chunk != "auto" else frames
+        chunks = [0 if widest == frames else widest, *range(widest - 1, 0, -1)]
+    checkpoints = [False, True] if compute.checkpoint == "auto" else [compute.checkpoint]
+    offloads = [False, True] if compute.offload == "auto" else [compute.offload]
+    layouts = [(chunks[0], checkpoint) for checkpoint in checkpoints]
+    layouts += [(chunk, checkpoint) for checkpoint in checkpoints for chunk in chunks[1:]]
+    leanest = recipe
+    for chunk, checkpoint in layouts:
+        for offload in offloads:
+            update = {"chunk": chunk, "checkpoint": checkpoint, "offload": offload, "memory": ""}
+            leanest = recipe.model_copy(update={"compute": compute.model_copy(update=update)})
+            yield leanest
+    shortest = max(1, 2 * recipe.window.overlap)
+    for count in range(frames - 1, shortest - 1, -1) if compute.memory else ():
+        window = recipe.window.model_copy(update={"frames": count})
+        yield leanest.model_copy(update={"window": window})
+
+
+def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
+    """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
+    taken = footprint(sampler.pack, sampler.recipe, sampler.windows[0].size)
+    painting = 0
+    if isinstance(sampler, MaterialSampler) and sampler.pack.device.type == "cpu":
+        painting = _PAINTING_BYTES * sampler.frame_size[0] * sampler.frame_size[1]
+
+    def need(recipe: Recipe) -> tuple[int, int]:
+        window = METHODS[sampler.recipe.method].settings(recipe).window
+        together = min(window.frames, len(sampler.cues))
+        step = taken.need(together, recipe.compute, exact=recipe.guidance.gradient == "exact")
+        after_last = 1 if window.overlap else window.stride
+        native = min((together - 1) * window.stride + after_last, len(sampler.cues))
+        return max(step, painting), native
+
+    return need
+
+
+def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) -> float:
+    """Return the seconds that sampling takes, and fits before it, from a few timed steps.
+
+    Args:
+        read: returns some of the frames.
+    """
+    method = METHODS[sampler.recipe.method]
+    count = min(_TIMED_FRAMES, max(len(window.sampled) for window in sampler.windows))
+    step, fit_step = _time_steps(sampler, count, read)
+    fits = setting(sampler.recipe, method.fit_steps) if method.fit_steps else 0
+    seconds = sampler.evaluations * step / method.pictures(count)
+    seconds += fits * len(sampler.sampled_windows) * fit_step
+    if isinstance(sampler, MaterialSampler):
+        frames = sum(map(len, filter(sampler.is_edited, sampler.windows)))
+        seconds += _PAINTING_STEPS * step * frames * sampler.frame_size[0] * sampler.frame_size[1]
+    return seconds
+
+
+def _time_steps(
+    sampler: Sampler, count: int, read: Callable[[range], Sequence[Frame]]
+) -> tuple[float, float]:
+    """Time a step of the first ``count`` sampled frames, and a step of the fit, in seconds."""
+    window = next(w for w in sampler.windows if w.box is not None)
+    keyframes = window.sampled[:count]
+    timed = range(window.start, window.start + keyframes[-1] + 1)
+    few = sampler.picked(list(timed))
+    fitted = METHODS[sampler.recipe.method].fit_steps
+    steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
+    shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"
+    quick = replace(
+        few,
+        recipe=override(sampler.recipe, [shorter]),
+        cues=replace(few.cues, strength=np.ones_like(few.cues.strength)),
+        windows=[Window(0, 0, len(timed), window.box, window.size, keyframes)],
+    )
+    events = quick.run(iter(read(timed)), Progress(None, quick.steps))
+    step = 0.0
+    fit_step = 0.0
+    began = time.perf_counter()
+    for event in events:
+        spent = time.perf_counter() - began
+        if isinstance(event, FitStepDone):
+            fit_step = spent
+        elif isinstance(event, StepDone):
+            step = spent
+            if event.step == min(_TIMED_STEPS, event.total):
+                break
+        began = time.perf_counter()
+    return step, fit_step

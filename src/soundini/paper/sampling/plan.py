@@ -1,0 +1,134 @@
+"""Plan which frames are sampled together, and in which box of the frame."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import pairwise
+
+from soundini.base.boxes import Box, edit_size, roi_box
+from soundini.config.recipe import RegionConfig, WindowConfig
+
+Span = tuple[int, int, list[int]]
+"""The start, the stop and the keyframes of a window."""
+
+
+@dataclass(frozen=True)
+class Window:
+    """Frames ``start`` to ``stop - 1`` (of the edited part), edited in ``box``.
+
+    Args:
+        box: of the region in the native frame, or None if no frame of the window has a mask.
+        size: height and width at the model.
+        keyframes: frames that are sampled, counted from ``start``, in rising order from 0; None for all.
+    """
+
+    index: int
+    start: int
+    stop: int
+    box: Box | None
+    size: tuple[int, int]
+    keyframes: tuple[int, ...] | None = None
+
+    def __len__(self) -> int:
+        return self.stop - self.start
+
+    @property
+    def sampled(self) -> tuple[int, ...]:
+        """Frames that are sampled, counted from ``start``."""
+        return tuple(range(len(self))) if self.keyframes is None else self.keyframes
+
+
+def place_keyframes(count: int, stride: int) -> list[int]:
+    """Return the sampled frames: every ``stride``-th one, and the last."""
+    return [*range(0, count - 1, stride), count - 1]
+
+
+def split_frames(count: int, config: WindowConfig) -> list[tuple[int, int]]:
+    """Cut sampled frames into overlapping windows ``(start, stop)`` of nearly equal length."""
+    if count <= config.frames:
+        return [(0, count)]
+    step = config.frames - config.overlap
+    number = -(-(count - config.overlap) // step)
+    edges = [round(i * (count - config.overlap) / number) for i in range(number + 1)]
+    return [(a, b + config.overlap) for a, b in pairwise(edges)]
+
+
+def plan_windows(
+    spans: Iterable[Span],
+    bounds: Sequence[Box | None],
+    frame_size: tuple[int, int],
+    region: RegionConfig,
+    stride: int,
+) -> list[Window]:
+    """Give each span of frames its box.
+
+    Every window's box follows its own masks but has the size that the largest one needs, so that the effect keeps its scale.
+
+    Args:
+        bounds: of the mask in each frame, in native pixels; None if it is empty.
+        frame_size: height and width of the frame.
+        region: padding and model size; if effects may spread, every box is the whole frame.
+        stride: the model's stride.
+    """
+    if region.spread:
+        bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
+    layout = list(spans)
+    unions = [_union(bounds[a:b]) for a, b, _ in layout]
+    present = [u for u in unions if u is not None]
+    if not present:
+        raise ValueError("no frame has a mask")
+    width = max(u.width for u in present)
+    height = max(u.height for u in present)
+    windows = []
+    for index, ((start, stop, keyframes), union) in enumerate(zip(layout, unions, strict=True)):
+        box = None
+        if union is not None:
+            grown = _recentred(union, width, height)
+            box = roi_box(grown, frame_size, pad=region.pad, min_size=2 * stride)
+        inside = tuple(keyframe - start for keyframe in keyframes)
+        windows.append(Window(index, start, stop, box, (0, 0), inside))
+    # The frame's edge may shorten one window's box: the largest box sets the size at the model.
+    largest = max((w.box for w in windows if w.box), key=lambda b: (b.width * b.height, b.width))
+    size = edit_size(largest, region.size, stride)
+    return [replace(w, size=size) for w in windows]
+
+
+def by_stride(count: int, config: WindowConfig) -> Iterator[Span]:
+    """Yield windows in which every ``stride``-th frame is a keyframe.
+
+    They start and end on keyframes. Without an overlap, a window also has the frames up to the next one's first keyframe.
+    """
+    keyframes = place_keyframes(count, config.stride)
+    for first, stop in split_frames(len(keyframes), config):
+        yield *_span(keyframes, first, stop, config.overlap), keyframes[first:stop]
+
+
+def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]:
+    """Yield windows that cross no cut, given the first frame of each shot and the number of frames.
+
+    The keyframes of a shot are spread evenly, at most ``stride`` frames apart. Two of its windows share one.
+    """
+    gaps = max(1, config.frames - 1)
+    for first, stop in pairwise(borders):
+        length = stop - 1 - first
+        count = gaps * max(1, -(-length // (gaps * config.stride)))
+        places = [first + round(i * length / count) for i in range(count + 1)]
+        for i in range(0, count, gaps):
+            yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
+
+
+def _span(keyframes: Sequence[int], first: int, stop: int, overlap: int) -> tuple[int, int]:
+    """Return the frames ``(start, stop)`` of the window with keyframes ``first`` to ``stop - 1``."""
+    apart = overlap == 0 and stop < len(keyframes)
+    return keyframes[first], keyframes[stop] if apart else keyframes[stop - 1] + 1
+
+
+def _union(boxes: Sequence[Box | None]) -> Box | None:
+    union: Box | None = None
+    for box in boxes:
+        if box is not None:
+            union = box if union is None else union.union(box)
+    return union
+
+
+def _recentred(box: Box, width: int, height: int) -> Box:
+    return Box(box.x - (width - box.width) // 2, box.y - (height - box.height) // 2, width, height)

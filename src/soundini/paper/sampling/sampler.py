@@ -1,0 +1,250 @@
+"""Sample a stream of frames window by window, in the memory of one window."""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Self
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.base.memory import return_memory
+from soundini.config.recipe import Recipe
+from soundini.cues.sheet import Cues
+from soundini.drawing.stream import Frame, Stream, take
+from soundini.events import EditEvent, FitStepDone, StepDone
+from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.finite import check_steps
+from soundini.paper.sampling.methods import METHODS
+from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.store import FinishedWindow, Progress, RunningWindow, WarpSums
+from soundini.paper.sampling.window import OwnTerm
+
+TIDY_PIXELS = 50_000_000
+"""Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
+SINGLE_FRAMES = {"guidance__lambda_flow": 0, "guidance__lambda_directional": 0}
+"""Settings for frames that are not neighbours."""
+
+
+@dataclass(frozen=True, eq=False)
+class WindowFrames:
+    """The frames of a window.
+
+    Args:
+        shared: how many of the first ones the window before has edited.
+        before: the finished frame before the window.
+    """
+
+    window: Window
+    frames: Sequence[Frame]
+    shared: int
+    before: Frame | None
+
+
+WindowEditor = Callable[[WindowFrames], Generator[EditEvent, None, list[Frame]]]
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Sampler(ABC):
+    """The sampling of one sound's pass.
+
+    Args:
+        recipe: the settings, with the changes that its method makes.
+        embeds: target of each frame, ``[T, D]``.
+        frame_size: height and width of the frames.
+        terms: guidance terms in addition to the recipe's.
+    """
+
+    pack: ModelPack
+    recipe: Recipe
+    cues: Cues
+    embeds: Tensor
+    frame_size: tuple[int, int]
+    windows: Sequence[Window] = ()
+    terms: tuple[OwnTerm, ...] = ()
+
+    @property
+    def starts_at_drawing(self) -> bool:
+        """Whether effects are drawn into the frames first."""
+        return False
+
+    @property
+    def look(self) -> str:
+        """The kind of material that is painted, if any."""
+        return ""
+
+    @abstractmethod
+    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+        """Plan the windows, by what the mask covers in each frame."""
+
+    @abstractmethod
+    def sampled_frames(self, window: Window) -> int:
+        """Count the frames of a window that pass the network."""
+
+    @abstractmethod
+    def editor(self, steps: Steps) -> WindowEditor:
+        """Return what edits the windows of one run, in their order."""
+
+    def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
+        """Return the same sampling with other settings, and windows for them."""
+        method = "soundini" if recipe.method == "auto" else recipe.method
+        chosen = replace(self, recipe=METHODS[method].settings(recipe.replace(method=method)))
+        return replace(chosen, windows=chosen.plan(bounds))
+
+    def picked(self, frames: list[int]) -> Self:
+        """Return the sampling of some frames, each by itself, in the box that it has in the whole."""
+        boxes = [
+            next((w.box for w in self.windows if w.box and w.start <= i < w.stop), None)
+            for i in frames
+        ]
+        size = self.windows[0].size
+        return replace(
+            self,
+            recipe=self.recipe.replace(**SINGLE_FRAMES),
+            cues=self.cues[frames],
+            embeds=self.embeds[frames],
+            windows=[Window(i, i, i + 1, box, size) for i, box in enumerate(boxes)],
+        )
+
+    def is_edited(self, window: Window) -> bool:
+        """Return whether a window has a mask and an audible sound. Others are copied."""
+        return window.box is not None and bool(self.cues.strength[window.start : window.stop].any())
+
+    @cached_property
+    def sampled_windows(self) -> Sequence[Window]:
+        """The windows that take steps."""
+        return list(filter(self.is_edited, self.windows))
+
+    @property
+    def window_steps(self) -> int:
+        """Network evaluations of one window, each over its frames."""
+        return METHODS[self.recipe.method].evaluations(self.recipe, self.pack)
+
+    @property
+    def steps(self) -> int:
+        return self.window_steps * len(self.sampled_windows)
+
+    @property
+    def evaluations(self) -> int:
+        """Passes of one frame through the network. A picture that serves a whole window counts once."""
+        pictures = METHODS[self.recipe.method].pictures
+        counts = map(self.sampled_frames, self.sampled_windows)
+        return self.window_steps * sum(map(pictures, counts))
+
+    def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
+        """Edit the frames window by window. Windows overlap by a few frames, over which one fades into the next.
+
+        Args:
+            first_window: number of the first window in the store and in the events.
+        """
+        edit = self.editor(Steps(self, progress, first_window))
+        windows = self.windows
+        frames: list[Frame] = []
+        last: Frame | None = None
+        edited_until = 0
+        pixels = 0
+        for window, following in zip(windows, [*windows[1:], None], strict=True):
+            frames += yield from take(stream, len(window) - len(frames))
+            if self.is_edited(window):
+                shared = max(0, edited_until - window.start)
+                frames = yield from edit(WindowFrames(window, frames, shared, last))
+                edited_until = window.stop
+            for _ in range(window.start, window.stop if following is None else following.start):
+                last = frames.pop(0)  # frees the frame before it: native frames are large
+                pixels += last.mask.size
+                yield last
+            if pixels > TIDY_PIXELS:
+                return_memory()
+                pixels = 0
+        yield from stream
+
+
+@dataclass(frozen=True)
+class Steps:
+    """Takes the steps of a sampler's windows, and stores and reports them."""
+
+    sampler: Sampler
+    progress: Progress
+    first_window: int
+
+    @property
+    def losses(self) -> Mapping[str, float]:
+        return self.progress.losses.get(self.first_window, {})
+
+    def stored(self, window: Window) -> FinishedWindow | RunningWindow | None:
+        store = self.progress.store
+        return None if store is None else store.load(self.first_window + window.index)
+
+    def finish(self, window: Window, finished: FinishedWindow, *, is_new: bool, steps: int) -> None:
+        """Count a window that is done, and store it if it is new."""
+        progress = self.progress
+        if is_new and progress.store is not None:
+            progress.store.save(self.first_window + window.index, finished)
+        progress.steps += steps
+        progress.seconds += finished.seconds
+        progress.losses[self.first_window] = finished.losses
+        warp = progress.warp.get(self.first_window, WarpSums())
+        progress.warp[self.first_window] = warp + finished.warp
+
+    def take(
+        self,
+        window: Window,
+        sample: Callable[[SamplingState | None], Iterator[SamplingStep | FitStep]],
+        running: RunningWindow | None,
+        began: float,
+    ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
+        """Sample from the beginning or a stored state, and return the result and the losses.
+
+        Args:
+            began: ``time.perf_counter`` at the start of the window, less the seconds of an earlier run.
+        """
+        progress = self.progress
+        number = self.first_window + window.index
+        resumes = METHODS[self.sampler.recipe.method].resumes
+        x = torch.empty(0)
+        losses = self.losses
+        done = progress.steps
+        state = None
+        if running is not None and resumes:
+            history = None if running.history is None else torch.from_numpy(running.history)
+            state = SamplingState(running.index, torch.from_numpy(running.x), history)
+            state = state.to(self.sampler.pack.device)
+            losses = running.losses
+            x = state.x
+            done += state.index
+        for step in check_steps(sample(state)):
+            if isinstance(step, FitStep):
+                yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
+                continue
+            x = step.x
+            done += 1
+            losses = _read_back(step.diagnostics) or losses
+            if resumes and progress.store is not None:
+                progress.store.save(number, _running(step.state, losses, began))
+            yield StepDone(number, done, progress.total, losses, _preview(step.pred_xstart))
+        return x, losses
+
+
+def _running(state: SamplingState, losses: Mapping[str, float], began: float) -> RunningWindow:
+    history = None if state.history is None else state.history.detach().cpu().numpy()
+    x = state.x.detach().cpu().numpy()
+    return RunningWindow(state.index, x, history, losses, time.perf_counter() - began)
+
+
+def _read_back(figures: Mapping[str, Tensor]) -> dict[str, float]:
+    """Read the figures of a step from the device, all at once."""
+    if not figures:
+        return {}
+    return dict(zip(figures, torch.stack(list(figures.values())).tolist(), strict=True))
+
+
+def _preview(pred_xstart: Tensor) -> np.ndarray:
+    middle = pred_xstart[len(pred_xstart) // 2].clamp(-1, 1)
+    return ((middle + 1) * 127.5).byte().permute(1, 2, 0).cpu().numpy()

@@ -1,0 +1,458 @@
+"""Sample one window of frames by guided diffusion: the paper's method. Tensors in, events out."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import torch
+from torch import Tensor
+from torch.utils.checkpoint import checkpoint
+
+from soundini.config.recipe import Recipe
+from soundini.errors import ConfigError
+from soundini.paper.diffusion.denoiser import seen_channels
+from soundini.paper.diffusion.noise import FrameNoise
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sample
+from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
+from soundini.paper.diffusion.transfer import send
+from soundini.paper.flow.pairs import FlowPairs, carry_between, estimate_pairs, smooth_along
+from soundini.paper.flow.protocol import FlowEstimator
+from soundini.paper.flow.raft import RAFTFlow
+from soundini.paper.guidance.compose import GuidedDenoiser, HeldFrames, WeightedTerm
+from soundini.paper.guidance.terms import (
+    AugmentConfig,
+    BackgroundGuidance,
+    DirectionalSoundGuidance,
+    FlowGuidance,
+    RangeGuidance,
+    RegionEmbeddings,
+    SoundGuidance,
+    TextGuidance,
+)
+from soundini.paper.joint.paper import ClipTowers
+from soundini.paper.joint.protocol import NamesSounds, ParksTowers
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.sampling.motion import EffectMotion, carry_noise, moving_noise, pairs_of_effect
+from soundini.paper.sampling.paste import detail_gain
+from soundini.paper.sampling.plan import Window
+
+_LEAST_SIGNAL = 5e-4
+"""abar below which the normalised rule does not guide."""
+
+
+@dataclass(frozen=True)
+class WindowInputs:
+    """A window of frames at the model's resolution, and what guides them.
+
+    Args:
+        indices: index of each frame in the video; the noise depends on it.
+        source: the frames to sample, in [-1, 1], with the effects that were drawn into them.
+        mask: 1 = edit.
+        sound_embeds: target of each frame.
+        strength: envelope of each frame in [0, 1].
+        pairs: optical flow between neighbours; with an anchor, its pair comes first.
+        anchor: the edited frame before the first, or None.
+        motion: how effects move by themselves, or None if they do not.
+        own_terms: guidance terms of the caller, see :data:`OwnTerm`.
+        draft_seed: has no effect; terms written for release 0.1.0 may name it.
+        drafts: frames to start sampling at instead of ``source``, or None.
+        is_material: whether the image encoder sees a material that fills the picture. It then looks at all of it.
+
+    Shape:
+        ``source``, ``drafts``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``;
+        ``anchor``: ``[1, 3, H, W]``.
+    """
+
+    indices: tuple[int, ...]
+    source: Tensor
+    mask: Tensor
+    sound_embeds: Tensor
+    strength: Tensor
+    pairs: FlowPairs
+    anchor: Tensor | None = None
+    motion: EffectMotion | None = None
+    own_terms: tuple[OwnTerm, ...] = ()
+    draft_seed: int | None = None
+    drafts: Tensor | None = None
+    is_material: bool = False
+
+    @property
+    def base(self) -> Tensor:
+        """The clean frames that sampling starts at: ``[T, 3, H, W]``."""
+        return self.source if self.drafts is None else self.drafts
+
+    def own_pairs(self) -> FlowPairs:
+        """Return the flow between the window's own frames, without the anchor's pair."""
+        return self.pairs if self.anchor is None else self.pairs.window(1, len(self.pairs) + 1)
+
+
+OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
+"""A guidance term of the caller: one for all windows, or a function that makes one for each window."""
+
+
+def effect_pairs(inputs: WindowInputs, grid: int) -> FlowPairs | None:
+    """Return the flow of an effect that moves by itself, or None."""
+    if inputs.motion is None or len(inputs.source) < 2:
+        return None
+    size = (inputs.source.shape[-2], inputs.source.shape[-1])
+    steps = inputs.motion.steps(size, grid)
+    return pairs_of_effect(inputs.own_pairs(), inputs.mask, steps) if steps.any() else None
+
+
+def takes_amount(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether the prior itself draws more of an effect for a louder sound.
+
+    Such a prior sees the source and takes the sound as a condition.
+    """
+    sampling = recipe.sampling
+    sees = pack.denoiser.sees_source and sampling.see
+    return sees and pack.denoiser.condition is not None and sampling.condition > 0
+
+
+def starts_at_drawing(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether sampling starts at frames into which the effects were drawn."""
+    names = isinstance(pack.joint, NamesSounds)
+    return recipe.sampling.draft > 0 and names and takes_amount(pack, recipe)
+
+
+def start_level(pack: ModelPack, recipe: Recipe) -> float:
+    """Return the noise level that sampling starts at, in [0, 1]."""
+    config = recipe.sampling
+    return min(config.draft, config.start) if starts_at_drawing(pack, recipe) else config.start
+
+
+def sampling_plan(recipe: Recipe, pack: ModelPack) -> list[Transition]:
+    """Return the sampling steps of a window.
+
+    They lead from :func:`start_level` down to the clean frame.
+
+    ``sampling.steps`` evaluations are spread evenly from the start level to timestep 0. Steps inside the repeat band are done
+    ``sampling.repeats`` times.
+    """
+    config = recipe.sampling
+    num_timesteps = pack.denoiser.schedule.num_timesteps
+    start = max(1, round(start_level(pack, recipe) * num_timesteps))
+    timesteps = respace(start, min(config.steps, start))
+    return plan_transitions(
+        timesteps,
+        repeats=config.repeats,
+        repeat_from=round(config.repeat_from * num_timesteps),
+        repeat_to=round(config.repeat_to * num_timesteps),
+    )
+
+
+def sample_window(
+    pack: ModelPack, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None = None
+) -> Iterator[SamplingStep]:
+    """Edit one window. The last step's ``x`` holds the edited frames.
+
+    The louder a frame's sound, the stronger its guidance. A silent frame is held at the noised source and costs no network
+    evaluation.
+
+    Args:
+        state: of the same window, to resume from.
+    """
+    guided = recipe.guidance.strength or recipe.guidance.rule == "paper"
+    terms = guidance_terms(pack, inputs, recipe) if guided else []
+    set_up_models(pack, recipe)
+    schedule = pack.denoiser.schedule
+    plan = sampling_plan(recipe, pack)
+    noise = _noise(inputs, recipe, pack.denoiser.unshuffle)
+    start_noise = noise(0)
+    yield from sample(
+        _guided_denoiser(pack, inputs, recipe, terms, state.index if state is not None else 0),
+        schedule,
+        plan,
+        state or schedule.q_sample(inputs.base, start_noise, plan[0].t),
+        noise=noise,
+        method=recipe.sampling.method,
+        eta=recipe.sampling.eta,
+        clip=recipe.sampling.clip,
+        constrain=_hold_source(
+            inputs, schedule, start_noise, at_every_step=recipe.guidance.blend_background
+        ),
+    )
+
+
+def _guided_denoiser(
+    pack: ModelPack,
+    inputs: WindowInputs,
+    recipe: Recipe,
+    terms: Sequence[WeightedTerm],
+    calls: int,
+) -> GuidedDenoiser:
+    """Guide the pack's denoiser by the terms, after ``calls`` evaluations."""
+    config = recipe.guidance
+    sampling = recipe.sampling
+    schedule = pack.denoiser.schedule
+    source = inputs.source
+    mask = inputs.mask
+    pairs = effect_pairs(inputs, pack.denoiser.unshuffle) or inputs.own_pairs()
+    sees = pack.denoiser.sees_source and sampling.see
+    # the louder a frame's sound, the longer its embedding
+    condition = inputs.strength.to(inputs.sound_embeds)[:, None] * inputs.sound_embeds
+    return GuidedDenoiser(
+        pack.denoiser,
+        terms,
+        strength=config.strength * inputs.strength.to(source),
+        rule=config.rule,
+        gradient=config.gradient,
+        guide_from=noisiest_guided(recipe, schedule),
+        guide_until=round(config.until * schedule.num_timesteps),
+        clamp=config.clamp,
+        roi=mask,
+        chunk=recipe.compute.frames_at_once,
+        seed=recipe.seed,
+        held=HeldFrames(source, (inputs.strength > 0).cpu()),
+        smooth=(lambda gradient: smooth_along(gradient, pairs, config.smooth))
+        if config.lambda_flow
+        else None,
+        class_label=sampling.class_label,
+        condition=sampling.condition * condition.to(source),
+        seen=seen_channels(source, mask) if sees else None,
+        calls=calls,
+        secondary=pack.secondary if config.gradient == "secondary" else None,
+    )
+
+
+def _hold_source(
+    inputs: WindowInputs, schedule: NoiseSchedule, start_noise: Tensor, *, at_every_step: bool
+) -> Callable[[Tensor, int], Tensor]:
+    """Return a function that holds silent frames, and the background, at the noised source.
+
+    The background is held at every step, or in the clean frame only.
+    """
+    source = inputs.source
+    mask = inputs.mask
+    audible = inputs.strength > 0
+
+    def hold(x: Tensor, t: int) -> Tensor:
+        known = schedule.q_sample(source, start_noise, t)
+        free = send(audible, x.device, x.dtype).view(-1, 1, 1, 1)
+        if t >= 0 and not at_every_step:
+            return free * x + (1 - free) * known
+        inside = mask * free
+        return inside * x + (1 - inside) * known
+
+    return hold
+
+
+def noisiest_guided(recipe: Recipe, schedule: NoiseSchedule) -> int:
+    """Return the noisiest timestep that is guided.
+
+    The ``normalised`` rule moves eps by a fixed length, and the clean estimate by sqrt((1 - abar) / abar) times as much. Close to
+    pure noise that is the whole picture, so the prior works alone there. The ``paper`` rule scales by the variance.
+    """
+    if recipe.guidance.rule == "paper":
+        return schedule.num_timesteps
+    steerable = torch.nonzero(schedule.alphas_cumprod >= _LEAST_SIGNAL).flatten()
+    return int(steerable[-1]) if len(steerable) else 0
+
+
+def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> list[WeightedTerm]:
+    """Return the terms whose lambda is not zero, and the caller's."""
+    config = recipe.guidance
+    focus = torch.ones_like(inputs.mask) if inputs.is_material else inputs.mask
+    embeddings = RegionEmbeddings(pack.joint, focus, AugmentConfig(**config.augment.model_dump()))
+    embeds = inputs.sound_embeds
+    terms: list[WeightedTerm] = []
+    if config.lambda_sound:
+        terms.append(WeightedTerm(config.lambda_sound, SoundGuidance(embeddings, embeds)))
+    if config.lambda_directional and len(embeds) > 1:
+        directional = DirectionalSoundGuidance(embeddings, embeds, config.min_change)
+        terms.append(WeightedTerm(config.lambda_directional, directional))
+    if config.words:
+        space = pack.text_space
+        seen = embeddings
+        if isinstance(space, ClipTowers):
+            seen = RegionEmbeddings(space.to(inputs.mask.device), inputs.mask, embeddings.augment)
+        words = space.embed_text([config.words])[0].to(inputs.mask.device)
+        terms.append(WeightedTerm(config.lambda_text, TextGuidance(seen, words)))
+    if config.lambda_flow and len(inputs.pairs):
+        estimator = flow_of(pack, recipe)
+        pairs = (
+            (lambda frames: estimate_pairs(frames, estimator))
+            if config.flow_on == "predicted" and estimator.differentiable
+            else inputs.pairs
+        )
+        moved = effect_pairs(inputs, pack.denoiser.unshuffle)
+        if moved is not None and inputs.anchor is not None:
+            moved = inputs.pairs.window(0, 2).followed_by(
+                moved
+            )  # the anchor's motion is the scene's
+        flow = FlowGuidance(pairs, anchor=inputs.anchor, ramp=config.flow_ramp, effect=moved)
+        terms.append(WeightedTerm(config.lambda_flow, flow))
+    if config.lambda_background:
+        perceptual = load_perceptual(config.perceptual, pack.perceptual_folder)
+        background = BackgroundGuidance(inputs.source, inputs.mask, perceptual)
+        terms.append(WeightedTerm(config.lambda_background, background))
+    if config.lambda_range:
+        terms.append(WeightedTerm(config.lambda_range, RangeGuidance()))
+    return [
+        *terms,
+        *(own if isinstance(own, WeightedTerm) else own(inputs) for own in inputs.own_terms),
+    ]
+
+
+def _noise(inputs: WindowInputs, recipe: Recipe, grid: int) -> Callable[[int], Tensor]:
+    """Return a function that draws the noise of a window."""
+    config = recipe.sampling
+    seed = recipe.seed
+    frames = inputs.indices
+    device = inputs.source.device
+    size = (inputs.source.shape[-2], inputs.source.shape[-1])
+    if (
+        inputs.motion is not None
+        and config.drift.speed > 0
+        and config.noise in ("shared", "evolving")
+    ):
+        kind = config.noise
+        period = config.noise_period
+        draw = moving_noise(seed, frames, size, inputs.motion, kind, period, grid)
+        return lambda stream: draw(stream).to(device)
+    kind = "shared" if config.noise == "warped" else config.noise
+    noise = FrameNoise(seed, frames, size, kind, config.noise_period, device)
+    if config.noise != "warped":
+        return noise
+    pairs = inputs.own_pairs()
+    fresh = FrameNoise(seed, frames, size, "independent", device=device)
+    return lambda stream: carry_noise(noise(stream), fresh(-1 - stream), pairs)
+
+
+@dataclass(frozen=True)
+class RecomputedFlow:
+    """A flow estimator that computes its activations again in the backward pass."""
+
+    flow: FlowEstimator
+
+    @property
+    def name(self) -> str:
+        """The estimator's own."""
+        return self.flow.name
+
+    @property
+    def differentiable(self) -> bool:
+        """The estimator's own."""
+        return self.flow.differentiable
+
+    def __call__(self, frames_a: Tensor, frames_b: Tensor) -> Tensor:
+        """See :class:`soundini.paper.flow.protocol.FlowEstimator`."""
+        return checkpoint(self.flow, frames_a, frames_b, use_reentrant=False)  # type: ignore[return-value]
+
+
+def check_settings(pack: ModelPack, recipe: Recipe) -> None:
+    """Refuse a class label that the models do not know, and a text without a model for it."""
+    if recipe.guidance.words:
+        _ = pack.text_space
+    label = recipe.sampling.class_label
+    classes = pack.denoiser.num_classes
+    if classes is not None and label != "random" and label >= classes:
+        raise ConfigError(
+            "sampling.class_label is {label}, but {models} knows classes 0 to {last}; use one of "
+            "them, or random",
+            label=label,
+            models=pack.name,
+            last=classes - 1,
+        )
+
+
+def set_up_models(pack: ModelPack, recipe: Recipe) -> None:
+    """Check the settings, and set up the models for them. A second call changes nothing."""
+    check_settings(pack, recipe)
+    pack.denoiser.recompute_activations(recipe.compute.recomputes)
+    if recipe.compute.compile:
+        pack.denoiser.compile_network()
+    if recipe.compute.parks:
+        if isinstance(pack.joint, ParksTowers):
+            pack.joint.park()
+        if isinstance(pack.flow, RAFTFlow) and recipe.guidance.flow_on == "source":
+            pack.flow.to("cpu")  # it follows its frames when the next window asks
+
+
+def flow_of(pack: ModelPack, recipe: Recipe) -> FlowEstimator:
+    """Return the flow estimator that guidance uses."""
+    return RecomputedFlow(pack.flow) if recipe.compute.recomputes else pack.flow
+
+
+def _served_frames(window: Window) -> Iterator[range]:
+    """Yield for each keyframe the frames between its neighbours, which use its change."""
+    keyframes = window.sampled
+    before = [-1, *keyframes[:-1]]
+    after = [*keyframes[1:], len(window)]
+    return (range(a + 1, b) for a, b in zip(before, after, strict=True))
+
+
+def _loudest_served(window: Window, strength: Tensor) -> list[int]:
+    """Return for each keyframe the loudest of the frames that use its change."""
+    levels = strength.tolist()
+    return [
+        max(served, key=lambda i, own=keyframe: (levels[i], i == own))
+        for keyframe, served in zip(window.sampled, _served_frames(window), strict=True)
+    ]
+
+
+def heard_keyframes(window: Window, strength: Tensor) -> int:
+    """Count the keyframes of a window that are sampled: those used by an audible frame."""
+    return int((strength[_loudest_served(window, strength)] > 0).sum())
+
+
+def at_keyframes(inputs: WindowInputs, window: Window, flow: FlowEstimator) -> WindowInputs:
+    """Select the keyframes of a window.
+
+    A keyframe takes the sound of the loudest frame that uses it, and the union of their masks. Otherwise a crackle between two
+    keyframes, or a mask that moves, would find nothing to show. Each frame's own loudness and mask decide how much it shows.
+    """
+    if len(window.sampled) == len(window):
+        return inputs
+    picked = list(window.sampled)
+    loudest = _loudest_served(window, inputs.strength)
+    source = inputs.source[picked]
+    pairs = estimate_pairs(source, flow)
+    if inputs.anchor is not None:
+        pairs = inputs.pairs.window(0, 2).followed_by(pairs)
+    masks = [inputs.mask[served.start : served.stop].amax(0) for served in _served_frames(window)]
+    return replace(
+        inputs,
+        indices=tuple(inputs.indices[i] for i in picked),
+        source=source,
+        mask=torch.stack(masks),
+        sound_embeds=inputs.sound_embeds[loudest],
+        strength=inputs.strength[loudest],
+        pairs=pairs,
+        motion=None if inputs.motion is None else inputs.motion.of(picked),
+        drafts=None if inputs.drafts is None else inputs.drafts[picked],
+    )
+
+
+def carry_change(
+    change: Tensor,
+    keyframes: WindowInputs,
+    inputs: WindowInputs,
+    window: Window,
+    flow: FlowEstimator,
+) -> Tensor:
+    """Carry the change of the keyframes to all frames of a window.
+
+    A weak change is carried as it is, over the frame's own picture. A strong change has replaced what its keyframe showed.
+    Carried as a difference, it would let outlines of the scene shine through like ghosts. So there the picture is carried:
+
+        change_i = carried change + (g - 1) * (source_i - carried source),   g from ``paste.detail_gain``
+
+    which is ``carried edited picture - source_i`` where g is 0.
+
+    Args:
+        change: of the keyframes, edited minus source.
+        keyframes: from :func:`at_keyframes`.
+
+    Shape:
+        ``change``: ``[K, 3, H, W]``; returns ``[T, 3, H, W]``.
+    """
+    if len(window.sampled) == len(window):
+        return change
+    known = torch.cat([change, keyframes.source], 1)
+    carried = carry_between(known, keyframes.mask, window.sampled, inputs.source, flow)
+    moved, beneath = carried.split(3, 1)
+    gain = detail_gain(beneath + moved, beneath)
+    return moved + (gain - 1) * (inputs.source - beneath)

@@ -1,0 +1,509 @@
+"""Download, check and import the checkpoints that a pack needs."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+import shutil
+import time
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from email.utils import mktime_tz, parsedate_tz
+from html.parser import HTMLParser
+from http import HTTPStatus
+from pathlib import Path
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from soundini.base.files import home_folder, make_folder_of, rename_over, take_lock, write_error
+from soundini.errors import Message, ModelError, Option, SoundiniError
+from soundini.models import store
+from soundini.models.store import (
+    OWN_SOUND_ENCODER,
+    PACKS,
+    SOUND_ENCODERS,
+    Entry,
+    Source,
+    downloads,
+    downloads_folder,
+    find_entry,
+    mismatch,
+    wrong_size,
+)
+from soundini.paper.state_files import first_line
+from soundini.paper.weights.formats import find_format
+from soundini.paper.weights.importing import Imported, State, import_checkpoint, status_of
+
+if TYPE_CHECKING:
+    import httpx
+
+
+_CONNECT_TIMEOUT = 8.0  # seconds
+_READ_TIMEOUT = 20.0  # seconds
+_MIN_PROGRESS_BYTES = 1 << 16
+"""After a lost connection, the download is resumed at once if it has made at least this progress."""
+_DRIVE_HOSTS = ("drive.google.com", "drive.usercontent.google.com")
+_HUB = "https://huggingface.co"
+_MAX_WAITS = 3
+_USUAL_WAIT = 10
+"""Seconds to wait for a server that limits requests and does not say for how long."""
+_LONGEST_WAIT = 300
+"""Seconds. Hugging Face counts requests for so long. If a server asks for more, the next address is tried."""
+_HTML_STARTS = (b"<!doctype", b"<html", b"<head", b"<?xml")
+
+
+class AddressError(SoundiniError):
+    """An address does not provide the file."""
+
+
+class UnreachableError(AddressError):
+    """A host does not answer. The message names it as ``host``."""
+
+
+class _BusyError(Exception):
+    """The server asks to be asked again after some seconds."""
+
+    def __init__(self, status: str, seconds: int) -> None:
+        self.status = status
+        self.seconds = seconds
+
+
+class _RestartError(Exception):
+    """The partial download does not match the file on the server."""
+
+
+@dataclass(frozen=True)
+class Arrived:
+    """A download has ``have`` of ``total`` bytes. The total is None if the server does not state it."""
+
+    file: str
+    have: int
+    total: int | None
+
+
+@contextmanager
+def open_client() -> Iterator[httpx.Client]:
+    """Open an HTTP client with the environment's proxies."""
+    try:
+        import httpx
+    except ImportError:
+        raise ModelError(
+            'downloads need httpx; in your clone of soundini, run: pip install ".[paper]"'
+        ) from None
+    timeout = httpx.Timeout(_READ_TIMEOUT, connect=_CONNECT_TIMEOUT)
+    try:
+        client = httpx.Client(timeout=timeout, follow_redirects=True)
+    except (ValueError, ImportError, httpx.InvalidURL) as error:
+        raise ModelError(
+            "the proxy of HTTP_PROXY, HTTPS_PROXY or ALL_PROXY cannot be used, or NO_PROXY cannot be read ({why}); "
+            "correct or unset it",
+            why=error,
+        ) from None
+    with client:
+        yield client
+
+
+def actual_address(url: str) -> str:
+    """Replace the host of Hugging Face by ``$HF_ENDPOINT``, if set."""
+    endpoint = os.environ.get("HF_ENDPOINT", "").rstrip("/")
+    return endpoint + url.removeprefix(_HUB) if endpoint and url.startswith(f"{_HUB}/") else url
+
+
+def _login(url: str) -> dict[str, str]:
+    """Return the header with ``$HF_TOKEN`` for an address of Hugging Face. The client drops it in redirects to other hosts."""
+    token = os.environ.get("HF_TOKEN", "").strip()
+    if not token or not url.startswith(actual_address(f"{_HUB}/")):
+        return {}
+    if not (token.isascii() and token.isprintable()):
+        raise ModelError("HF_TOKEN has characters that no token has; correct or unset it")
+    return {"Authorization": f"Bearer {token}"}
+
+
+def part_file(folder: Path, source: Source, url: str) -> Path:
+    name = hashlib.sha256(f"{url} {source.fingerprint}".encode()).hexdigest()[:12]
+    return folder / f"{source.file}.{name}.part"
+
+
+def _download(
+    client: httpx.Client, entry: Entry, source: Source, url: str
+) -> Generator[FetchEvent, None, Path]:
+    """Download a file from one address and check it.
+
+    If the connection is lost after some progress, the download is resumed at once. A busy server is waited for. If the download
+    fails, the partial file is kept for the next call, unless its content is wrong.
+
+    Raises:
+        AddressError: the address does not provide the file.
+    """
+    import httpx
+
+    folder = downloads_folder()
+    least_bytes = entry.least_bytes(source)
+    part = part_file(folder, source, url)
+    is_complete = False
+    waits = 0
+    while not is_complete:
+        size_before = _size(part)
+        try:
+            yield from _attempt(client, source, url, part, least_bytes)
+            is_complete = True
+        except _RestartError:
+            part.unlink()
+        except _BusyError as busy:
+            waits += 1
+            if waits > _MAX_WAITS or busy.seconds > _LONGEST_WAIT:
+                raise AddressError("HTTP {status}; try again later", status=busy.status) from None
+            yield AddressFailed(entry, url, f"HTTP {busy.status}; asking again in {busy.seconds} s")
+            for _ in range(busy.seconds):  # the caller can only cancel at an event
+                time.sleep(1)
+                yield Arrived(source.file, size_before, source.bytes)
+        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError) as error:
+            host = error.request.url.netloc.decode()  # after a redirect, it is not the address's
+            raise UnreachableError(
+                "nobody answers at {host} ({why})", host=host, why=first_line(error)
+            ) from None
+        except httpx.TransportError as error:
+            if _size(part) - size_before < _MIN_PROGRESS_BYTES:
+                raise AddressError(
+                    "the connection ended at {size:,} bytes ({why})",
+                    size=_size(part),
+                    why=first_line(error),
+                ) from None
+        except (httpx.HTTPError, httpx.InvalidURL) as error:
+            raise AddressError("{why}", why=first_line(error)) from None
+    if wrong := mismatch(part, source, least_bytes):
+        part.unlink()
+        raise AddressError("{why}", why=wrong)
+    rename_over(part, folder / source.file)
+    for suffix in ("part", "etag"):  # partial downloads from other addresses
+        for leftover in folder.glob(f"{source.file}.{'[0-9a-f]' * 12}.{suffix}"):
+            leftover.unlink(missing_ok=True)
+    return folder / source.file
+
+
+def _attempt(
+    client: httpx.Client, source: Source, url: str, part: Path, least_bytes: int
+) -> Iterator[Arrived]:
+    """Send a request, and append the response to the partial file."""
+    have = _size(part)
+    tag_file = part.with_suffix(".etag")
+    known_tag = tag_file.read_text("utf-8") if have and tag_file.is_file() else ""
+    headers = {"Accept-Encoding": "identity"}
+    if have:
+        headers["Range"] = f"bytes={have}-"
+    if known_tag:
+        headers["If-Range"] = known_tag
+    with _answer(client, url, headers) as response:
+        status = response.status_code
+        tag = response.headers.get("ETag", "")
+        if have and status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+            # without the optional Content-Range (RFC 9110, 15.5.17), it is unknown whether the file is complete
+            if have == source.bytes or response.headers.get("Content-Range") == f"bytes */{have}":
+                return
+            raise _RestartError
+        if status not in (HTTPStatus.OK, HTTPStatus.PARTIAL_CONTENT):
+            refusal = f"{status} {response.reason_phrase}".rstrip()
+            if (seconds := _asked_wait(response)) is not None:
+                raise _BusyError(refusal, seconds)
+            raise AddressError("HTTP {status}", status=refusal)
+        start, total = _extent(response)
+        if start and (start != have or (known_tag and tag != known_tag)):
+            raise _RestartError  # the file on the server has changed
+        have = start
+        if total is not None and (wrong := wrong_size(total, source, least_bytes)):
+            raise AddressError("{why}", why=wrong)
+        if tag.startswith('"'):
+            tag_file.write_text(tag)
+        else:
+            tag_file.unlink(missing_ok=True)
+        with part.open("ab" if have else "wb") as file:
+            for block in response.iter_raw():
+                if not have and block.lstrip()[:16].lower().startswith(_HTML_STARTS):
+                    raise AddressError("it answers with a web page, not the file")
+                file.write(block)
+                have += len(block)
+                yield Arrived(source.file, have, total or source.bytes)
+                if source.bytes is not None and have > source.bytes:
+                    break
+    if total is None and source.bytes is not None and have < source.bytes:
+        raise AddressError(
+            "the connection ended at {have:,} of {bytes:,} bytes", have=have, bytes=source.bytes
+        )
+
+
+def _asked_wait(response: httpx.Response) -> int | None:
+    """Return the seconds after which a refused request may succeed, or None if waiting does not help."""
+    if response.status_code not in (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE):
+        return None
+    after = response.headers.get("Retry-After", "")
+    if re.fullmatch("[0-9]{1,9}", after):
+        return int(after)
+    if (date := parsedate_tz(after)) and date[0] <= 9999:
+        return max(0, round(mktime_tz(date) - time.time()))
+    if response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
+        return None
+    reset = re.search(r"\bt=([0-9]{1,9})", response.headers.get("RateLimit", ""))
+    return int(reset[1]) if reset else _USUAL_WAIT
+
+
+@contextmanager
+def _request(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterator[httpx.Response]:
+    """Request an address with the user's token, if it takes one. If the token is refused, ask as anybody."""
+    login = _login(url)
+    with client.stream("GET", url, headers=headers | login) as response:
+        if not login or response.status_code != HTTPStatus.UNAUTHORIZED:
+            yield response
+            return
+    with client.stream("GET", url, headers=headers) as response:
+        yield response
+
+
+@contextmanager
+def _answer(client: httpx.Client, url: str, headers: dict[str, str]) -> Iterator[httpx.Response]:
+    """Request an address, and confirm downloads from Google Drive."""
+    with _request(client, url, headers) as response:
+        # the caller reports the status of an error, which says more than its page
+        if not _is_page(response) or response.status_code >= 400:
+            yield response
+            return
+        if response.url.host not in _DRIVE_HOSTS:
+            raise AddressError("it answers with a web page, not the file")
+        form = _Form()
+        form.feed(response.read().decode(errors="replace"))
+        action = response.url.join(form.action) if form.action else None
+    if action is None or action.host not in _DRIVE_HOSTS:
+        raise AddressError("Google Drive answers with a page, not the file; try again in a day")
+    with client.stream("GET", action, params=form.fields, headers=headers) as response:
+        if _is_page(response):
+            raise AddressError("Google Drive answers with a page, not the file; try again in a day")
+        yield response
+
+
+def _is_page(response: httpx.Response) -> bool:
+    kind = response.headers.get("Content-Type", "").lower()
+    return kind.startswith(("text/html", "application/xhtml"))
+
+
+def _extent(response: httpx.Response) -> tuple[int, int | None]:
+    """Return a response's offset in the file, and the file's size."""
+    if response.status_code == HTTPStatus.PARTIAL_CONTENT:
+        content_range = response.headers.get("Content-Range", "")
+        span, _, total = content_range.removeprefix("bytes ").partition("/")
+        first = span.partition("-")[0]
+        if not first.isdigit():
+            raise AddressError("it answers with a part of the file and does not say which")
+        return int(first), int(total) if total.isdigit() else None
+    length = response.headers.get("Content-Length", "")
+    return 0, int(length) if length.isdigit() else None
+
+
+class _Form(HTMLParser):
+    """Reads the action and the fields of the first form on a page."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.action = ""
+        self.fields: dict[str, str] = {}
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        attributes = {name: value or "" for name, value in attrs}
+        if tag == "form" and not self.action:
+            self.action = attributes.get("action", "")
+        elif tag == "input" and self.action and attributes.get("name"):
+            self.fields[attributes["name"]] = attributes.get("value", "")
+
+
+def _size(path: Path) -> int:
+    return path.stat().st_size if path.exists() else 0
+
+
+OFFLINE_VARIABLE = "HF_HUB_OFFLINE"
+"""Environment variable that switches the network off if it is 1, as for Hugging Face's tools."""
+
+
+@dataclass(frozen=True)
+class Need:
+    """One checkpoint to fetch, or the first available of several alternatives."""
+
+    candidates: tuple[Entry, ...]
+    """Alternatives in order of preference. The plan counts the size of the first one."""
+    state: State
+    """State of the first candidate."""
+
+    @property
+    def entry(self) -> Entry:
+        return self.candidates[0]
+
+    @property
+    def has_fallback(self) -> bool:
+        """Whether the sound encoder in the package can take its place."""
+        return self.entry.name in SOUND_ENCODERS and len(self.candidates) > 1
+
+
+@dataclass(frozen=True)
+class FetchPlan:
+    """The checkpoints to fetch, and the space that they take. ``disk_bytes`` counts published and converted files."""
+
+    needs: tuple[Need, ...]
+    home: Path
+    download_bytes: int
+    disk_bytes: int
+    free_bytes: int
+
+    @property
+    def open_needs(self) -> list[Need]:
+        return [need for need in self.needs if need.state != "ready"]
+
+
+@dataclass(frozen=True)
+class AddressFailed:
+    """A download failed. The next address is tried, or a busy one again."""
+
+    entry: Entry
+    url: str
+    reason: str
+
+
+FetchEvent = Arrived | AddressFailed | Imported
+
+
+def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> FetchPlan:
+    """Find missing checkpoints, and the space that they take.
+
+    Args:
+        names: names of registry entries or packs.
+        sound_encoder: the sound encoder for packs. None for an installed one, or else the first that can be downloaded.
+    """
+    alternatives = _candidates(names, sound_encoder)
+    needs = tuple(Need(entries, status_of(entries[0]).state) for entries in alternatives)
+    root = home_folder()
+    missing = [need.entry for need in needs if need.state == "missing"]
+    arrived_bytes = sum(_arrived_bytes(entry) for entry in missing)
+    download_bytes = max(sum(entry.expected_bytes for entry in missing) - arrived_bytes, 0)
+    converted_bytes = sum(4 * need.entry.numbers for need in needs if need.state != "ready")
+    free_bytes = shutil.disk_usage(next(p for p in (root, *root.parents) if p.exists())).free
+    return FetchPlan(needs, root, download_bytes, download_bytes + converted_bytes, free_bytes)
+
+
+def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent, None, None]:
+    """Download, check and import the missing checkpoints of a plan.
+
+    All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
+    Without any other sound encoder, packs use the one in the package.
+    Partial downloads are kept for the next call. With ``offline`` or ``$HF_HUB_OFFLINE``, only files in the downloads folder are
+    imported.
+    """
+    offline = offline or os.environ.get(OFFLINE_VARIABLE, "").lower() in ("1", "true", "yes", "on")
+    failed: list[Need] = []
+    folder = downloads_folder()
+    make_folder_of(folder / ".lock")
+    busy = "another soundini weights fetch is writing to {folder}; wait until it has ended"
+    with ExitStack() as stack:
+        stack.callback(take_lock(folder / ".lock", Message(busy, {"folder": folder})).release)
+        client = None if offline else stack.enter_context(open_client())
+        dead_hosts: set[str] = set()
+        for need in plan.open_needs:
+            for entry in need.candidates:
+                if (yield from _obtain(entry, client, dead_hosts)):
+                    break
+            else:
+                if not need.has_fallback:
+                    failed.append(need)
+    if failed:
+        raise _missing_error(failed, folder, offline)
+
+
+def _obtain(
+    entry: Entry, client: httpx.Client | None, dead_hosts: set[str]
+) -> Generator[FetchEvent, None, bool]:
+    """Fetch and import a checkpoint, or return False.
+
+    Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
+    """
+    kind = (find_format(entry.name),)
+    for path, source in downloads(entry):
+        if not mismatch(path, source, entry.least_bytes(source)):
+            yield import_checkpoint(path, kind)
+            return True
+    if client is None:
+        return False
+    for source, url in [(s, url) for s in entry.sources for url in s.urls]:
+        address = actual_address(url)
+        host = urlsplit(address).netloc
+        try:
+            if host in dead_hosts:
+                raise UnreachableError("nobody answered at {host} before", host=host)
+            path = yield from _download(client, entry, source, address)
+            try:
+                result = import_checkpoint(path, kind)
+            except ModelError as error:
+                if source.sha256 or source.sha256_prefix or source.git_blob:
+                    raise  # the file has the published hash, so another address would not help
+                path.unlink(missing_ok=True)
+                raise AddressError("it gives another file ({why})", why=error) from None
+        except AddressError as error:
+            if isinstance(error, UnreachableError):
+                dead_hosts.add(error.message.values["host"])
+            yield AddressFailed(entry, address, str(error))
+        except OSError as error:
+            raise write_error(downloads_folder() / source.file, error) from None
+        else:
+            yield result
+            return True
+    return False
+
+
+def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[Entry, ...]]:
+    """Look up the checkpoints of registry entries and packs, with alternative sound encoders."""
+    if sound_encoder not in (None, OWN_SOUND_ENCODER, *SOUND_ENCODERS):
+        raise ModelError(
+            "there is no sound encoder {sound_encoder!r}; use one of {names}",
+            sound_encoder=sound_encoder,
+            names=", ".join((*SOUND_ENCODERS, OWN_SOUND_ENCODER)),
+        )
+    candidates: dict[str, tuple[Entry, ...]] = {}
+    for name in names:
+        if name not in PACKS:
+            candidates[name] = (find_entry(name),)
+            continue
+        for entry in store.entries():
+            if name in entry.packs:
+                is_sound_encoder = entry.name in SOUND_ENCODERS
+                choices = _sound_encoders(sound_encoder) if is_sound_encoder else (entry,)
+                if choices:
+                    candidates.setdefault(choices[0].name, choices)
+    return list(candidates.values())
+
+
+def _sound_encoders(chosen: str | None) -> tuple[Entry, ...]:
+    """Return the first installed sound encoder, or else all. There are none to fetch if the one in the package is chosen."""
+    entries = tuple(find_entry(name) for name in SOUND_ENCODERS if chosen in (None, name))
+    installed = tuple(entry for entry in entries if status_of(entry).state != "missing")
+    return installed[:1] or entries
+
+
+def _arrived_bytes(entry: Entry) -> int:
+    folder = downloads_folder()
+    source = entry.sources[0]
+    return max(_size(part_file(folder, source, actual_address(url))) for url in source.urls)
+
+
+def _missing_error(needs: Sequence[Need], folder: Path, offline: bool) -> ModelError:
+    names = ", ".join(need.entry.name for need in needs)
+    places = " and ".join(
+        f"{need.entry.sources[0].urls[0]} (as {need.entry.file})" for need in needs
+    )
+    why = (
+        "is not downloaded, and the network is switched off" if offline else "cannot be downloaded"
+    )
+    return ModelError(
+        "{names} {why}; get {places} on another machine, put it in {folder}, "
+        "then run the same command with {option}",
+        names=names,
+        why=why,
+        places=places,
+        folder=folder,
+        option=Option("offline"),
+    )

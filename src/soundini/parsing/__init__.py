@@ -1,1 +1,0 @@
-"""The parts of a frame: sky, ground, water, people and so on."""

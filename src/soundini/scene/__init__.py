@@ -1,0 +1,1 @@
+"""What is seen in the source: shots, camera, parts and figures."""

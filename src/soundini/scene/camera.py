@@ -1,0 +1,230 @@
+"""Divide a video into shots while it is read. Cuts are told from flashes, fades and fast movements."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from copy import copy
+from dataclasses import dataclass
+from itertools import pairwise
+
+import cv2
+import numpy as np
+
+from soundini.base.resize import shrink
+from soundini.base.threads import one_thread
+from soundini.scene.matching import Background, Glimpse, Match, Motion
+from soundini.scene.picture import runs
+from soundini.scene.shot import ShotFootage, shots_of
+
+LOST = 0.12
+"""Likeness of two frames below which nothing of the first was found."""
+DIP = 0.7
+"""Fraction of the usual likeness below which a frame may begin another shot."""
+USUAL_FRAMES = 6
+"""Frames that show what is usual."""
+AROUND = 3
+"""Frames on each side with which a change is compared. Converted frame rates leave out every third or so."""
+UNUSUAL = 1.3
+"""Factor by which a break changes the colours more than they do."""
+LEAST_CHANGE = 0.15
+"""Change of colours at a cut, relative to the contrast."""
+SUDDEN = 1.5
+"""How much more a cut changes the colours than the frames around it, for each unit of the usual likeness that is left."""
+CLEAR = 0.9
+"""Fraction of the usual likeness from which nothing has begun to hide a frame."""
+BACK = 0.3
+"""Least likeness at which a scene is back."""
+LONGEST_HIDDEN = 12
+"""Frames after which a scene that comes back is another shot. Blank ones do not count."""
+SHORTEST_SHOT = 6
+"""Frames that follow from each other and so are a shot, even if the scene before them comes back."""
+VIEW_STEP = 8
+"""Every so many frames of a shot, a small copy is kept."""
+VIEW_SIDE = 480
+"""Longer side in pixels of the copies that are kept."""
+JPEG_QUALITY = 95
+
+
+@dataclass
+class _Step:
+    """A frame, compared with the one before.
+
+    Args:
+        change: of the colours, relative to the contrast.
+        is_break: whether it does not follow from that frame.
+        is_hidden: whether the scene is spoilt in it, and goes on later.
+    """
+
+    match: Match
+    is_blank: bool
+    change: float = 0.0
+    is_break: bool = False
+    is_hidden: bool = False
+
+
+@dataclass
+class _Interrupted:
+    """A frame before a break, which is looked for in the next ones.
+
+    Args:
+        needed: likeness from which it is back.
+        waited: frames since then that show something.
+        steady: those of them that are no break.
+    """
+
+    number: int
+    glimpse: Glimpse
+    background: Background
+    needed: float = 0.0
+    waited: int = 0
+    steady: int = 0
+
+
+class CameraPath:
+    """Measures how the background moves from frame to frame, and finds the shots.
+
+    Args:
+        pixel_aspect: width of a pixel divided by its height.
+    """
+
+    def __init__(self, pixel_aspect: float = 1.0) -> None:
+        self.pixel_aspect = pixel_aspect
+        self._steps: list[_Step] = []
+        self._light: list[np.ndarray] = []
+        self._copies: dict[int, np.ndarray] = {}
+        self._before: Glimpse | None = None
+        self._background = Background()
+        self._recent: deque[_Interrupted] = deque(maxlen=AROUND)
+        self._interrupted: _Interrupted | None = None
+        self._shots: list[ShotFootage] = []
+
+    def __len__(self) -> int:
+        return len(self._steps)
+
+    def add(self, frame: np.ndarray) -> None:
+        """Add the next frame, ``uint8 [H, W, 3]``."""
+        number = len(self)
+        with one_thread():
+            glimpse = Glimpse(frame, self.pixel_aspect * frame.shape[1] / frame.shape[0])
+            self._steps.append(self._step_to(glimpse))
+            self._look_back(glimpse)
+        self._before = glimpse
+        if self._steps[-1].is_break or glimpse.is_blank:
+            self._recent.clear()
+        else:
+            self._recent.append(_Interrupted(number, glimpse, copy(self._background)))
+        self._light.append(cv2.cvtColor(glimpse.thumbnail, cv2.COLOR_RGB2GRAY))
+        self._shots = []
+        may_begin = self._steps[-1].is_break and not glimpse.is_blank
+        if not number or may_begin or number - next(reversed(self._copies)) >= VIEW_STEP:
+            self._copies[number] = _small_copy(frame)
+
+    def repeat(self) -> None:
+        """Add the last frame once more, without comparing it."""
+        self._steps.append(_Step(Match.assumed(Motion(), 1.0), self._steps[-1].is_blank))
+        self._light.append(self._light[-1])
+        self._shots = []
+
+    @property
+    def shots(self) -> list[ShotFootage]:
+        """The shots of the frames so far."""
+        if not self._shots and self._before is not None:
+            steps = self._steps
+            self._shots = shots_of(
+                list(pairwise([0, *_cuts(steps), len(steps)])),
+                self._before.aspect,
+                [step.match for step in steps],
+                np.array(self._light),
+                np.array([step.is_hidden for step in steps]),
+                self._copies,
+            )
+        return self._shots
+
+    @property
+    def cuts(self) -> tuple[int, ...]:
+        """The frames at which another shot begins."""
+        return tuple(shot.first for shot in self.shots[1:])
+
+    def _step_to(self, glimpse: Glimpse) -> _Step:
+        before = self._before
+        if before is None or before.is_blank or glimpse.is_blank:
+            match = Match.assumed(Motion(), 0.0)
+        else:
+            match = self._background.match(before, glimpse)
+        if before is None:
+            return _Step(match, glimpse.is_blank)
+        usual = _usual(self._steps[-USUAL_FRAMES:])
+        change = glimpse.change_from(before)
+        is_more = change > UNUSUAL * max(step.change for step in self._steps[-AROUND:])
+        is_break = match.likeness < (max(LOST, DIP * usual) if is_more else LOST)
+        if is_break and self._recent and self._interrupted is None:
+            # What sweeps over the picture has hidden a part of the last frames.
+            clear = (
+                f for f in self._recent if self._steps[f.number].match.likeness >= CLEAR * usual
+            )
+            self._interrupted = [self._recent[0], *clear][-1]
+            self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
+        if match.likeness < LOST:
+            self._background = Background()
+            match = Match.assumed(Motion(), match.likeness)
+        return _Step(match, glimpse.is_blank, change, is_break)
+
+    def _look_back(self, glimpse: Glimpse) -> None:
+        """Let the scene from before a break go on if it is back. The camera moved evenly meanwhile."""
+        last = self._interrupted
+        if last is None or glimpse.is_blank or (apart := len(self) - 1 - last.number) < 2:
+            return
+        background = copy(last.background)
+        match = background.match(last.glimpse, glimpse, min(apart, LONGEST_HIDDEN))
+        last.waited += 1
+        last.steady += not self._steps[-1].is_break
+        if match.likeness >= last.needed:
+            even = Motion(match.motion.shift / apart, match.motion.twist / apart)
+            for step in self._steps[-apart:]:
+                step.match = Match.assumed(even, match.likeness)
+                step.is_break = False
+                step.is_hidden = step is not self._steps[-1]
+            self._background = background
+        elif last.waited < LONGEST_HIDDEN and last.steady < SHORTEST_SHOT - 1:
+            return
+        self._interrupted = None
+
+
+def _usual(steps: Sequence[_Step]) -> float:
+    """Return the likeness of some frames that are no break. Repeated frames must not count, so it is on the low side."""
+    likeness = sorted(s.match.likeness for s in steps if s.match.likeness and not s.is_break)
+    return likeness[len(likeness) // 4] if likeness else 0.5
+
+
+def _cuts(steps: Sequence[_Step]) -> list[int]:
+    """Choose the cuts among the breaks. Blank frames between two shots belong to the first."""
+    is_break = np.array([step.is_break for step in steps])
+    changes = np.array([*(step.change for step in steps), 0])
+    cuts = []
+    for start, stop in runs(is_break):
+        if blank := [number for number in range(start - 1, stop) if steps[number].is_blank]:
+            if blank[0] > 0 and blank[-1] + 1 < len(steps):
+                cuts.append(blank[-1] + 1)
+        elif stop - start > 2:  # a fast movement, which can hold a cut
+            sudden = (1 + SUDDEN) * np.maximum(
+                changes[start - 1 : stop - 1], changes[start + 1 : stop + 1]
+            )
+            is_cut = changes[start:stop] > np.maximum(sudden, LEAST_CHANGE)
+            cuts += (start + np.flatnonzero(is_cut)).tolist()
+        else:  # with two breaks, the frame between them is spoilt
+            number = start + int(changes[start:stop].argmax())
+            left = steps[number].match.likeness / _usual(steps[stop : stop + USUAL_FRAMES])
+            around = max([*changes[max(0, start - AROUND) : start], *changes[stop : stop + AROUND]])
+            is_sudden = left < DIP and changes[number] > (1 + SUDDEN * left) * around
+            if changes[number] > LEAST_CHANGE and (is_sudden or left < LOST):
+                cuts.append(number)
+    return cuts
+
+
+def _small_copy(frame: np.ndarray) -> np.ndarray:
+    height, width = frame.shape[:2]
+    scale = min(1.0, VIEW_SIDE / max(height, width))
+    size = max(1, round(scale * width)), max(1, round(scale * height))
+    small = cv2.cvtColor(shrink(frame, size), cv2.COLOR_RGB2BGR)
+    return cv2.imencode(".jpg", small, (cv2.IMWRITE_JPEG_QUALITY, JPEG_QUALITY))[1]

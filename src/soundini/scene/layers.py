@@ -1,0 +1,302 @@
+"""The parts of a frame, such as sky, ground and people, with edges as sharp as in the picture."""
+
+from dataclasses import dataclass, field
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from soundini.base.resize import fit_within
+
+PARTS = (
+    "sky",
+    "ground",
+    "water",
+    "plants",
+    "building",
+    "mountain",
+    "person",
+    "animal",
+    "vehicle",
+    "other",
+)
+"""Parts of a scene. Ground includes floors and roads, and plants are trees and bushes."""
+
+LIVING = ("person", "animal")
+
+FOREGROUND = (*LIVING, "vehicle")
+"""Parts that move by themselves, and stand in front of effects."""
+
+HORIZON_SHARE = 0.15
+"""Share of a row that must be ground or water, or sky, for the row to count as such."""
+
+DEFAULT_HORIZON = 0.45
+"""Horizon of a frame without ground and sky, as a share of its height."""
+
+FOREGROUND_SHARE = 0.15
+"""Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
+
+FOREGROUND_COLUMNS = 480
+"""Approximate number of columns of :attr:`Layers.foreground`."""
+
+FIT_SIDE = 320
+"""Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
+
+FILTER_SIDE = 9
+"""Side of the guided filter's window."""
+
+FLAT_VARIANCE = 1e-3
+"""Variance of the luminance below which the guided filter sees no edge."""
+
+SAMPLE_STEP = 2
+"""Distance between the pixels whose colours are compared."""
+
+MAX_EDGE_SHIFT = 17
+"""Side of the squares within which an edge can move."""
+
+LIGHT_BINS = 6
+CHROMA_BINS = 20
+"""Steps of each of the two chroma channels in which colours are counted."""
+
+CHROMA_RANGE = 0.4
+"""Range of the chroma around grey that these steps cover."""
+
+RARE_COLOUR = 3e-4
+"""Frequency that is added to every colour, so that rare colours hardly move an edge."""
+
+EVIDENCE = (-6.0, 2.5)
+"""Least and most log odds that a colour adds. A part of the scenery shrinks more easily than it grows."""
+
+FIT_ROUNDS = 3
+
+FIGURE_EVIDENCE = (-3.0, 3.0)
+"""The same for figures, whose outlines the parser knows better."""
+
+SHARE_CONTRAST = 1.4
+"""Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
+
+BODY_SIDE = 91
+"""Side of the square around a pixel that tells whether it is inside a large figure."""
+
+MATTE_CONTRAST = 4.0
+"""Gain from the fitted share to the matte."""
+
+ABSENT = 0.01
+"""Largest share of a part that the frame does not show at all."""
+
+LEAST_SHARE = 0.1
+"""Share of a part below which its edges are not fitted by colour."""
+
+
+@dataclass(frozen=True)
+class Foreground:
+    """People, animals and vehicles in front of the scene.
+
+    Args:
+        labels: number of the figure at each place, or 0 for none.
+        top: first row of each figure, in pixels of the picture.
+        bottom: last row of each figure.
+
+    Shape:
+        ``labels``: ``[H, w]``, with every :attr:`Layers.step`-th column of the picture; ``top`` and ``bottom``: ``[N]``.
+    """
+
+    labels: np.ndarray
+    top: np.ndarray
+    bottom: np.ndarray
+
+
+@dataclass(frozen=True)
+class Layers:
+    """The parts of a frame, fitted to the edges of the picture.
+
+    Args:
+        shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
+        picture: the frame, in [0, 1].
+        has_solid_figures: whether people, animals and vehicles get a solid matte. Otherwise they are fitted like the scenery.
+
+    Shape:
+        ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
+    """
+
+    shares: np.ndarray
+    picture: np.ndarray
+    has_solid_figures: bool = True
+    _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, repr=False)
+
+    def of(self, *names: str) -> np.ndarray:
+        """Return the total share of some parts at each pixel."""
+        if names not in self._fitted:
+            coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
+            self._fitted[names] = self._fit(np.asarray(coarse, np.float32), names)
+        return self._fitted[names]
+
+    @property
+    def sky(self) -> np.ndarray:
+        """Share of open sky."""
+        return self.of("sky")
+
+    @property
+    def ground(self) -> np.ndarray:
+        """Share of ground and water."""
+        return self.of("ground", "water")
+
+    @property
+    def front(self) -> np.ndarray:
+        """Share of people, animals and vehicles."""
+        return self.of(*FOREGROUND)
+
+    @cached_property
+    def horizon(self) -> float:
+        """Row of the picture where the ground begins, or the sky ends."""
+        sky, ground, water = self.shares[:3]
+        scale = len(self.picture) / len(sky)
+        ground_rows = np.flatnonzero((ground + water > 0.5).mean(1) > HORIZON_SHARE)
+        if len(ground_rows):
+            return scale * float(ground_rows[0])
+        sky_rows = np.flatnonzero((sky > 0.5).mean(1) > HORIZON_SHARE)
+        if len(sky_rows):
+            return scale * float(sky_rows[-1] + 1)
+        return DEFAULT_HORIZON * len(self.picture)
+
+    @property
+    def step(self) -> int:
+        """Step between the columns of :attr:`foreground`."""
+        return max(1, round(max(self.picture.shape[:2]) / FOREGROUND_COLUMNS))
+
+    @cached_property
+    def foreground(self) -> Foreground:
+        """People, animals and vehicles as separate figures."""
+        solid = (self.front[:, :: self.step] > FOREGROUND_SHARE).astype(np.uint8)
+        count, labels = cv2.connectedComponents(solid)
+        # The last pixel of each run marks its label in its row. This is faster than OpenCV's statistics.
+        rows, columns = np.divmod(
+            np.flatnonzero(np.diff(solid, append=np.uint8(0)) == 255), solid.shape[1]
+        )
+        present = np.zeros((len(labels), count), bool)
+        present[rows, labels[rows, columns].astype(int)] = True
+        top = present.argmax(0)
+        bottom = len(labels) - 1 - present[::-1].argmax(0)
+        return Foreground(labels, top, bottom)
+
+    @cached_property
+    def _small(self) -> np.ndarray:
+        return fit_within(self.picture, FIT_SIDE)
+
+    @cached_property
+    def _bins(self) -> np.ndarray:
+        return _colour_bins(self._small)
+
+    @cached_property
+    def _guide(self) -> "_Guide":
+        light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
+        small = cv2.cvtColor(self._small, cv2.COLOR_RGB2GRAY)
+        mean = _local_mean(small)
+        variance = _local_mean(small * small) - mean * mean
+        return _Guide(light, small, mean, variance + np.float32(FLAT_VARIANCE))
+
+    def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
+        """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
+        if coarse.max() < ABSENT:
+            return np.zeros(self.picture.shape[:2], np.float32)
+        part = cv2.resize(coarse, self._bins.shape[::-1])
+        box = _surroundings(part)
+        if self.has_solid_figures and set(names) <= set(FOREGROUND):
+            likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
+            part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
+            matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
+            return np.clip(matte, 0, 1, out=matte)
+        for _ in range(FIT_ROUNDS):
+            part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+        return self._filtered(part)
+
+    def _filtered(self, part: np.ndarray) -> np.ndarray:
+        """Enlarge a part with the fast guided filter (He and Sun, arXiv 1505.00996).
+
+        It makes the part locally a linear function of the luminance.
+        """
+        guide = self._guide
+        average = _local_mean(part)
+        slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
+        offset = _local_mean(average - slope * guide.mean)
+        fitted = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
+        fitted *= guide.light
+        fitted += cv2.resize(offset, guide.light.shape[::-1])
+        return np.clip(fitted, 0, 1, out=fitted)
+
+
+@dataclass(frozen=True)
+class _Guide:
+    """The picture to which parts are fitted.
+
+    Args:
+        light: luminance of the picture.
+        small: luminance of the small picture.
+        mean: its local mean.
+        variance: its local variance, plus :data:`FLAT_VARIANCE`.
+    """
+
+    light: np.ndarray
+    small: np.ndarray
+    mean: np.ndarray
+    variance: np.ndarray
+
+
+def _local_mean(values: np.ndarray) -> np.ndarray:
+    return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
+
+
+def _without_holes(figures: np.ndarray) -> np.ndarray:
+    """Fill holes in large figures by multiplying their share. A true gap, as between arm and body, is 0 and stays open."""
+    inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
+    return figures * (1 + 2 * inside)
+
+
+def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
+    """Return the rows and columns within which the edges of a part can move."""
+    left, top, wide, high = cv2.boundingRect((part > LEAST_SHARE).view(np.uint8))
+
+    def widened(first: int, length: int) -> slice:
+        # The same pixels are sampled wherever the part is, or its edges would flicker.
+        start = max(0, first - MAX_EDGE_SHIFT) // SAMPLE_STEP * SAMPLE_STEP
+        return slice(start, first + length + MAX_EDGE_SHIFT)
+
+    return widened(top, high), widened(left, wide)
+
+
+def _colour_bins(picture: np.ndarray) -> np.ndarray:
+    """Return the bin of each colour of a picture in [0, 1]. The bins are coarse enough to be counted."""
+    light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
+    bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
+    for channel in chroma:
+        steps = np.rint(CHROMA_BINS * ((channel - 0.5) / CHROMA_RANGE + 0.5))
+        bins = CHROMA_BINS * bins + steps.clip(0, CHROMA_BINS - 1)
+    return bins.astype(np.intp)
+
+
+def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, float]) -> np.ndarray:
+    """Move the edges of a part, by how often each colour is seen inside it and around it."""
+    if part.min() > 0.5 or part.max() < 0.5:
+        return part
+    samples = np.s_[::SAMPLE_STEP, ::SAMPLE_STEP]
+    sampled = bins[samples].ravel()
+
+    def frequencies(weights: np.ndarray) -> np.ndarray:
+        counts = np.bincount(sampled, weights.ravel(), LIGHT_BINS * CHROMA_BINS**2)
+        return counts / (counts.sum() + 1) + RARE_COLOUR
+
+    nearby = cv2.blur(part, (MAX_EDGE_SHIFT, MAX_EDGE_SHIFT))
+    inside = frequencies(np.square(np.square(_local_mean(part)[samples])))
+    around = frequencies(np.square(1 - part[samples]) * np.clip(8 * nearby[samples], 0, 1))
+    odds = np.clip(2 * np.log(inside / around), *evidence).astype(np.float32)
+    odds = cv2.blur(odds.take(bins), (3, 3))
+    odds *= np.clip(6 * nearby * (1 - nearby), 0, 1)
+    likely = np.clip(part, 4e-3, 1 - 4e-3)
+    return likely / (likely + (1 - likely) * cv2.exp(-odds))
+
+
+def unknown(picture: np.ndarray) -> Layers:
+    """Return layers with ``other`` everywhere."""
+    shares = np.zeros((len(PARTS), 2, 2), np.float32)
+    shares[-1] = 1
+    return Layers(shares, picture)

@@ -1,0 +1,174 @@
+"""What was done to a shot after it was filmed: black bars, fades, and the loss of its colours."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from soundini.base.resize import shrink
+
+BLACK = 24
+"""Grey level up to which a bar is black."""
+BLANK = 1.5
+"""Deviation of the light, grey levels, below which a frame shows nothing."""
+WHOLE = (0.0, 0.0, 1.0, 1.0)
+"""Left, top, right and bottom of a picture without bars, as fractions of the frame."""
+BAR_NOISE = 5
+"""Grey levels by which compression makes a bar uneven."""
+EVEN_BAR = 0.8
+"""Fraction of a bar that is black at least. The rest may be subtitles or a logo."""
+STRAIGHT_EDGE = 0.5
+"""Fraction of a bar's length along which the picture begins at once. A night sky ends unevenly."""
+RIM = 2
+"""Pixels on both sides of a bar's edge that scaling and compression blur."""
+SMALLEST_PICTURE = 0.15
+"""Fraction of the frame's side that bars leave at least."""
+FADED = 0.25
+"""Fraction of its contrast that a picture falls below in a fade."""
+FADE_RATE = 0.02
+"""Fraction by which the contrast rises in ``FADE_STEP`` frames while a picture fades in, at least."""
+FADE_STEP = 4
+FLASH_FRAMES = 6
+"""Most frames for which a picture can be gone without having faded."""
+TONES = 9
+"""Grey levels, evenly spread, at which the colour of a monochrome film is kept."""
+COLORFUL = 2.5
+"""Levels by which some colours must differ from the usual one of their brightness in a colour film."""
+TINT_BLUR = 0.06
+"""Fraction by which a tint may be off in addition, since video keeps colours coarser than light."""
+
+Edges = tuple[float, float, float, float]
+
+
+def picture_edges(frames: Sequence[np.ndarray]) -> Edges:
+    """Return where the picture is between black bars, given some frames of a shot. See :data:`WHOLE`."""
+    light = np.max([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames], 0)
+    height, width = light.shape
+    left, top, wide, high = cv2.boundingRect((light > BLACK).view(np.uint8))
+    if min(wide / width, high / height) < SMALLEST_PICTURE:
+        return WHOLE
+    rows = light[:, left : left + wide]
+    columns = light[top : top + high].T
+    left, right, top, bottom = (
+        _bar(lines) / len(lines) for lines in (columns, columns[::-1], rows, rows[::-1])
+    )
+    if 1 - max(left + right, top + bottom) < SMALLEST_PICTURE:
+        return WHOLE
+    return left, top, 1 - right, 1 - bottom
+
+
+def _bar(lines: np.ndarray) -> float:
+    """Return how many of the first lines are a bar, to a fraction of a line."""
+    black = float(np.median(lines[0]))
+    if black > BLACK or len(lines) < 8 * RIM:
+        return 0.0
+    dark = (lines <= black + BAR_NOISE).mean(1)
+    inside = np.flatnonzero(np.maximum(dark[:-RIM], dark[RIM:]) < 1 - STRAIGHT_EDGE)
+    if not len(inside):
+        return 0.0
+    # Compression leaves ripples in the bar, so the edge is where the light rises most.
+    first = int(inside[0])
+    light = lines[: first + 4 * RIM].mean(1) - black
+    begin = max(0, first - RIM)
+    edge = begin + 1 + int(np.diff(light[begin:]).argmax())
+    outer = max(0, edge - RIM)
+    inner = min(edge + 1, len(light) - 1)
+    rise = lines[inner].astype(int) - lines[max(0, outer - 1)]
+    is_sharp = (rise > BAR_NOISE).mean() > STRAIGHT_EDGE and light[outer] < 0.2 * light[inner]
+    if not is_sharp or dark[: max(1, outer)].mean() < EVEN_BAR:
+        return 0.0
+    return inner - float(np.clip(light[outer:inner] / light[inner], 0, 1).sum())
+
+
+def has_bars(frame: np.ndarray, edges: Edges) -> bool:
+    """Return whether a frame is black outside some edges."""
+    is_lit = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) > BLACK
+    inside = is_lit[within(edges, is_lit.shape)]
+    return is_lit.sum() - inside.sum() <= 0.01 * (is_lit.size - inside.size)
+
+
+def within(edges: Sequence[float], size: Sequence[int]) -> tuple[slice, slice]:
+    """Return the rows and columns of the picture in a frame of some height and width."""
+
+    def span(begin: float, end: float, count: int) -> slice:
+        first = min(round(begin * count), count - 1)
+        return slice(first, max(first + 1, round(end * count)))
+
+    left, top, right, bottom = edges
+    return span(top, bottom, size[0]), span(left, right, size[1])
+
+
+def fades(light: np.ndarray) -> np.ndarray:
+    """Return how much of the scene each frame of a shot shows, and the grey level that it fades to.
+
+    Shape:
+        ``light``: small copies, ``[T, h, w]``; returns ``[T, 2]``.
+    """
+    count = len(light)
+    light = light.reshape(count, -1)
+    contrast = light.std(1, dtype=np.float32)
+    mean = light.mean(1, dtype=np.float32)
+    result = np.tile((1.0, 0.0), (count, 1))
+    if contrast.max() < BLANK:
+        return result
+    is_low = (contrast < FADED * contrast.max()) & (np.abs(mean - 127.5) > 127.5 * (1 - 2 * FADED))
+    for start, stop in runs(is_low):
+        lowest = start + int(contrast[start:stop].argmin())
+        veil = 255.0 * (mean[lowest] > 127.5)
+        is_blank = (contrast[start:stop] < BLANK) & (np.abs(mean[start:stop] - veil) <= BLACK)
+        gone = start + np.flatnonzero(is_blank) if is_blank.any() else np.array([lowest])
+        shown = np.ones(count)
+        shown[gone] = 1 - is_blank.any()
+        for ramp in (np.arange(gone[0], -1, -1), np.arange(gone[-1], count)):
+            ramp = ramp[: _rising(contrast[ramp])]
+            if _is_fade(light[ramp], veil):
+                shown[ramp] = np.minimum(shown[ramp], contrast[ramp] / contrast[ramp[-1]])
+        faded = np.flatnonzero(shown < 0.9)
+        if not len(faded) or (len(faded) <= FLASH_FRAMES and 0 < faded[0] <= faded[-1] < count - 1):
+            continue
+        lower = shown < result[:, 0]
+        result[lower, 0] = shown[lower]
+        result[lower, 1] = veil
+    return result
+
+
+def runs(flags: np.ndarray) -> list[list[int]]:
+    """Return the first index of each run of true flags, and one past its last."""
+    return np.flatnonzero(np.diff(flags, prepend=False, append=False)).reshape(-1, 2).tolist()
+
+
+def _rising(contrast: np.ndarray) -> int:
+    """Count the frames up to the one at which the contrast stops rising."""
+    padded = np.pad(contrast, (0, FADE_STEP), mode="edge")
+    ahead = np.lib.stride_tricks.sliding_window_view(padded, FADE_STEP + 1).max(1)
+    return 1 + int(np.argmax(ahead <= (1 + FADE_RATE) * contrast))
+
+
+def _is_fade(light: np.ndarray, veil: float) -> bool:
+    """Return whether frames, ``[T, N]``, are the last one coming out of a veil. A camera that turns to the sky makes none."""
+    contrast = light.std(1)
+    if contrast[-1] < BLANK or contrast[0] > FADED * contrast[-1]:
+        return False
+    shown = contrast / contrast[-1]
+    expected = veil + shown * (light[-1].mean() - veil)
+    if np.abs(light.mean(1) - expected).max() > BLACK:
+        return False
+    half = light[np.argmax(shown > 0.5)]
+    return not veil or np.corrcoef(half, light[-1])[0, 1] > 0.7
+
+
+def monochrome_tones(pictures: Sequence[np.ndarray]) -> np.ndarray | None:
+    """Return the colours of a black-and-white or toned film from black to white, ``[TONES, 3]``, or None for one in colour."""
+    colors = np.concatenate([shrink(picture, (48, 27)) for picture in pictures]).astype(np.float32)
+    light = cv2.cvtColor(colors, cv2.COLOR_RGB2GRAY).ravel()
+    if light.std() < 4 * BLANK:
+        return None
+    tints = colors.reshape(-1, 3) - light[:, None]
+    levels = np.linspace(0, 255, TONES)
+    nearness = np.maximum(0, 1 - np.abs(light[:, None] - levels) / levels[1])
+    steps = np.diff(np.eye(TONES), axis=0)  # levels that the film lacks continue their neighbours
+    tones = np.linalg.solve(nearness.T @ nearness + steps.T @ steps, nearness.T @ tints)
+    off = np.abs(tints - nearness @ tones).max(1) - TINT_BLUR * np.abs(tints).max(1)
+    return levels[:, None] + tones if np.quantile(off, 0.99) < COLORFUL else None

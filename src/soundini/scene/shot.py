@@ -1,0 +1,218 @@
+"""What is known of a shot once it is read: its bars, fades and colours, and the camera's way through it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from soundini.scene.matching import Match
+from soundini.scene.picture import (
+    BLANK,
+    WHOLE,
+    Edges,
+    fades,
+    has_bars,
+    monochrome_tones,
+    picture_edges,
+    within,
+)
+from soundini.scene.stage import Stage
+
+SAMPLES = 4
+"""Copies in which bars and colours are looked for, at most."""
+CLEAR = 0.8
+"""Fraction of the scene from which a fading frame shows where things are."""
+ROLLS = np.radians((2.0, 20.0))
+"""Roll from which a shot is levelled, and the most that is taken back."""
+SURE = (0.5, 0.8)
+"""Likeness of two frames from which their roll counts, and from which it counts fully."""
+PAN = 0.1
+"""Deviation of the camera's way to the side, picture heights, from which it pans rather than shakes."""
+LEVELLING_WAY = 0.3
+"""Way to the side, picture heights, after which a third of the roll is left."""
+SHAKE_FRAMES = 25
+"""Frames over which a shaking camera gets nowhere."""
+MARK_LEVELS = 8
+"""Grey levels that count as one brightness in the mark of a frame."""
+
+
+@dataclass(frozen=True, eq=False)
+class ShotFootage:
+    """What is kept of a shot. Its frames are counted from its first.
+
+    Args:
+        first: number of its first frame in what was read.
+        frame_aspect: width of a frame divided by its height, as it is shown.
+        matches: of each frame but the last with the next.
+        fades: see :func:`soundini.scene.picture.fades`.
+        is_hidden: whether a flash or something else spoils a frame.
+        marks: a number for each frame that differs between clips, and not between the sizes at which one is read.
+        copies: small copies of frames that show the scene, as JPEG.
+        is_level: whether the camera's roll is taken back.
+    """
+
+    first: int
+    frame_aspect: float
+    edges: Edges
+    tones: np.ndarray | None
+    matches: Sequence[Match]
+    fades: np.ndarray
+    is_hidden: np.ndarray
+    marks: np.ndarray
+    copies: Mapping[int, np.ndarray]
+    is_level: bool = False
+
+    def __len__(self) -> int:
+        return len(self.fades)
+
+    @cached_property
+    def level(self) -> ShotFootage:
+        """The same shot on a stage that stays level."""
+        return replace(self, is_level=True)
+
+    @property
+    def aspect(self) -> float:
+        """Width of the picture between the bars, divided by its height."""
+        left, top, right, bottom = self.edges
+        return self.frame_aspect * (right - left) / (bottom - top)
+
+    def stage(self, frame: int, pixel_aspect: float = 1.0) -> Stage:
+        shown, veil = self.fades[frame].tolist()
+        return Stage(self.edges, pixel_aspect, float(self._roll[frame]), self._room, shown, veil)
+
+    def picture(self, frame: int) -> np.ndarray:
+        """Return one of the copies as it is on the stage."""
+        stage = self.stage(frame)
+        decoded = _decoded(self.copies[frame])
+        height = len(stage.inside(decoded))
+        size = height, int(np.clip(round(height * self.aspect), 1, 4 * max(decoded.shape)))
+        return stage.unfaded(stage.levelled(stage.fitted(decoded, size)))
+
+    def to_stage(self, frame: int, points: np.ndarray) -> np.ndarray:
+        """Return where points of a frame are on the stage. For points, see :mod:`soundini.scene.matching`."""
+        return (points - self._middle) * self._turns[frame]
+
+    def to_frame(self, frame: int, points: np.ndarray) -> np.ndarray:
+        return points / self._turns[frame] + self._middle
+
+    @cached_property
+    def moved(self) -> np.ndarray:
+        """Shift of the scene on the stage since the first frame (right, down), in its heights: ``[T, 2]``."""
+        way = np.cumsum([0j, *(self._shifts * self._turns[1:])])
+        return np.stack([np.real(way), np.imag(way)], 1)
+
+    @cached_property
+    def zoom(self) -> np.ndarray:
+        """Factor by which the scene has grown since the first frame, between a half and two."""
+        growth = np.cumsum([0, *(match.motion.twist.real for match in self.matches)])
+        return np.exp(growth.clip(-np.log(2), np.log(2)))
+
+    @cached_property
+    def _middle(self) -> complex:
+        left, top, right, bottom = self.edges
+        return complex(self.frame_aspect * (left + right - 1), top + bottom - 1) / 2
+
+    @cached_property
+    def _shifts(self) -> np.ndarray:
+        return np.array([match.motion.at(self._middle) for match in self.matches], complex)
+
+    @cached_property
+    def _turns(self) -> np.ndarray:
+        return np.exp(-1j * self._roll) / (self._room * (self.edges[3] - self.edges[1]))
+
+    @cached_property
+    def _room(self) -> float:
+        most = float(np.abs(self._roll).max())
+        return float(np.cos(most) + max(self.aspect, 1 / self.aspect) * np.sin(most))
+
+    @cached_property
+    def _roll(self) -> np.ndarray:
+        """The roll that is taken back in each frame. The camera is thought to be level as a rule."""
+        if not self.is_level or len(self) < 2:
+            return np.zeros(len(self))
+        sure = np.interp([match.likeness for match in self.matches], SURE, (0, 1))
+        steps = sure * [match.motion.twist.imag for match in self.matches]
+        # The ground turns in the picture of a camera that looks down and pans, although the horizon stays level.
+        aside = np.real(self._shifts)
+        way = aside.cumsum() - aside.cumsum().mean()
+        steps -= aside * (way * steps.cumsum()).mean() * way.var() / (way.var() ** 2 + PAN**4)
+        speed = cv2.blur(aside[:, None], (1, SHAKE_FRAMES))[:, 0]
+        roll = [0.0]
+        for step, kept in zip(steps, np.exp(-np.abs(speed) / LEVELLING_WAY), strict=True):
+            roll.append(kept * roll[-1] + step)
+        roll = np.array(roll) - np.median(roll)
+        least, most = ROLLS
+        return roll.clip(-most, most) * (np.abs(roll).max() >= least)
+
+
+def shots_of(
+    spans: Sequence[tuple[int, int]],
+    frame_aspect: float,
+    matches: Sequence[Match],
+    light: np.ndarray,
+    is_hidden: np.ndarray,
+    copies: Mapping[int, np.ndarray],
+) -> list[ShotFootage]:
+    """Look at each shot of a video.
+
+    Args:
+        spans: first frame of each, and one past the last.
+        matches: of each frame with the one before.
+        light: a thumbnail of each frame, ``uint8 [T, h, w]``.
+        copies: of some frames, among them the first of each shot, as JPEG.
+    """
+    shots: list[ShotFootage] = []
+    for first, stop in spans:
+        kept = [n for n in range(first, stop) if n in copies]
+        kept = [n for n in kept if not is_hidden[n]] or kept
+        contrasts = {n: float(light[n].std()) for n in kept}
+        bright = [n for n in kept if contrasts[n] >= CLEAR * max(contrasts.values())]
+        samples = [_decoded(copies[n]) for n in bright[:: -(-len(bright) // SAMPLES)]]
+        edges = picture_edges(samples)
+        # In a dark shot, the edge of a bar cannot be seen.
+        if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):
+            edges = shots[-1].edges
+        inside = _between_bars(light, edges)
+        # The blank frame that a shot comes out of belongs to the one before.
+        lead = int(first > 0 and inside[first - 1].std() < BLANK)
+        shown = fades(inside[first - lead : stop])[lead:]
+        clear = CLEAR * shown[np.subtract(kept, first), 0].max()
+        shots.append(
+            ShotFootage(
+                first,
+                frame_aspect,
+                edges,
+                monochrome_tones([each[within(edges, each.shape)] for each in samples]),
+                matches[first + 1 : stop],
+                shown,
+                is_hidden[first:stop],
+                _marks(inside[first:stop]),
+                {n - first: copies[n] for n in kept if shown[n - first, 0] >= clear},
+            )
+        )
+    return shots
+
+
+def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:
+    if edges == WHOLE:
+        return light
+    rows, columns = within(edges, light.shape[1:])
+    inside = light[:, rows, columns]
+    # The outermost pixels hold some of the bars.
+    return inside[:, 1:-1, 1:-1] if min(inside.shape[1:]) > 2 else inside
+
+
+def _marks(light: np.ndarray) -> np.ndarray:
+    """Make a number of the rough brightness above and below in each thumbnail."""
+    above, below = (half.mean((1, 2)) // MARK_LEVELS for half in np.array_split(light, 2, 1))
+    return (above * (256 // MARK_LEVELS) + below).astype(int)
+
+
+def _decoded(copy: np.ndarray) -> np.ndarray:
+    picture = cv2.imdecode(copy, cv2.IMREAD_COLOR)
+    assert picture is not None
+    return cv2.cvtColor(picture, cv2.COLOR_BGR2RGB)

@@ -1,0 +1,97 @@
+"""The stage that effects are drawn on: the picture of a frame without bars, in square pixels, level, and not faded."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from soundini.base.resize import shrink
+from soundini.scene.picture import WHOLE, Edges, within
+
+FAINTEST = 0.02
+"""Fraction of the scene below which a faded frame shows nothing of it."""
+
+
+@dataclass(frozen=True)
+class Stage:
+    """How one frame is turned into the picture that effects see, and back.
+
+    Args:
+        edges: of the picture between its bars.
+        pixel_aspect: width of a pixel divided by its height.
+        roll: radians by which the scene is turned clockwise in the frame.
+        room: factor by which the picture is made smaller, so that all of it is on the stage when it is level.
+        shown: fraction of the scene that a fade leaves.
+        veil: grey level that it fades to.
+    """
+
+    edges: Edges = WHOLE
+    pixel_aspect: float = 1.0
+    roll: float = 0.0
+    room: float = 1.0
+    shown: float = 1.0
+    veil: float = 0.0
+
+    @classmethod
+    def of(cls, row: np.ndarray) -> Stage:
+        """Read what :attr:`row` returned."""
+        left, top, right, bottom, *others = row.tolist()
+        return cls((left, top, right, bottom), *others)
+
+    @property
+    def row(self) -> list[float]:
+        return [*self.edges, self.pixel_aspect, self.roll, self.room, self.shown, self.veil]
+
+    def inside(self, frame: np.ndarray) -> np.ndarray:
+        """Return the view of a frame or a mask between the bars."""
+        return frame[within(self.edges, frame.shape)]
+
+    def size_of(self, frame_size: tuple[int, int]) -> tuple[float, float]:
+        """Return the height and width of the picture in square pixels. The finer direction keeps its pixels."""
+        rows, columns = within(self.edges, frame_size)
+        return self.squared((rows.stop - rows.start, columns.stop - columns.start))
+
+    def squared(self, size: tuple[float, float]) -> tuple[float, float]:
+        return size[0] / min(1.0, self.pixel_aspect), size[1] * max(1.0, self.pixel_aspect)
+
+    def fitted(self, frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+        """Return what is between the bars at some height and width."""
+        return shrink(self.inside(frame), (size[1], size[0]))
+
+    def levelled(self, fitted: np.ndarray) -> np.ndarray:
+        if self.room == 1:
+            return fitted
+        return self._warped(fitted, cv2.WARP_INVERSE_MAP)
+
+    def unfaded(self, picture: np.ndarray) -> np.ndarray:
+        if not FAINTEST <= self.shown < 1:
+            return picture
+        lost = self.veil * (1 - self.shown)
+        return cv2.addWeighted(picture, 1 / self.shown, picture, 0, -lost / self.shown)
+
+    def put_back(self, drawn: np.ndarray, staged: np.ndarray, fitted: np.ndarray) -> np.ndarray:
+        """Bring the change from ``staged`` to ``drawn`` into the picture that was staged. All are ``uint8`` of one size."""
+        if self.room == self.shown == 1:
+            return drawn
+        change = cv2.subtract(drawn, staged, dtype=cv2.CV_16S)
+        if self.room > 1:
+            change = self._warped(change)
+        return cv2.addWeighted(fitted, 1, change, self.shown, 0, dtype=cv2.CV_8U)
+
+    def framed(self, picture: np.ndarray, frame: np.ndarray) -> np.ndarray:
+        """Put a picture between the bars of a frame."""
+        if picture.shape == frame.shape:
+            return picture
+        frame = frame.copy()
+        self.inside(frame)[:] = picture
+        return frame
+
+    def _warped(self, picture: np.ndarray, flags: int = 0) -> np.ndarray:
+        """Turn a picture from the stage to the frame."""
+        height, width = picture.shape[:2]
+        middle = (width - 1) / 2, (height - 1) / 2
+        way = cv2.getRotationMatrix2D(middle, -np.degrees(self.roll), self.room)
+        flags |= cv2.INTER_LINEAR
+        return cv2.warpAffine(picture, way, (width, height), None, flags, cv2.BORDER_REPLICATE)

@@ -1,0 +1,132 @@
+"""Make what is drawn look as if the same camera had filmed it: its black and white, sharpness, motion blur and grain."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from functools import cache
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import smoothstep
+from soundini.base.seeds import Draws
+
+ROW_STEP = 24  # between the rows that are measured
+EXTREME = 0.002  # fraction of the pixels that are darker than black, or brighter than white
+GREYEST_BLACK = 16  # a picture without darker pixels just shows nothing black
+DULLEST_WHITE = 240
+KNEE = 0.6  # contrast that is left close to black and white
+UNSEEN = 5  # grey levels by which they may be passed
+SHARP = (0.33, 0.27)  # steepness of edges between which footage counts as soft
+SOFTEST = 1.0  # pixels by which the softest footage widens a point
+SMEARED = (0.45, 0.3)  # steepness along an axis between which motion blur sets in
+ONE_SIDED = (0.8, 0.42)  # the same, relative to the other axis
+LONGEST_SMEAR = 12  # pixels
+PATCH = 16  # pixels in which grain is measured
+FLATTEST = 0.01  # fraction of the patches that show nothing but grain
+GRAIN = (1.0, 6.0)  # deviation below which grain is not seen, and above which it is texture
+COVERED = 60  # change in grey levels from which the footage's own grain counts as hidden
+GRAIN_TILE = 256
+
+
+@dataclass(frozen=True)
+class Stock:
+    """What a camera did to a picture.
+
+    Args:
+        black: its darkest grey level.
+        white: its brightest.
+        softness: from 0 for sharp edges to 1.
+        smear: length of its motion blur to the right and down, pixels.
+        grain: deviation of its noise, grey levels.
+    """
+
+    black: int
+    white: int
+    softness: float
+    smear: tuple[float, float]
+    grain: float
+
+    @classmethod
+    def of(cls, picture: np.ndarray) -> Stock:
+        """Measure a picture, ``uint8 [H, W, 3]``."""
+        rows = np.ascontiguousarray(picture[::ROW_STEP])
+        share = cv2.calcHist([rows.reshape(len(rows), -1)], [0], None, [256], [0, 256]).cumsum()
+        black, white = np.searchsorted(share, share[-1] * np.array([EXTREME, 1 - EXTREME])).tolist()
+        light = cv2.cvtColor(rows, cv2.COLOR_RGB2GRAY).astype(np.float32)
+        columns = np.ascontiguousarray(picture[:, ::ROW_STEP, 1].T, np.float32)
+        steep = np.array([_steepness(each, 2, 10) for each in (light, columns)])
+        smear = LONGEST_SMEAR * smoothstep(steep / steep[::-1], *ONE_SIDED)
+        smear *= smoothstep(steep, *SMEARED)
+        return cls(
+            black=min(black, GREYEST_BLACK),
+            white=max(white, DULLEST_WHITE),
+            softness=float(smoothstep(_steepness(light, 1, 4), *SHARP)),
+            smear=(float(smear[0]), float(smear[1])),
+            grain=_grain(light),
+        )
+
+    def filmed(self, source: np.ndarray, drawn: np.ndarray, time: float) -> np.ndarray:
+        """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays."""
+        lengths = [1 + max(SOFTEST * self.softness, smear) for smear in self.smear]
+        if max(lengths) > 1.1:
+            drawn = _no_sharper(source, drawn, [_box(length) for length in lengths])
+        # Values near black and white go back towards the source's, but not beyond them.
+        if self.black > UNSEEN:
+            toe = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.black)
+            drawn = cv2.max(drawn, cv2.min(source, toe, toe), toe)
+        if self.white < 255 - UNSEEN:
+            shoulder = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.white - 255 * KNEE)
+            drawn = cv2.min(drawn, cv2.max(source, shoulder, shoulder), shoulder)
+        if self.grain > GRAIN[0]:
+            change = cv2.cvtColor(cv2.absdiff(source, drawn), cv2.COLOR_RGB2GRAY)
+            deviation = np.sqrt(self.grain**2 - GRAIN[0] ** 2)
+            shift = Draws(0, "grain", round(1000 * time)).rng.integers(GRAIN_TILE, size=2)
+            tile = np.roll(_grain_tile(), shift, (0, 1))
+            height, width = change.shape
+            noise = cv2.copyMakeBorder(tile, 0, height, 0, width, cv2.BORDER_WRAP)[:height, :width]
+            noise = cv2.multiply(
+                noise, change.clip(0, COVERED), scale=deviation / COVERED, dtype=cv2.CV_16S
+            )
+            drawn = cv2.add(drawn, cv2.merge([noise] * 3), dtype=cv2.CV_8U)
+        return drawn
+
+
+def _steepness(light: np.ndarray, short: int, long: int) -> float:
+    """Return how much of the strongest edges in some rows lies within a short gap of pixels, relative to a long one."""
+    near, far = (
+        np.square(np.square(light[:, gap:] - light[:, :-gap])).sum() + 1 for gap in (short, long)
+    )
+    return float(near / far) ** 0.25
+
+
+def _box(length: float) -> np.ndarray:
+    """Return the kernel that averages over a length, which need not be whole."""
+    reach = math.ceil((length - 1) / 2)
+    weights = np.clip((length + 1) / 2 - np.abs(np.arange(-reach, reach + 1)), 0, 1)
+    return (weights / weights.sum()).astype(np.float32)
+
+
+def _grain(light: np.ndarray) -> float:
+    """Return the deviation of the noise in the flattest patches of some rows."""
+    bends = np.abs(np.diff(light, 2)).ravel()
+    patches = bends[: len(bends) // PATCH * PATCH].reshape(-1, PATCH).mean(1)
+    # The flattest patches of white noise bend by about its deviation.
+    return (
+        min(float(np.sort(patches)[int(FLATTEST * len(patches))]), GRAIN[1])
+        if len(patches)
+        else 0.0
+    )
+
+
+def _no_sharper(source: np.ndarray, drawn: np.ndarray, kernels: list[np.ndarray]) -> np.ndarray:
+    """Blur what is drawn along both axes, but keep as much fine structure as the source has at each pixel."""
+    own = cv2.absdiff(source, cv2.sepFilter2D(source, -1, kernels[0], kernels[1]))
+    soft = cv2.sepFilter2D(drawn, -1, kernels[0], kernels[1])
+    return cv2.min(cv2.max(drawn, cv2.subtract(soft, own)), cv2.add(soft, own))
+
+
+@cache
+def _grain_tile() -> np.ndarray:
+    return np.random.default_rng(0).standard_normal((GRAIN_TILE, GRAIN_TILE), np.float32)

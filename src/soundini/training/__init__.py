@@ -1,1 +1,0 @@
-"""Earlier names of functions in :mod:`soundini.lab`."""

@@ -1,3 +1,0 @@
-from soundini.lab.joint import train_joint
-
-__all__ = ["train_joint"]

@@ -1,0 +1,1 @@
+"""The laboratory: training, measuring and comparing. No edit needs it."""

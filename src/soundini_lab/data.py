@@ -1,0 +1,226 @@
+"""Classes and manifests of the training data, and its split into training and held-out files."""
+
+import csv
+import hashlib
+import io
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path, PurePosixPath
+from typing import Literal
+
+from PIL import Image
+
+from soundini.base.files import is_of_system, write_whole
+from soundini.errors import MediaError, SoundiniError
+from soundini.hearing.listener import NO_EFFECT
+from soundini.media.sound import load_sound
+
+CLASSES = (
+    "fire",
+    "explosion",
+    "thunderstorm",
+    "rain",
+    "sea",
+    "river",
+    "snow_wind",
+    "underwater",
+    NO_EFFECT,
+)
+"""Classes of the models. The last one has no effect, such as landscapes and people, or speech, music and silence."""
+
+_PICTURES = {
+    "fire": ("fire", 0.17),
+    "explosion": ("explosion", 0.05),
+    "storm": ("thunderstorm", 0.10),
+    "rain": ("rain", 0.08),
+    "sea": ("sea", 0.11),
+    "waterfall": ("river", 0.05),
+    "snow": ("snow_wind", 0.05),
+    "ice": ("snow_wind", 0.02),
+    "underwater": ("underwater", 0.10),
+    "generic": (NO_EFFECT, 0.12),
+    "forest": (NO_EFFECT, 0.03),
+    "clouds": (NO_EFFECT, 0.03),
+    "shine": (NO_EFFECT, 0.02),
+    "sunrise": (NO_EFFECT, 0.03),
+    "smoke": (NO_EFFECT, 0.03),
+    "fog": (NO_EFFECT, 0.01),
+}
+IMAGE_CLASS = {label: name for label, (name, _) in _PICTURES.items()}
+IMAGE_WEIGHTS = {label: share for label, (_, share) in _PICTURES.items()}
+"""Share of each picture label in a training batch."""
+
+SOUND_CLASS = {
+    "fire": "fire",
+    "explosion": "explosion",
+    "thunderstorm": "thunderstorm",
+    "rain": "rain",
+    "ocean_waves": "sea",
+    "river_waterfall": "river",
+    "snow": "snow_wind",
+    "wind": "snow_wind",
+    "underwater_bubbles": "underwater",
+    "other": NO_EFFECT,
+}
+
+MIXED_LABELS = ("fire_mixed",)
+"""Labels of photographs from which flames are cut out. They include look-alikes, so they belong to no class."""
+
+
+Side = Literal["train", "judge", "held_out"]
+Row = Mapping[str, str]
+
+IMAGE_SHARES: dict[Side, float] = {"held_out": 0.12, "judge": 0.2}
+"""Shares of the groups of pictures with a label. The remaining groups are for training."""
+
+SOUND_SHARES: dict[Side, float] = {"held_out": 0.15}
+"""Shares of the groups of recordings with a label. The remaining groups are for training."""
+
+NEIGHBOURS = 8
+"""Length of the blocks of file numbers in a source that count as one scene."""
+
+_TAKE = re.compile(r"-[A-Z]$")
+_NUMBER = re.compile(r"(\d+)$")
+
+
+def sides(rows: Sequence[Row], shares: Mapping[Side, float]) -> list[Side]:
+    """Assign each row of a manifest to a side of the split.
+
+    Groups are not split, see :func:`group_of`. The groups of each label are ordered by the hash of their names. The first ones
+    are assigned to the first side according to its share, and so on. The rest is "train". A label with at least 8 groups has one
+    on every side, and with 16 groups two.
+    """
+    groups: dict[str, set[str]] = {}
+    for row in rows:
+        groups.setdefault(row["label"], set()).add(group_of(row))
+    side_of: dict[tuple[str, str], Side] = {}
+    for label, names in groups.items():
+        ordered = sorted(
+            names, key=lambda name: hashlib.blake2b(name.encode(), digest_size=8).digest()
+        )
+        taken = 0
+        for side, share in shares.items():
+            count = max(round(share * len(ordered)), min(2, len(ordered) // 8))
+            side_of |= {(label, name): side for name in ordered[taken : taken + count]}
+            taken += count
+    return [side_of.get((row["label"], group_of(row)), "train") for row in rows]
+
+
+def group_of(row: Row) -> str:
+    """Return the group of a file, such as its recording or film.
+
+    Groups are never split. This is the column ``group`` if it is filled in. Otherwise, the takes of a recording are a group
+    (``1-17150-A`` and ``1-17150-B`` in the column ``original``), and so are files of the same source with neighbouring numbers.
+    """
+    if row.get("group"):
+        return row["group"]
+    source = row.get("source", "")
+    if row.get("original"):
+        stem = PurePosixPath(row["original"]).stem
+        return f"{source}/{_TAKE.sub('', stem)}"
+    number = _NUMBER.search(PurePosixPath(row["path"]).stem)
+    if number is None:
+        return row["path"]
+    return f"{source}/{PurePosixPath(row['path']).parent}/{int(number[1]) // NEIGHBOURS}"
+
+
+KINDS = ("images", "sounds")
+COLUMNS = ("path", "label", "group", "source", "licence")
+SUFFIXES = {
+    "images": (".jpg", ".jpeg", ".png", ".webp", ".bmp"),
+    "sounds": (".wav", ".flac", ".ogg", ".opus", ".mp3", ".m4a"),
+}
+KNOWN_LABELS = {"images": {*IMAGE_CLASS, *MIXED_LABELS}, "sounds": set(SOUND_CLASS)}
+_SHARES: dict[str, Mapping[Side, float]] = {"images": IMAGE_SHARES, "sounds": SOUND_SHARES}
+
+
+def index_folder(folder: Path) -> Iterator[tuple[Path, int]]:
+    """Write ``images.csv`` and ``sounds.csv`` for a data folder.
+
+    Files are in ``images/LABEL/`` and ``sounds/LABEL/``. A folder in a label's folder is a group, such as the frames of a film or
+    the takes of a recording. Other columns of an existing manifest are kept.
+
+    Yields:
+        Each manifest, and the number of its files.
+    """
+    rows_by_kind = {kind: list(_rows(folder, kind)) for kind in KINDS}
+    if not any(rows_by_kind.values()):
+        raise MediaError(
+            "{folder} has no pictures in images/LABEL/ and no sounds in sounds/LABEL/; sort files "
+            "so, and try again",
+            folder=folder,
+        )
+    for kind, rows in rows_by_kind.items():
+        if not rows:
+            continue
+        path = folder / f"{kind}.csv"
+        old_rows = {row["path"]: row for row in read_manifest(path)} if path.exists() else {}
+        columns = list(dict.fromkeys([*COLUMNS, *(k for row in old_rows.values() for k in row)]))
+        text = io.StringIO()
+        writer = csv.DictWriter(text, columns, restval="", lineterminator="\n")
+        writer.writeheader()
+        for row in rows:
+            writer.writerow(old_rows.get(row["path"], {}) | row)
+        write_whole(path, text.getvalue())
+        yield path, len(rows)
+
+
+def read_manifest(path: Path) -> list[dict[str, str]]:
+    try:
+        with path.open(encoding="utf-8", newline="") as file:
+            reader = csv.DictReader(file)
+            missing = {"path", "label"} - set(reader.fieldnames or ())
+            rows = [] if missing else list(reader)
+    except (OSError, UnicodeDecodeError, csv.Error) as error:
+        reason = getattr(error, "strerror", None) or error
+        raise MediaError(
+            "cannot read {file}: {why}; soundini data index makes a manifest from folders",
+            file=path,
+            why=reason,
+        ) from None
+    if missing:
+        raise MediaError(
+            "{file} has no column {names}; add it", file=path, names=" or ".join(sorted(missing))
+        )
+    return rows
+
+
+def check_manifest(
+    folder: Path, kind: str
+) -> tuple[Counter[tuple[str, Side]], Counter[str], list[str]]:
+    """Read every file of a manifest.
+
+    Returns:
+        The number of files by label and side, the number of files by unknown label, and an error for each unreadable file.
+    """
+    rows = read_manifest(folder / f"{kind}.csv")
+    counts = Counter[tuple[str, Side]]()
+    unknown = Counter[str]()
+    damaged = list[str]()
+    for row, side in zip(rows, sides(rows, _SHARES[kind]), strict=True):
+        try:
+            if kind == "sounds":
+                load_sound(folder / row["path"])
+            else:
+                with Image.open(folder / row["path"]) as image:
+                    image.load()
+        except (OSError, SoundiniError, Image.DecompressionBombError) as error:
+            damaged.append(f"{row['path']}: {str(error).splitlines()[0]}")
+            continue
+        if row["label"] in KNOWN_LABELS[kind]:
+            counts[row["label"], side] += 1
+        else:
+            unknown[row["label"]] += 1
+    return counts, unknown, damaged
+
+
+def _rows(folder: Path, kind: str) -> Iterator[dict[str, str]]:
+    top = folder / kind
+    for path in sorted(top.rglob("*")):
+        inside = path.relative_to(top).parts
+        is_wanted = path.suffix.lower() in SUFFIXES[kind] and not is_of_system(path)
+        if len(inside) < 2 or not is_wanted or not path.is_file():
+            continue
+        row = {"path": path.relative_to(folder).as_posix(), "label": inside[0]}
+        yield row | ({"group": "/".join((kind, *inside[:-1]))} if len(inside) > 2 else {})

@@ -1,0 +1,207 @@
+"""Photographs in memory, and crops of them for training."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+import torch.nn.functional as F
+from PIL import Image
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.hearing.listener import NO_EFFECT
+from soundini.paper.geometry import to_model
+from soundini_lab.data import (
+    IMAGE_CLASS,
+    IMAGE_SHARES,
+    IMAGE_WEIGHTS,
+    Side,
+    read_manifest,
+    sides,
+)
+
+SHORT_SIDE = 192
+"""Shorter side in pixels to which larger pictures are resized."""
+
+_MIN_VIEW = 0.35
+"""Minimum side of a view, as a share of the largest square in the picture."""
+
+_MIN_CONTRAST = 8.0
+"""Standard deviation of a picture's values (0 to 255) below which it is ignored."""
+
+_MAX_BLACK_OR_WHITE = 0.9
+"""Share of black and white values above which a picture is ignored, because it is a mask or a line drawing."""
+
+
+class LabelledImages:
+    """The photographs of one side of a data folder, in memory, with a shorter side of 192 pixels.
+
+    Nearly uniform pictures (such as dark frames of a camera at night), masks and line drawings are ignored.
+
+    Args:
+        folder: folder with ``images.csv``, see :mod:`soundini_lab.data`.
+        evenness: with 0 all pictures of a label are equally likely, with 1 all sources.
+    """
+
+    def __init__(self, folder: Path, *, side: Side = "train", evenness: float = 0.0) -> None:
+        rows = read_manifest(folder / "images.csv")
+        self.by_label: dict[str, list[np.ndarray]] = {}
+        sources: dict[str, list[str]] = {}
+        for row, row_side in zip(rows, sides(rows, IMAGE_SHARES), strict=True):
+            if row_side != side:
+                continue
+            with Image.open(folder / row["path"]) as image:
+                picture = image.convert("RGB")
+            scale = SHORT_SIDE / min(picture.size)
+            if scale < 1:
+                size = (round(picture.width * scale), round(picture.height * scale))
+                picture = picture.resize(size, Image.Resampling.LANCZOS)
+            pixels = np.asarray(picture)
+            extreme = float(((pixels < 12) | (pixels > 243)).mean())
+            if pixels.std() < _MIN_CONTRAST or extreme > _MAX_BLACK_OR_WHITE:
+                continue
+            self.by_label.setdefault(row["label"], []).append(pixels)
+            sources.setdefault(row["label"], []).append(row.get("source", ""))
+        self.chances = {k: _probabilities(names, evenness) for k, names in sources.items()}
+        self.sources = sources
+
+    def part(self, number: int, parts: int) -> LabelledImages:
+        """Return one of several equal parts of each label's pictures.
+
+        Its pictures are equally likely.
+        """
+        part = copy.copy(self)
+        part.by_label = {
+            label: [p for i, p in enumerate(pictures) if i * parts // len(pictures) == number]
+            for label, pictures in self.by_label.items()
+        }
+        part.chances = {
+            label: _probabilities([""] * len(p), 0) for label, p in part.by_label.items()
+        }
+        return part
+
+    def crops(
+        self,
+        batch: int,
+        size: int,
+        weights: Mapping[str, float],
+        generator: np.random.Generator,
+        *,
+        min_crop: int = 64,
+    ) -> tuple[Tensor, list[str]]:
+        """Draw random square crops of random size, half of them flipped.
+
+        Args:
+            weights: relative frequency of each label.
+            min_crop: minimum side of a crop in pixels, before it is resized to ``size``.
+
+        Returns:
+            The crops, ``[batch, 3, size, size]`` in [-1, 1], and their labels.
+        """
+        chosen = self._labels(batch, weights, generator)
+        crops = [self._crop(label, size, generator, min_crop) for label in chosen]
+        return torch.stack(crops), chosen
+
+    def _labels(
+        self, count: int, weights: Mapping[str, float], generator: np.random.Generator
+    ) -> list[str]:
+        """Draw labels by their weights. Those without pictures are ignored."""
+        labels = [label for label in weights if self.by_label.get(label)]
+        shares = np.array([weights[label] for label in labels])
+        return [labels[i] for i in generator.choice(len(labels), count, p=shares / shares.sum())]
+
+    def _picture(self, label: str, generator: np.random.Generator) -> np.ndarray:
+        pictures = self.by_label[label]
+        return pictures[generator.choice(len(pictures), p=self.chances[label])]
+
+    def has(self, *labels: str) -> bool:
+        """Return whether there is a picture with one of the labels."""
+        return any(self.by_label.get(label) for label in labels)
+
+    def view(
+        self, weights: Mapping[str, float], size: int, generator: np.random.Generator
+    ) -> np.ndarray:
+        """Draw a random square crop. Half of the crops are flipped.
+
+        Args:
+            weights: relative frequency of each label.
+
+        Returns:
+            ``[size, size, 3]``, float32 in [0, 1].
+        """
+        picture = self._picture(self._labels(1, weights, generator)[0], generator)
+        height, width = picture.shape[:2]
+        scale = min(height, width) / size * np.exp(generator.uniform(np.log(_MIN_VIEW), 0))
+        side = max(1, round(size * scale))
+        y = generator.integers(height - side + 1)
+        x = generator.integers(width - side + 1)
+        part = picture[y : y + side, x : x + side]
+        part = part[:, ::-1] if generator.random() < 0.5 else part
+        picture = np.ascontiguousarray(part, np.float32) / 255
+        if side == size:
+            return picture
+        method = cv2.INTER_AREA if size <= side else cv2.INTER_CUBIC
+        return np.clip(cv2.resize(picture, (size, size), interpolation=method), 0, 1)
+
+    def _crop(self, label: str, size: int, generator: np.random.Generator, min_crop: int) -> Tensor:
+        picture = self._picture(label, generator)
+        height, width = picture.shape[:2]
+        short = min(height, width)
+        smallest = min(min_crop, short)
+        side = round(float(np.exp(generator.uniform(np.log(smallest), np.log(short)))))
+        y = generator.integers(height - side + 1)
+        x = generator.integers(width - side + 1)
+        crop = picture[y : y + side, x : x + side]
+        if generator.random() < 0.5:
+            crop = crop[:, ::-1]
+        tensor = torch.from_numpy(crop.copy()).permute(2, 0, 1).float() / 127.5 - 1
+        if side != size:
+            tensor = F.interpolate(
+                tensor[None], (size, size), mode="bicubic", antialias=True, align_corners=False
+            )[0].clamp(-1, 1)
+        return tensor
+
+
+def _probabilities(sources: list[str], evenness: float) -> np.ndarray:
+    """Compute the probability of each picture from its source."""
+    _, source, counts = np.unique(sources, return_inverse=True, return_counts=True)
+    weight = counts[source] ** -float(evenness)
+    return weight / weight.sum()
+
+
+def centre_squares(
+    images: LabelledImages, size: int, labels: tuple[str, ...]
+) -> tuple[Tensor, list[str]]:
+    """Crop the central square of all pictures with some labels.
+
+    Returns:
+        The squares, ``[N, 3, size, size]`` in [-1, 1], and their labels.
+    """
+    crops = [torch.zeros(0, 3, size, size)]
+    crop_labels = []
+    for label in labels:
+        for picture in images.by_label.get(label, []):
+            height, width = picture.shape[:2]
+            side = min(height, width)
+            box = Box((width - side) // 2, (height - side) // 2, side, side)
+            crops.append(to_model(picture[None], box, (size, size)))
+            crop_labels.append(label)
+    return torch.cat(crops), crop_labels
+
+
+def pixels_of(pictures: Tensor) -> np.ndarray:
+    """Convert ``[..., 3, H, W]`` in [-1, 1] to ``uint8 [..., H, W, 3]``."""
+    return ((pictures + 1) * 127.5).round().byte().movedim(-3, -1).numpy()
+
+
+def plain_crops(
+    images: LabelledImages, count: int, size: int, generator: np.random.Generator
+) -> Tensor:
+    """Draw crops without an effect, ``[count, 3, size, size]``."""
+    plain = {k: v for k, v in IMAGE_WEIGHTS.items() if IMAGE_CLASS[k] == NO_EFFECT}
+    return images.crops(count, size, plain, generator)[0]

@@ -1,0 +1,256 @@
+"""Settings of all trainings."""
+
+from __future__ import annotations
+
+from importlib import resources
+from pathlib import Path
+from typing import Any, ClassVar, Literal, TypeVar
+
+from pydantic import Field, model_validator
+
+from soundini.base.settings_files import read_yaml
+from soundini.config.section import Section, SettingsT, Share, settings_from
+from soundini.errors import ConfigError
+
+
+class TrainRecipe(Section):
+    file: ClassVar[str]
+    """File in ``recipes/`` with the settings of the shipped weights."""
+
+    batch: int = Field(default=32, ge=1)
+    """Pictures or clips in a step, summed over all processes."""
+    lr: float = Field(default=2e-4, gt=0)
+    """Peak learning rate of AdamW."""
+    ema: float = Field(default=0.999, ge=0, lt=1)
+    """Decay of the running average of the weights. This average is the result of the training."""
+    seed: int = 0
+    """Seed of the data order, noise and all other random choices."""
+    save_every: int = Field(default=250, ge=1)
+    """Steps between checkpoints."""
+
+
+class PictureRecipe(TrainRecipe):
+    """Settings of trainings that can run in lower precision."""
+
+    dtype: Literal["auto", "float32", "bfloat16"] = "auto"
+    """Arithmetic, see :func:`soundini.models.compute.pick_dtype`. Weights and optimiser state are always float32."""
+
+
+class CropRecipe(PictureRecipe):
+    """Settings of trainings on crops of labelled pictures."""
+
+    steps: int = Field(default=1000, ge=1)
+    """Optimiser steps."""
+    weights: dict[str, float] = Field(default_factory=dict)
+    """Relative frequency of each picture label."""
+    evenness: Share = 0.0
+    """With 0 all pictures of a label are equally likely, with 1 all sources of its pictures."""
+    warmup: int = Field(default=50, ge=1)
+    """Steps over which the learning rate rises."""
+    decay: Share = 0.4
+    """Fraction of the steps, at the end, over which the learning rate falls to zero."""
+
+
+class PriorRecipe(CropRecipe):
+    file: ClassVar[str] = "prior.yaml"
+
+    sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
+    """Sides of crops in pixels, with the fraction of steps for each. Steps with larger crops have fewer of them."""
+    late: Share = 0.25
+    """Fraction of the steps, at the end, that use ``late_sizes``."""
+    late_sizes: dict[int, float] = Field(default_factory=lambda: {64: 1.0}, min_length=1)
+    """``sizes`` for these steps."""
+    warmup: int = Field(default=100, ge=1)
+    condition_lr: float = Field(default=5.0, gt=0)
+    """Learning rate of the condition's embedding, in units of ``lr``."""
+    snr_gamma: float = Field(default=5.0, gt=0)
+    """Signal-to-noise ratio above which timesteps have less weight."""
+    noisy: float = Field(default=0.0, ge=0, le=4)
+    """Exponent of the density of noise levels. With 0 all levels are equally frequent. With 1, high levels are more frequent, at
+    which the content of a picture is decided."""
+    effect_weight: float = Field(default=3.0, ge=1)
+    """Weight of pixels that the effect changes. The weight of other pixels is 1."""
+    effects: dict[str, float] = Field(default_factory=dict)
+    """Relative frequency of each class of effects. Empty for :data:`soundini_lab.composites.EFFECT_SHARES`."""
+    size: int | None = None
+    """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
+    min_crop: int = 0
+    """Ignored since 0.2.0, like ``weights``, ``guidance`` and ``looks``. Crops are drawn by ``effects``."""
+    guidance: float = 0
+    looks: bool = False
+
+    @model_validator(mode="before")
+    @classmethod
+    def _of_one_size(cls, settings: dict[str, Any]) -> dict[str, Any]:
+        if settings.get("size") is None:
+            return settings
+        one = {settings["size"]: 1.0}
+        return {**settings, "sizes": one, "late_sizes": one, "size": None}
+
+    @property
+    def without_effect(self) -> list[str]:
+        """Names of settings that are set but ignored."""
+        old = ("weights", "min_crop", "guidance", "looks")
+        return [name for name in old if getattr(self, name)]
+
+
+class VqganRecipe(CropRecipe):
+    """Settings of the VQGAN for the baseline VQGAN+CLIP. Those of its architecture only apply to a training from scratch."""
+
+    file: ClassVar[str] = "vqgan.yaml"
+
+    size: int = Field(default=64, ge=16)
+    """Side of the pictures in pixels."""
+    ch: int = Field(default=16, ge=8, multiple_of=8)
+    """Channels at full resolution."""
+    ch_mult: tuple[int, ...] = Field(default=(1, 3, 6, 8), min_length=1, max_length=6)
+    """Factor on ``ch`` for each level, the finest first. Each level has half the resolution of the previous one."""
+    num_res_blocks: int = Field(default=1, ge=1, le=4)
+    """Residual blocks in a level."""
+    embed_dim: int = Field(default=8, ge=2, le=256)
+    """Length of a code."""
+    n_embed: int = Field(default=1024, ge=2, le=65536)
+    """Number of codes."""
+    min_crop: int = Field(default=96, ge=8)
+    """Minimum side of a crop in pixels. The maximum is the picture's shorter side."""
+    perceptual: float = Field(default=0.5, ge=0)
+    """Weight of the perceptual distance. The weight of the L1 loss is 1."""
+    colour: float = Field(default=0.3, ge=0)
+    """Weight of the difference of mean colours."""
+    codebook: float = Field(default=1.0, ge=0)
+    """Weight of the codebook loss."""
+    commitment: float = Field(default=0.25, ge=0)
+    """Weight of the commitment loss in the codebook loss (beta)."""
+    adversarial: float = Field(default=0.5, ge=0)
+    """Weight of the discriminator, in addition to the factor that balances its gradient."""
+    quantise_from: int = Field(default=150, ge=0)
+    """Step from which latents are quantised. Codes then start from trained latents, so that more of them stay in use."""
+    discriminator_from: int = Field(default=600, ge=0)
+    """Step from which the discriminator is trained."""
+    discriminator_rise: int = Field(default=200, ge=1)
+    """Steps over which the discriminator's weight then rises from 0."""
+    discriminator_lr: float = Field(default=1.0, gt=0)
+    """Learning rate of the discriminator, in units of ``lr``."""
+    discriminator_width: int = Field(default=24, ge=8, multiple_of=8)
+    """Channels of the discriminator's first layer."""
+
+
+class SceneRecipe(TrainRecipe):
+    file: ClassVar[str] = "scene-parser.yaml"
+
+    steps: int = Field(default=1500, ge=1)
+    """Optimiser steps."""
+    size: int = Field(default=192, ge=64, multiple_of=32)
+    """Side of the crops in pixels."""
+    backbone_lr: float = Field(default=0.17, ge=0)
+    """Learning rate of the backbone, in units of ``lr``."""
+    warmup: int = Field(default=40, ge=1)
+    """Steps over which the learning rate rises."""
+    pasted: float = Field(default=0.0, ge=0, le=10)
+    """Mean number of people, animals and vehicles from other photographs that are pasted into a crop."""
+
+
+class JointRecipe(PictureRecipe):
+    """Settings of the joint space's training: the sound tower first, then the image tower."""
+
+    file: ClassVar[str] = "joint.yaml"
+
+    size: int = Field(default=64, ge=16)
+    """Side of the pictures in pixels."""
+    steps: int = Field(default=900, ge=0)
+    """Optimiser steps of the image tower. With 0 it is not changed."""
+    sound_steps: int = Field(default=0, ge=0)
+    """Optimiser steps of the sound tower. With 0 it is not changed, except that a teacher replaces it."""
+    sound_batch: int = Field(default=32, ge=2)
+    """Windows of sound in a step. Each is used twice, plain and partly masked."""
+    sound_lr: float = Field(default=5e-4, gt=0)
+    """Peak learning rate of the sound head. That of the sound network is 30 % of it."""
+    self_pairs: float = Field(default=0.1, ge=0)
+    """Weight of the contrastive loss between the two views of a window."""
+    teacher: float = Field(default=1.0, ge=0)
+    """Weight of the distance between the features of the sound network and of the teacher, if there is one."""
+    tau: float = Field(default=1.0, ge=0, le=1)
+    """Correction of the image tower's loss for the frequency of "none", from 0 (off) to 1 (full)."""
+    denoised: int = Field(default=8, ge=0)
+    """Pictures in a step that the prior denoises. The others are blurred to look similar."""
+    attack: float = Field(default=0.008, ge=0)
+    """Maximum root mean square of the adversarial perturbation, for pixels in [-1, 1]."""
+    attacked: float = Field(default=0.5, ge=0, le=1)
+    """Fraction of pictures with an adversarial perturbation."""
+    head_batches: int = Field(default=80, ge=0)
+    """Batches for a final fit of the image tower's last layer as a linear probe. 0 skips the fit."""
+    neutral: float = Field(default=0.5, gt=0)
+    """Weight of "none" in this fit. The weight of every other class is 1."""
+    rounds: int = Field(default=1, ge=0)
+    """Number of rounds in which guidance attacks the image tower, and the tower learns from the resulting pictures."""
+    round_steps: int = Field(default=200, ge=1)
+    """Optimiser steps in a round."""
+    round_batches: int = Field(default=12, ge=1)
+    """Batches of 16 guided pictures in a round."""
+    relearned: float = Field(default=0.25, ge=0, le=1)
+    """Fraction of guided pictures in a batch."""
+
+    def round(self, number: int) -> JointRecipe:
+        """Return the settings of a round, where 0 is before any attack."""
+        if number == 0:
+            return self
+        return self.replace(steps=self.round_steps, lr=0.5 * self.lr, seed=self.seed + number)
+
+
+class SoundEncoderRecipe(TrainRecipe):
+    """Settings of the training of the paper's sound encoder.
+
+    The defaults are published values of the paper and its predecessors, except for ``half_cycle``, ``temperature``,
+    ``self_weight`` and ``ema``, which are not published.
+    """
+
+    file: ClassVar[str] = "sound-encoder.yaml"
+
+    epochs: int = Field(default=50, ge=1)
+    """Passes over all clips."""
+    batch: int = Field(default=320, ge=2)
+    """Clips in a step, summed over all processes."""
+    lr: float = Field(default=1e-3, gt=0)
+    """Minimum learning rate of SGD."""
+    max_lr: float = Field(default=0.1, gt=0)
+    """Maximum learning rate. The rate rises and falls linearly between the two."""
+    half_cycle: int = Field(default=2000, ge=1)
+    """Steps from the minimum to the maximum rate."""
+    momentum: float = Field(default=0.9, gt=0, lt=1)
+    """Momentum of SGD."""
+    weight_decay: float = Field(default=5e-4, ge=0)
+    """Weight decay of the encoder. The two learned scales have none."""
+    temperature: float = Field(default=0.07, gt=0)
+    """Temperature of the loss between a sound and its masked copy. The other losses have a learned scale."""
+    self_weight: float = Field(default=1.0, ge=0)
+    """Weight of this loss. The weight of the two others is 1."""
+    masks: int = Field(default=2, ge=0)
+    """Number of frequency bands, and of time spans, that SpecAugment masks."""
+    max_frequency: float = Field(default=0.15, ge=0, le=1)
+    """Maximum width of a masked band, as a fraction of the mel bands."""
+    max_time: float = Field(default=0.3, ge=0, le=1)
+    """Maximum length of a masked span, as a fraction of the window."""
+    loaders: int = Field(default=0, ge=0)
+    """Processes that read clips, for each training process. With 0 it reads them itself."""
+
+
+RecipeT = TypeVar("RecipeT", bound=TrainRecipe)
+
+
+def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT:
+    """Read a recipe from a YAML file, by default the shipped one."""
+    shipped = Path(str(resources.files("soundini_lab"))) / "recipes" / model.file
+    return read_settings(path or shipped, model)
+
+
+def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:
+    """Read settings from a YAML file. With ``key``, the whole file is the value of that one setting."""
+    try:
+        content = read_yaml(path)
+        return settings_from({key: content} if key else content, model)
+    except (OSError, ValueError, ConfigError) as error:
+        raise ConfigError(
+            "cannot read {file}: {why}; correct it, or name another YAML file",
+            file=path,
+            why=error if isinstance(error, ConfigError) else str(error).splitlines()[0],
+        ) from None

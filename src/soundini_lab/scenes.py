@@ -1,0 +1,322 @@
+"""Train the scene parser on photographs with label maps."""
+
+from collections.abc import Iterator
+from functools import cached_property
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from soundini.errors import MediaError
+from soundini.paper.perceptual.distances import (
+    SCALE_CHANNELS,
+    EfficientNetFeatures,
+    imagenet_classifier,
+)
+from soundini.paper.state_files import load_weights, naming, read_state
+from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.parser import WEIGHTS_FILE
+from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
+from soundini_lab.recipes import SceneRecipe
+
+UNKNOWN = 255
+"""Label of pixels with unknown content."""
+
+NO_FIGURE = 254
+"""Label of pixels of which it is only known that they show no person, animal or vehicle."""
+
+DECODER_CHANNELS = 64
+OUTLINE_CHANNELS = 16
+
+_LABELS_SUFFIX = "_labels.png"
+_FROZEN_STAGES = 3
+"""Number of the backbone's stages, up to stride 8, that keep their ImageNet weights. This halves the time."""
+_FIGURE_PARTS = [PARTS.index(part) for part in FOREGROUND]
+_SCENERY_PARTS = [number for number in range(len(PARTS)) if number not in _FIGURE_PARTS]
+_OUTLINE_WEIGHT = 5.0
+"""Additional weight of pixels near the outline of a figure."""
+_CROP_SIDE = (0.45, 1.5)
+"""Range of the side of a crop, as a share of the photograph's shorter side."""
+_MIN_FIGURE_PIXELS = 4000
+_PASTED_SIDE = (0.15, 0.7)
+"""Range of the longer side of a pasted figure, as a share of the crop's."""
+
+
+class SceneNetwork(nn.Module):
+    """The network of :class:`soundini.scene.parser.SceneParser`, for training.
+
+    The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
+    each pixel the context of the scene. A narrow last stage corrects the outlines at stride 2.
+
+    Args:
+        parts: number of classes.
+    """
+
+    def __init__(self, parts: int) -> None:
+        super().__init__()
+        self.backbone = EfficientNetFeatures()
+        finest, *skips, deepest = SCALE_CHANNELS
+        self.top = _normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
+        self.context = nn.Conv2d(deepest, DECODER_CHANNELS, 1)
+        self.skips = nn.ModuleList(nn.Conv2d(skip, DECODER_CHANNELS, 1) for skip in skips)
+        self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS, 5) for _ in skips)
+        self.last = nn.Conv2d(DECODER_CHANNELS, parts, 1)
+        self.outline = _Outline(finest, parts)
+
+    @classmethod
+    def load(cls, folder: Path) -> "SceneNetwork":
+        """Load the weights in a folder with ``scene.safetensors``. If they lack the last stage, it corrects nothing."""
+        path = folder / WEIGHTS_FILE
+        state = {name: value.float() for name, value in read_state(path).items()}
+        network = _random_network(seed=0)
+        with naming(path):
+            state = network.outline.state_dict(prefix="outline.") | state
+            load_weights(network, state, "this version's scene parser")
+        return network
+
+    def forward(self, frames: Tensor) -> Tensor:
+        """Compute the logits.
+
+        Shape:
+            - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
+            - output: ``[B, parts, H/2, W/2]``
+        """
+        finest, *features, deepest = self.backbone(frames)
+        x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
+        for level in reversed(range(len(features))):
+            x = self.mixes[level](_doubled(x) + self.skips[level](features[level]))
+        return _doubled(self.last(x)) + self.outline(x, finest)
+
+
+class _Outline(nn.Module):
+    """Corrections of the logits from the backbone's finest features. They begin at zero."""
+
+    def __init__(self, finest: int, parts: int) -> None:
+        super().__init__()
+        self.narrow = nn.Conv2d(DECODER_CHANNELS, OUTLINE_CHANNELS, 1)
+        self.skip = _normed(nn.Conv2d(finest, OUTLINE_CHANNELS, 1, bias=False))
+        self.mix = _separable(OUTLINE_CHANNELS, 3)
+        self.last = nn.Conv2d(OUTLINE_CHANNELS, parts, 1)
+        for weights in self.last.parameters():
+            nn.init.zeros_(weights)
+
+    def forward(self, decoded: Tensor, finest: Tensor) -> Tensor:
+        return self.last(self.mix(_doubled(self.narrow(decoded)) + self.skip(finest)))
+
+
+def _doubled(x: Tensor) -> Tensor:
+    return F.interpolate(x, scale_factor=2.0, mode="bilinear", align_corners=False)
+
+
+def _random_network(seed: int) -> SceneNetwork:
+    """Create a network, and leave the global random state unchanged."""
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(seed)
+        return SceneNetwork(len(PARTS))
+
+
+def _separable(width: int, side: int) -> nn.Module:
+    depthwise = nn.Conv2d(width, width, side, padding=side // 2, groups=width, bias=False)
+    return nn.Sequential(_normed(depthwise), _normed(nn.Conv2d(width, width, 1, bias=False)))
+
+
+def _normed(convolution: nn.Conv2d) -> nn.Module:
+    return nn.Sequential(
+        convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
+    )
+
+
+class LabelledScenes:
+    """Photographs with a label for every pixel, in memory.
+
+    Args:
+        folder: folder with a ``NAME_labels.png`` for every photograph ``NAME.jpg``, with the same size and one channel. Its
+            values are indices in :data:`soundini.scene.layers.PARTS`, :data:`NO_FIGURE` or :data:`UNKNOWN`.
+    """
+
+    def __init__(self, folder: Path) -> None:
+        self._scenes: list[tuple[np.ndarray, np.ndarray]] = []
+        for path in sorted(folder.rglob(f"*{_LABELS_SUFFIX}")):
+            picture = cv2.imread(str(path).removesuffix(_LABELS_SUFFIX) + ".jpg")
+            labels = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)
+            if picture is None or labels is None or picture.shape[:2] != labels.shape:
+                raise MediaError("{file} needs a photograph of the same name and size", file=path)
+            self._scenes.append((cv2.cvtColor(picture, cv2.COLOR_BGR2RGB), labels))
+        if not self._scenes:
+            raise MediaError(
+                "{folder} has no NAME.jpg with a NAME_labels.png next to it", folder=folder
+            )
+
+    @cached_property
+    def _figures(self) -> list[np.ndarray]:
+        return [figure for scene in self._scenes for figure in _whole_figures(*scene)]
+
+    def crops(
+        self, count: int, size: int, rng: np.random.Generator, pasted: float = 0.0
+    ) -> tuple[Tensor, Tensor]:
+        """Draw random crops, augmented by rotation, blur and light.
+
+        Args:
+            pasted: mean number of figures from other photographs in a crop.
+
+        Returns:
+            Pictures ``[B, 3, S, S]`` in [-1, 1], and labels ``[B, S, S]``.
+        """
+        chosen = (self._scenes[rng.integers(len(self._scenes))] for _ in range(count))
+        crops = [_crop(*scene, size, rng) for scene in chosen]
+        if pasted and self._figures:
+            for crop in crops:
+                for number in rng.integers(len(self._figures), size=rng.poisson(pasted)):
+                    _paste(self._figures[number], *crop, rng)
+        pictures = np.stack([_relit(_blurred(picture, rng), rng) for picture, _ in crops])
+        labels = np.stack([labels for _, labels in crops])
+        return torch.from_numpy(pictures).movedim(-1, 1) * 2 - 1, torch.from_numpy(labels).long()
+
+
+def _whole_figures(picture: np.ndarray, labels: np.ndarray) -> Iterator[np.ndarray]:
+    """Cut out the large people, animals and vehicles that do not touch the border.
+
+    Yields:
+        ``uint8 [h, w, 4]``: the colours, and the labels, which are unknown around the figure.
+    """
+    solid = np.isin(labels, _FIGURE_PARTS).astype(np.uint8)
+    _, numbers, boxes, _ = cv2.connectedComponentsWithStats(solid)
+    cut_off = np.concatenate([numbers[0], numbers[-1], numbers[:, 0], numbers[:, -1]])
+    for number, (left, top, width, height, area) in enumerate(boxes[1:], 1):
+        if area >= _MIN_FIGURE_PIXELS and number not in cut_off:
+            box = np.s_[top : top + height, left : left + width]
+            yield np.dstack([picture[box], np.where(numbers[box] == number, labels[box], UNKNOWN)])
+
+
+def _paste(
+    figure: np.ndarray, picture: np.ndarray, labels: np.ndarray, rng: np.random.Generator
+) -> None:
+    """Paste a figure into a square crop, in place (Ghiasi et al., CVPR 2021)."""
+    side = len(labels)
+    scale = side * np.exp(rng.uniform(*np.log(_PASTED_SIDE))) / max(figure.shape[:2])
+    height, width = (max(1, round(scale * length)) for length in figure.shape[:2])
+    figure = figure[:, :: rng.choice((-1, 1))]
+    parts = cv2.resize(figure[..., 3], (width, height), interpolation=cv2.INTER_NEAREST_EXACT)
+    rgba = np.dstack([figure[..., :3] / np.float32(255), figure[..., 3] != UNKNOWN])
+    rgba = cv2.resize(rgba, (width, height), interpolation=cv2.INTER_AREA)
+    top = rng.integers((side - height) // 3, side - height)
+    left = rng.integers(side - width)
+    box = np.s_[top : top + height, left : left + width]
+    picture[box] += rgba[..., 3:] * (rgba[..., :3] - picture[box])
+    labels[box] = np.where(parts == UNKNOWN, labels[box], parts)
+
+
+def _crop(
+    picture: np.ndarray, labels: np.ndarray, size: int, rng: np.random.Generator
+) -> tuple[np.ndarray, np.ndarray]:
+    """Crop a random square, slightly rotated and stretched.
+
+    Half of the crops are flipped. Beyond its sides the photograph is mirrored, and above and below it nothing is known.
+    """
+    extent = np.array(labels.shape[::-1])
+    side = extent.min() * np.exp(rng.uniform(*np.log(_CROP_SIDE)))
+    angle = 0.05 * rng.normal()
+    flip = rng.choice((-1, 1))
+    rotation = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
+    matrix = side / size * rotation @ np.diag((flip, rng.uniform(0.9, 1.1)))
+    centre = extent / 2 + rng.uniform(-0.5, 0.5, 2) * np.abs(extent - side)
+    affine = np.column_stack((matrix, centre - matrix @ np.full(2, size / 2)))
+    nearest = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+    linear = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+    crop, crop_labels = (
+        cv2.warpAffine(image, affine, (size, size), flags=flags, borderMode=cv2.BORDER_REFLECT)
+        for image, flags in ((picture, linear), (labels, nearest))
+    )
+    rows = np.tensordot(affine[1, 1::-1], np.indices((size, size)), 1) + affine[1, 2]
+    beyond = (rows < -0.5) | (rows > len(labels) - 0.5)
+    crop[beyond], crop_labels[beyond] = 0, UNKNOWN
+    return crop.astype(np.float32) / 255, crop_labels
+
+
+def _blurred(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Defocus one picture in eight, and add motion blur to another."""
+    kind = rng.integers(8)
+    if kind == 0:
+        return cv2.GaussianBlur(picture, (0, 0), rng.uniform(0.5, 2))
+    if kind == 1:
+        length = int(rng.integers(3, 12))
+        line = np.zeros((length, length), np.float32)
+        line[length // 2] = 1
+        rotation = cv2.getRotationMatrix2D((length // 2, length // 2), rng.uniform(0, 180), 1)
+        line = cv2.warpAffine(line, rotation, (length, length))
+        return cv2.filter2D(picture, -1, line / line.sum())
+    return picture
+
+
+def _relit(picture: np.ndarray, rng: np.random.Generator) -> np.ndarray:
+    """Vary light and saturation. Some pictures get dark or noisy."""
+    saturation = rng.choice((1, 1, 1, rng.uniform(0, 1.3)))
+    gains = rng.uniform(0.85, 1.15, 3)
+    if rng.random() < 0.15:
+        gains *= rng.uniform(0.1, 0.6) * np.array((0.85, 0.95, 1.1))
+    picture = cv2.transform(picture, saturation * np.eye(3) + (1 - saturation) / 3).clip(0, 1)
+    picture = cv2.transform(cv2.pow(picture, rng.uniform(0.7, 1.4)), np.diag(gains))
+    if rng.random() < 0.2:
+        picture += rng.uniform(0.01, 0.05) * rng.standard_normal(picture.shape, np.float32)
+    return picture.clip(0, 1)
+
+
+def begin_parser(seed: int) -> SceneNetwork:
+    """Create a network on a backbone with ImageNet weights.
+
+    The other weights are random and depend on the seed.
+    """
+    network = _random_network(seed)
+    network.backbone.load_state_dict(imagenet_classifier().state_dict(), strict=False)
+    return network
+
+
+def train_parser(
+    network: SceneNetwork, scenes: LabelledScenes, recipe: SceneRecipe, folder: Path
+) -> Iterator[TrainEvent]:
+    """Train a scene parser and yield every step.
+
+    A run resumes from ``folder``. The backbone's batch norms keep their statistics from ImageNet.
+    """
+    network.train().to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
+    backbone = network.backbone.eval()
+    backbone.conv_stem.requires_grad_(False)
+    backbone.bn1.requires_grad_(False)
+    backbone.blocks[:_FROZEN_STAGES].requires_grad_(False)  # pyright: ignore[reportIndexIssue]
+    decoder = [part for part in network.children() if part is not backbone]
+    rates = [(backbone, recipe.lr * recipe.backbone_lr), *((part, recipe.lr) for part in decoder)]
+    trainer = Trainer(network, adamw(rates), recipe, folder, recipe.steps)
+    for step in range(trainer.done, recipe.steps):
+        rng = np.random.default_rng((recipe.seed, step))
+        pictures, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
+        logits = network(pictures)
+        target = labels[:, 1::2, 1::2]
+        target = target.where(target != NO_FIGURE, UNKNOWN)
+        loss = F.cross_entropy(logits, target, ignore_index=UNKNOWN, label_smoothing=0.02)
+        loss = loss + _matte_loss(logits, labels)
+        accuracy = (logits.argmax(1) == target)[target != UNKNOWN].float().mean()
+        factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=1.0)
+        yield from trainer.learn(step, loss, factor, {"right": accuracy})
+    trainer.finish()
+
+
+def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
+    """Compare the share of figures with the labels, by cross-entropy and by overlap.
+
+    Pixels near outlines weigh more, as in F3Net (Wei et al., AAAI 2020). By overlap, small and large figures count alike.
+
+    Shape:
+        ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.
+    """
+    odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
+    wanted = F.avg_pool2d(torch.isin(labels, torch.tensor(_FIGURE_PARTS)).float(), 2)
+    known = F.avg_pool2d((labels != UNKNOWN).float(), 2) == 1
+    around = F.avg_pool2d(wanted, 11, stride=1, padding=5, count_include_pad=False)
+    weight = known * (1 + _OUTLINE_WEIGHT * (around - wanted).abs())
+    entropy = F.binary_cross_entropy_with_logits(odds, wanted, weight)
+    shared = (weight * odds.sigmoid() * wanted).sum((1, 2))
+    either = (weight * (odds.sigmoid() + wanted)).sum((1, 2)) - shared
+    return entropy + (1 - shared / (either + 1))[wanted.sum((1, 2)) > 0].sum() / len(labels)

@@ -1,0 +1,163 @@
+"""Compare variants in a study: write a page with anonymous pairs of edits, and count its votes."""
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+import numpy as np
+from pydantic import TypeAdapter, ValidationError
+
+from soundini.base.files import write_whole
+from soundini.config.section import Section
+from soundini.errors import ConfigError, Message
+from soundini_lab.metrics import bootstrap_interval
+from soundini_lab.report import data_url, render
+from soundini_lab.suite import BenchmarkJob
+
+QUESTIONS = {
+    "coherence": "Which moves more naturally, without flicker?",
+    "quality": "Which looks better?",
+    "sound": "Which suits its sound better?",
+}
+"""The questions about each pair. They correspond to the paper's claims about its method."""
+
+
+class Pair(Section):
+    clip: str
+    sound: str
+    a: str
+    b: str
+
+
+class Vote(Section):
+    """A viewer's answer to a question about a pair."""
+
+    pair: str
+    question: str
+    choice: Literal["a", "b", "none"]
+
+
+class Answers(Section):
+    """The file that the page saves for a viewer."""
+
+    viewer: str
+    """Random identifier of the viewer."""
+    votes: list[Vote]
+
+
+class Preference(NamedTuple):
+    """The fraction of votes for one variant against another, with its 95 % confidence interval.
+
+    "No difference" counts as half a vote.
+    """
+
+    question: str
+    variant: str
+    other: str
+    share: float
+    low: float
+    high: float
+    votes: int
+
+
+def key_path(page: Path) -> Path:
+    """Return the path of the key: ``study.html`` -> ``study.key.json``."""
+    return page.with_suffix(".key.json")
+
+
+def write_study(jobs: Sequence[BenchmarkJob], page: Path, seed: int = 0) -> int:
+    """Write a page that compares the first variant with the others.
+
+    Only the key file has the names of the variants. The order of the pairs and of their variants is random, and the page
+    shuffles both again for every viewer.
+
+    Returns:
+        The number of pairs.
+    """
+    rng = np.random.default_rng(seed)
+    pairs: list[tuple[Pair, dict[str, str]]] = []
+    for (clip, sound), group in groupby(jobs, key=lambda job: (job.clip.name, job.sound)):
+        first, *others = group
+        for other in others:
+            one, two = (first, other) if rng.random() < 0.5 else (other, first)
+            shown = {"id": rng.bytes(4).hex()}
+            shown |= {k: data_url("video/mp4", v.find_edit()) for k, v in (("a", one), ("b", two))}
+            pairs.append((Pair(clip=clip, sound=sound, a=one.variant, b=two.variant), shown))
+    if not pairs:
+        raise ConfigError("there is nothing to compare: the suite has a single variant")
+    order = rng.permutation(len(pairs))
+    key = {pairs[k][1]["id"]: pairs[k][0].model_dump() for k in order}
+    text = render(
+        "study.html", questions=QUESTIONS, pairs=[pairs[k][1] for k in order], name=next(iter(key))
+    )
+    write_whole(key_path(page), json.dumps(key, indent=1) + "\n")
+    write_whole(page, text)
+    return len(pairs)
+
+
+def read_votes(paths: Iterable[Path]) -> tuple[dict[Path, list[Vote]], list[Message]]:
+    """Read the files that viewers saved.
+
+    A second file of the same viewer is ignored. Files of earlier releases do not identify the viewer. Of these, only duplicates
+    are ignored.
+
+    Returns:
+        The votes by file, and a warning for each file that was ignored.
+    """
+    votes: dict[Path, list[Vote]] = {}
+    file_of: dict[str, Path] = {}
+    warnings = []
+    for path in paths:
+        answers = _read(path, TypeAdapter(Answers | list[Vote]), "votes")
+        if isinstance(answers, Answers):
+            viewer = answers.viewer
+            viewer_votes = answers.votes
+        else:
+            viewer = json.dumps([vote.model_dump() for vote in answers])
+            viewer_votes = answers
+        if viewer in file_of:
+            warnings.append(
+                Message(
+                    "{file}: ignored, because it has the same votes as {other}",
+                    {"file": path, "other": file_of[viewer]},
+                )
+            )
+            continue
+        file_of[viewer] = path
+        votes[path] = viewer_votes
+    return votes, warnings
+
+
+def tally(key: Path, votes: Mapping[Path, Sequence[Vote]]) -> list[Preference]:
+    pairs = _read(key, TypeAdapter(dict[str, Pair]), "the key of a study")
+    values: dict[tuple[str, str, str], list[float]] = {}
+    for path, viewer_votes in votes.items():
+        for vote in viewer_votes:
+            if vote.pair not in pairs or vote.question not in QUESTIONS:
+                raise ConfigError(
+                    "{file}: its votes belong to another study; name the key of that study",
+                    file=path,
+                )
+            pair = pairs[vote.pair]
+            one, two = sorted((pair.a, pair.b))
+            value = {"none": 0.5, "a": float(pair.a == one), "b": float(pair.b == one)}
+            values.setdefault((vote.question, one, two), []).append(value[vote.choice])
+    return [
+        Preference(*names, float(np.mean(chosen)), *bootstrap_interval(chosen), len(chosen))
+        for names, chosen in sorted(values.items())
+    ]
+
+
+def _read(path: Path, adapter: TypeAdapter[Any], what: str) -> Any:
+    try:
+        return adapter.validate_json(path.read_bytes())
+    except OSError as error:
+        raise ConfigError(
+            "cannot read {file}: {why}; name another file", file=path, why=error.strerror
+        ) from None
+    except ValidationError:
+        raise ConfigError(
+            "{file} does not contain {what}; name a file that the study wrote", file=path, what=what
+        ) from None

@@ -1,0 +1,568 @@
+"""Read benchmark suites from YAML, and run their jobs, which edit and measure."""
+
+from __future__ import annotations
+
+import glob
+import hashlib
+import json
+import os
+import platform
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from functools import cached_property
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+from pydantic import Field, field_validator, model_validator
+
+from soundini import __version__
+from soundini.base.files import file_hash, is_of_system, write_whole
+from soundini.base.memory import return_memory
+from soundini.base.settings_files import read_json
+from soundini.config.presets import load_preset, override
+from soundini.config.recipe import Recipe, RegionConfig
+from soundini.config.section import Section
+from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.models import ModelCache, weight_hashes
+from soundini.errors import ConfigError, MediaError, Option, SoundiniError
+from soundini.events import EditDone, SeamFigures
+from soundini.masks.requested import make_masks
+from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
+from soundini.media.synthetic.sounds import write_wav
+from soundini.media.video import Video
+from soundini.models.compute import pick_device, pick_dtype
+from soundini.models.pack import Pack
+from soundini.paper.packs import with_prior
+from soundini.paper.packs.pack import Encoders
+from soundini.paper.sampling.methods import METHODS
+from soundini.paper.sampling.plan import place_keyframes
+from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.paths import sidecar_path
+from soundini_lab.judge import TURNS, Judge, class_columns
+from soundini_lab.measure import EditMeasures, find_clip, measure_edit
+from soundini_lab.peak_memory import high_water, reset_high_water
+from soundini_lab.recipes import read_settings
+
+_NAME = re.compile(r"[\w][\w.-]{0,60}")
+_TURNING_FILE = "turning.wav"
+_EDITED_FILE = "edited.mp4"
+_FIGURES_FILE = "figures.json"
+_HASH_LENGTH = 8
+"""Length of the hash at the end of a job's folder name."""
+
+LEAD = 5.0
+"""Seconds by which a changing sound extends beyond the clip on both sides, because frames also depend on the sound around
+them."""
+
+_TURNING_WINDOW = 1.0
+"""Default of ``sound.window`` for a changing sound, in seconds. With the models' default of ten seconds, all frames of a short
+clip would have nearly the same sound."""
+
+_SAMPLE_RATE = 44100
+
+
+class EvaluationClip(Section):
+    """A clip and its region. Without a region, effects choose their place in the scene."""
+
+    clip: str
+    """File name, in the folder of clips."""
+    box: str | None = None
+    """x,y,w,h, as fractions of the frame."""
+    ellipse: str | None = None
+    """cx,cy,rx,ry, as fractions of the frame."""
+    mask: str | None = None
+    """Folder with one mask per frame, in the folder of clips."""
+
+    @model_validator(mode="after")
+    def _one_region(self) -> EvaluationClip:
+        if sum(way is not None for way in (self.box, self.ellipse, self.mask)) > 1:
+            raise ValueError(f"{self.clip}: use only one of box, ellipse and mask")
+        return self
+
+    @property
+    def name(self) -> str:
+        """Name in reports and file names."""
+        return Path(self.clip).stem
+
+    def region(self, folder: Path) -> MaskRequest:
+        """Convert the region for an edit request."""
+        paths = () if self.mask is None else (str(folder / self.mask),)
+        return MaskRequest(box=self.box, ellipse=self.ellipse, paths=paths)
+
+
+class _Clips(Section):
+    clips: list[EvaluationClip] = Field(min_length=1)
+
+
+def load_clips(path: Path) -> list[EvaluationClip]:
+    return read_settings(path, _Clips, "clips").clips
+
+
+def read_clip(
+    clip: EvaluationClip, folder: Path, frames: int
+) -> tuple[np.ndarray, np.ndarray, float]:
+    """Read the first frames of a clip, with hard-edged masks."""
+    video = folder / clip.clip
+    part = read_frames(video, frames, clip.region(folder), RegionConfig(feather=0))
+    if len(part[0]) < frames:
+        raise MediaError(
+            "{file} has fewer than {frames} frames; use a longer clip", file=video, frames=frames
+        )
+    return part
+
+
+def read_frames(
+    video: Path, count: int, mask: MaskRequest, region: RegionConfig
+) -> tuple[np.ndarray, np.ndarray, float]:
+    """Read the first frames of a video.
+
+    Returns:
+        Frames ``uint8 [T, H, W, 3]``, masks ``[T, H, W]``, and the frame rate.
+    """
+    with Video(video) as reader:
+        frames = [frame.rgb for frame in reader.frames(0, count)]
+        masks = list(make_masks(mask, region, reader, iter(frames)))
+        return np.stack(frames), np.stack(masks), float(reader.info.frame_rate)
+
+
+class Sweep(Section):
+    """Values of a setting to compare. The other settings are those of the first variant."""
+
+    setting: str
+    """Name of the setting, such as guidance.lambda_flow."""
+    values: list[float] = Field(min_length=2)
+    """Values, in the order of the curve in the report."""
+
+
+class Suite(Section):
+    """A benchmark suite. Every clip is edited with every sound and every variant."""
+
+    clips: list[EvaluationClip] = Field(min_length=1)
+    """Videos and their regions. Paths are relative to the data folder."""
+    sounds: dict[str, str | tuple[str, str]] = Field(min_length=1)
+    """Audio file of each sound, by its class. A sound that changes within the clip has two files and a name like fire-to-rain."""
+    variants: dict[str, list[str]] = Field(min_length=1)
+    """Changes to the preset by the name of the variant, such as "method=blended-diffusion"."""
+    sweep: Sweep | None = None
+    """Additional variants that differ in one setting."""
+    preset: str = "fast"
+    """Preset of all variants."""
+    frames: int = Field(default=14, ge=2)
+    """Frames of each clip, from its start."""
+    seed: int = 0
+    """Seed of all edits."""
+    shown: tuple[str, ...] = ()
+    """Clips whose pictures may be published. By default, all clips."""
+
+    @field_validator("sounds", "variants")
+    @classmethod
+    def _names_are_file_names(cls, named: dict[str, object]) -> dict[str, object]:
+        for name in named:
+            if not _NAME.fullmatch(name):
+                raise ValueError(f"{name!r}: use only letters, digits, '.', '_' and '-' in names")
+        return named
+
+    @field_validator("sounds")
+    @classmethod
+    def _only_turns_have_two_files(cls, sounds: dict[str, Any]) -> dict[str, Any]:
+        for name, files in sounds.items():
+            if (TURNS in name) == isinstance(files, str):
+                raise ValueError(f"{name!r}: fire has one file, fire-to-rain has two")
+        return sounds
+
+    def files(self, sound: str) -> tuple[str, ...]:
+        """Return the audio files of a sound, two if it changes."""
+        files = self.sounds[sound]
+        return (files,) if isinstance(files, str) else files
+
+    @cached_property
+    def swept(self) -> list[tuple[float, str, list[str]]]:
+        """Value, variant and settings of each point of the sweep."""
+        if self.sweep is None:
+            return []
+        recipes = {name: self._recipe(name, settings) for name, settings in self.variants.items()}
+        first = next(iter(self.variants.values()))
+        points = []
+        for value in self.sweep.values:
+            settings = [*first, f"{self.sweep.setting}={value:g}"]
+            name = f"{self.sweep.setting.rpartition('.')[2]}-{value:g}"
+            recipe = self._recipe(name, settings)
+            variant = next((other for other, r in recipes.items() if r == recipe), name)
+            if recipes.get(variant, recipe) != recipe:
+                raise ConfigError(
+                    "the variant {name} is also a point of the sweep; rename it", name=name
+                )
+            points.append((value, variant, settings))
+        return points
+
+    @property
+    def points(self) -> list[tuple[float, str]]:
+        """Value and variant of each point of the sweep."""
+        return [(value, name) for value, name, _ in self.swept]
+
+    @cached_property
+    def compared(self) -> dict[str, list[str]]:
+        """Settings of all variants, with those of the sweep."""
+        added = {name: settings for _, name, settings in self.swept}
+        return self.variants | {name: added[name] for name in added if name not in self.variants}
+
+    def recipe(self, variant: str) -> Recipe:
+        return self._recipe(variant, self.compared[variant])
+
+    def _recipe(self, variant: str, settings: list[str]) -> Recipe:
+        try:
+            return override(
+                load_preset(self.preset), ["method=soundini", f"seed={self.seed}", *settings]
+            )
+        except ConfigError as error:
+            raise ConfigError("variant {variant}: {why}", variant=variant, why=error) from None
+
+
+def load_suite(path: Path, folder: Path) -> Suite:
+    """Read a suite, and check its settings and files."""
+    suite = read_settings(path, Suite)
+    for sound in suite.sounds:
+        class_columns(sound)
+    for variant in suite.compared:
+        suite.recipe(variant)
+    files = [clip.clip for clip in suite.clips]
+    files += [file for sound in suite.sounds for file in suite.files(sound)]
+    files += [clip.mask for clip in suite.clips if clip.mask is not None]
+    for name in files:
+        if not (folder / name).exists():
+            raise ConfigError(
+                "{file}: {name} does not exist in {folder}; name its folder with {option}",
+                file=path,
+                name=name,
+                folder=folder,
+                option=Option("data"),
+            )
+    names = [clip.name for clip in suite.clips]
+    duplicate = next((name for name in names if names.count(name) > 1), None)
+    if duplicate:
+        raise ConfigError(
+            "{file}: two clips are called {name}; rename one", file=path, name=duplicate
+        )
+    check_shown(suite.shown, names)
+    return suite
+
+
+def check_shown(shown: Sequence[str], names: Sequence[str]) -> None:
+    for name in shown:
+        if name not in names:
+            raise ConfigError(
+                "shown: unknown clip {name}; choose from {names}",
+                name=name,
+                names=", ".join(names),
+            )
+
+
+def short_hash(depends_on: Mapping[str, Any]) -> str:
+    """Hash JSON values to 24 hexadecimal digits."""
+    return hashlib.sha256(json.dumps(depends_on, sort_keys=True).encode()).hexdigest()[:24]
+
+
+def machine() -> str:
+    return f"{os.cpu_count()} cores ({platform.machine()}), torch {torch.__version__}"
+
+
+@dataclass(frozen=True)
+class BenchmarkJob:
+    """An edit of one clip with one sound and one variant."""
+
+    clip: EvaluationClip
+    sound: str
+    variant: str
+    request: EditRequest
+    recordings: tuple[Path, ...] = ()
+    """The two source files of a sound that changes. Otherwise empty."""
+    figures: Mapping[str, Any] = field(default_factory=dict)
+    """Results of a finished job, from its ``figures.json``."""
+
+    @property
+    def name(self) -> str:
+        """Name for reports, such as ``valley by fire, ours``."""
+        return f"{self.clip.name} by {self.sound}, {self.variant}"
+
+    def source_frames(self) -> tuple[np.ndarray, np.ndarray]:
+        """Read the source frames of the edit, and their masks."""
+        request = self.request
+        count = int(request.end or 0)
+        return read_frames(request.video, count, request.mask, request.recipe.region)[:2]
+
+    def edited_frames(self) -> np.ndarray:
+        """Read the frames of the edited file, ``uint8 [T, H, W, 3]``."""
+        with Video(self.request.output) as reader:
+            return np.stack([frame.rgb for frame in reader.frames()])
+
+    def find_edit(self) -> Path:
+        """Return the path of the edited file.
+
+        If it does not exist, this is the newest one that another release made for the same job. Other releases can have other
+        defaults, which change the hash in the name of the folder.
+        """
+        output = self.request.output
+        if output.exists():
+            return output
+        name = glob.escape(output.parent.name[:-_HASH_LENGTH]) + "?" * _HASH_LENGTH
+        candidates = output.parent.parent.glob(f"{name}/{output.name}")
+        for other in sorted(candidates, key=lambda path: path.stat().st_mtime, reverse=True):
+            try:
+                if read_json(sidecar_path(other))["versions"]["soundini"] != __version__:
+                    return other
+            except (OSError, ValueError, KeyError, TypeError):
+                continue
+        raise ConfigError("{name} is not done; run soundini benchmark first", name=self.name)
+
+    @cached_property
+    def measures(self) -> EditMeasures:
+        return EditMeasures.of_record(self.figures["measures"])
+
+    @cached_property
+    def row(self) -> dict[str, str | float | None]:
+        """Figures for tables, by name. Memory is in GiB."""
+        measures = self.measures
+        seams = self.figures["seams"]
+        before, after = measures.probability
+        is_lpips = measures.perceptual.startswith("lpips")
+        memory, on_device = (
+            None if size is None else size / 2**30
+            for size in (self.figures["memory"], self.figures["device_memory"])
+        )
+        return {
+            "clip": self.clip.name,
+            "sound": self.sound,
+            "variant": self.variant,
+            "judge_before": before,
+            "judge_after": after,
+            "judge_rise": None if before is None or after is None else after - before,
+            "likeness": measures.likeness[1],
+            "likeness_follows": measures.likeness_follows,
+            "warp_source": measures.region and measures.region.source,
+            "warp_edited": measures.region and measures.region.edited,
+            "warp_edited_frame": measures.whole and measures.whole.edited,
+            "motion": None if measures.motion is None else 100 * measures.motion,
+            "neighbours": measures.similarity[1],
+            "psnr_outside": measures.psnr_outside,
+            "ssim_outside": measures.ssim_outside,
+            "lpips_outside": measures.perceptual_outside if is_lpips else None,
+            "imagenet_outside": None if is_lpips else measures.perceptual_outside,
+            "follows_loudness": measures.follows_loudness,
+            "peaks_align": measures.peaks_align,
+            "follows_turn": measures.follows_turn,
+            "seam": SeamFigures(**seams).ratio if seams else None,
+            "seam_border": seams and seams["border"],
+            "seam_elsewhere": seams and seams["elsewhere"],
+            "seconds": self.figures["seconds"],
+            "evaluations": self.figures["evaluations"],
+            "memory": memory,
+            "device_memory": on_device,
+            "joint_before": measures.joint_score[0],
+            "joint_after": measures.joint_score[1],
+            "clip_before": measures.clip_score[0],
+            "clip_after": measures.clip_score[1],
+        }
+
+
+def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[BenchmarkJob]:
+    """Plan all jobs, each with its own folder in ``run``.
+
+    The name of the folder has a hash of the media, the masks, the settings and the models' name. It does not depend on the
+    weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`run_jobs` only
+    reuses figures from the same machine and weights.
+    """
+    jobs = []
+    hashes = {s: [file_hash(folder / file) for file in suite.files(s)] for s in suite.sounds}
+    for clip in suite.clips:
+        video = folder / clip.clip
+        masks: dict[str, str] = {}
+        if clip.mask is not None:
+            root = folder / clip.mask
+            files = [root]
+            if root.is_dir():
+                files = sorted(p for p in root.rglob("*") if p.is_file() and not is_of_system(p))
+            masks = {p.relative_to(root.parent).as_posix(): file_hash(p) for p in files}
+        clip_key = [file_hash(video), clip.model_dump(), masks]
+        for sound in suite.sounds:
+            files = [folder / file for file in suite.files(sound)]
+            for variant in suite.compared:
+                recipe = suite.recipe(variant)
+                depends_on = {
+                    "clip": clip_key,
+                    "sound": [sound, hashes[sound]],
+                    "recipe": recipe.model_dump(mode="json"),
+                    "frames": suite.frames,
+                    "models": models,
+                }
+                digest = short_hash(depends_on)[:_HASH_LENGTH]
+                job_folder = run / f"{clip.name}-{sound}-{variant}-{digest}"
+                sound_file = files[0]
+                recordings: tuple[Path, ...] = ()
+                if len(files) > 1:
+                    sound_file = job_folder / _TURNING_FILE
+                    recordings = tuple(files)
+                    window = recipe.sound.window or _TURNING_WINDOW
+                    recipe = override(recipe, [f"sound.offset={-LEAD}", f"sound.window={window}"])
+                request = EditRequest(
+                    video=video,
+                    sound=str(sound_file),
+                    output=job_folder / _EDITED_FILE,
+                    mask=clip.region(folder),
+                    recipe=recipe,
+                    models=models,
+                    end=str(suite.frames),
+                )
+                jobs.append(BenchmarkJob(clip, sound, variant, request, recordings))
+    return jobs
+
+
+def run_jobs(
+    jobs: list[BenchmarkJob], judge: Judge | None
+) -> Iterator[tuple[BenchmarkJob, SoundiniError | None]]:
+    """Run the jobs that are not finished yet.
+
+    If one fails, the others still run. Edits from an earlier run without this judge, or without CLIP, are measured again.
+
+    Yields:
+        Each job, with its figures and None, or with the error that stopped it.
+    """
+    models = ModelCache(only_last=True)
+    models.open(jobs[0].request)  # if models cannot be loaded, the whole run fails
+    for job in jobs:
+        try:
+            maker = made_by(job.request, models)
+            path = job.request.output.with_name(_FIGURES_FILE)
+            done = _finished_before(job, path, maker)
+            pack = models.open(job.request)
+            if (
+                done is None
+                or (judge and done.figures.get("judge") != judge.name)
+                or (
+                    done.measures.sound
+                    and done.measures.clip_score[1] is None
+                    and find_clip(pack) is not None
+                )
+            ):
+                figures = dict(done.figures) if done else _edit(job, pack)
+                figures |= {
+                    "measures": _measure(job, pack, judge).record(),
+                    "judge": judge.name if judge else None,
+                    "made_by": maker,
+                }
+                write_whole(path, json.dumps(figures, indent=1) + "\n")
+                done = replace(job, figures=figures)
+            yield done, None
+        except SoundiniError as error:
+            yield job, error
+
+
+def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
+    """Return everything that affects an edit, except the request."""
+    compute = request.recipe.compute
+    device = pick_device(compute.device)
+    device_name = torch.cuda.get_device_name(device) if device.type == "cuda" else device.type
+    dtype = str(pick_dtype(compute.dtype, device) or torch.float32)
+    weights = weight_hashes(models.open(request), request.recipe)
+    return {"weights": weights, "machine": machine(), "device": device_name, "dtype": dtype}
+
+
+def _finished_before(job: BenchmarkJob, path: Path, maker: object) -> BenchmarkJob | None:
+    """Return the job with current figures, or None."""
+    try:
+        done = replace(job, figures=read_json(path))
+        # the row raises an error if a figure is missing
+        is_current = done.figures["made_by"] == maker and done.row
+        return done if is_current and job.request.output.exists() else None
+    except (OSError, ValueError, AttributeError, KeyError, TypeError):
+        return None
+
+
+def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:
+    """Make the edit, and return its time, memory and seams."""
+    request = job.request
+    request.output.parent.mkdir(parents=True, exist_ok=True)
+    if job.recordings:
+        frames = int(request.end or 0)
+        write_turning(Path(request.sound), job.recordings, request.video, frames)
+    peaks = watch_memory(pick_device(request.recipe.compute.device))
+    (end,) = (e for e in run_edit(prepare_edit(request, pack)) if isinstance(e, EditDone))
+    return {
+        **peaks(),
+        "seconds": end.seconds,
+        "evaluations": evaluations_a_frame(request.recipe, pack, end.frames),
+        "seams": asdict(end.seams) if end.seams else None,
+    }
+
+
+def _measure(job: BenchmarkJob, pack: Pack, judge: Judge | None) -> EditMeasures:
+    encoders = pack if isinstance(pack, Encoders) else None
+    *_, measures = measure_edit(job.request, job.request.output, judge, job.sound, encoders)
+    assert isinstance(measures, EditMeasures)
+    return measures
+
+
+def evaluations_a_frame(recipe: Recipe, pack: Pack, frames: int) -> float:
+    """Compute the network evaluations per frame.
+
+    Frames between keyframes have none.
+    """
+    if recipe.method not in METHODS:
+        return 0.0
+    method = METHODS[recipe.method]
+    window = recipe.window
+    frames = min(frames, max(window.stride, (window.frames - 1) * window.stride + 1))
+    sampled = min(window.frames, len(place_keyframes(frames, window.stride)))
+    return method.evaluations(recipe, with_prior(pack)) * method.pictures(sampled) / frames
+
+
+def watch_memory(device: torch.device) -> Callable[[], dict[str, int | None]]:
+    """Start to measure memory.
+
+    Returns a function that returns the peaks in bytes since then. ``memory`` is the peak of the whole process, including Python,
+    libraries and models. It is None if the system cannot reset the peak, because the value would include earlier jobs.
+    ``device_memory`` is the peak of tensors on CUDA.
+    """
+    return_memory()
+    was_reset = reset_high_water()
+    on_gpu = device.type == "cuda"
+    if on_gpu:
+        torch.cuda.reset_peak_memory_stats(device)
+    return lambda: {
+        "memory": high_water() if was_reset else None,
+        "device_memory": torch.cuda.max_memory_allocated(device) if on_gpu else None,
+    }
+
+
+def write_turning(path: Path, files: Sequence[Path], video: Path, frames: int) -> None:
+    """Write a sound that changes from one file to another."""
+    with Video(video) as reader:
+        times = [float(time) for time in islice(reader.times(), frames)]
+        seconds = times[-1] - times[0] + float(1 / reader.info.frame_rate)
+    sounds = [load_sound(file) for file in files]
+    for sound, file in zip(sounds, files, strict=True):
+        require_audible(sound, file)
+    write_wav(path, turning_sound(sounds[0], sounds[1], seconds))
+
+
+def turning_sound(first: Sound, second: Sound, seconds: float) -> Sound:
+    """Cross-fade two sounds over a clip, with constant power.
+
+    While m(t) rises from 0 to 1, the sound is cos(pi m / 2) first + sin(pi m / 2) second. Only one of them plays during the
+    :data:`LEAD` seconds before the clip and after it. Short sounds are repeated.
+
+    Args:
+        seconds: length of the clip.
+    """
+    length = 2 * LEAD + seconds
+    normalised = []
+    for sound in (first, second):
+        fitted = fit_sound(resample(sound.mono(), _SAMPLE_RATE), length, loop=True).samples[0]
+        normalised.append(fitted / max(float(np.sqrt(np.square(fitted).mean())), 1e-9))
+    time = np.arange(len(normalised[0])) / _SAMPLE_RATE
+    angle = np.pi / 2 * np.clip((time - LEAD) / seconds, 0, 1)
+    samples = np.cos(angle) * normalised[0] + np.sin(angle) * normalised[1]
+    return Sound((0.9 * samples / np.abs(samples).max()).astype(np.float32)[None], _SAMPLE_RATE)

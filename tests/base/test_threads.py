@@ -1,0 +1,45 @@
+"""A process keeps to its share of the cores, however many the machine has."""
+
+import os
+
+import cv2
+import torch
+
+import media_factory as make
+from soundini.base.threads import one_thread
+from soundini.config.recipe import Recipe
+from soundini.drawing.draw import Drawing
+from soundini.media.video import Video
+
+
+def test_each_thread_draws_one_frame(monkeypatch):
+    monkeypatch.setattr(os, "cpu_count", lambda: 64)
+    taken = []
+    for threads in (1, 3):
+        monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
+        taken.append(Drawing(Recipe(), {}, (64, 96), (64, 96)).bytes)
+    assert taken[1] == 3 * taken[0]
+
+
+def test_overlapping_limits_of_opencv_end_with_the_last():
+    before = cv2.getNumThreads()
+    cv2.setNumThreads(3)
+    job, player = one_thread(), one_thread()
+    job.__enter__()
+    player.__enter__()
+    job.__exit__(None, None, None)
+    during = cv2.getNumThreads()
+    player.__exit__(None, None, None)
+    after = cv2.getNumThreads()
+    cv2.setNumThreads(before)
+    assert (during, after) == (1, 3)
+
+
+def test_the_decoder_takes_no_more_threads_than_opencv(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "cpu_count", lambda: 64)
+    with Video(make.write_video(tmp_path / "a.mp4", 4)) as reader, one_thread():
+        frames = reader.frames()
+        next(frames)
+        (container,) = reader._open
+        assert container.streams.video[0].codec_context.thread_count == cv2.getNumThreads()
+        frames.close()

@@ -1,0 +1,42 @@
+"""The front end against librosa."""
+
+import librosa
+import numpy as np
+import pytest
+import torch
+
+from soundini.paper.joint.spectrogram import PAPER_MEL, decibel_image, mel_power
+
+
+def _librosa_mel(waveform):
+    return librosa.feature.melspectrogram(
+        y=waveform.numpy(), sr=44_100, n_mels=128, n_fft=2048, hop_length=512
+    )
+
+
+@pytest.mark.long
+def test_decibels_are_librosas_where_the_reference_is_the_clips_own(waveform):
+    power = _librosa_mel(waveform)
+    expected = librosa.power_to_db(power, ref=np.max) / 80 + 1
+    ours = decibel_image(mel_power(waveform, PAPER_MEL), None).numpy()
+    assert ours.max() == pytest.approx(1.0)
+    assert np.abs(ours - expected).max() < 2e-3
+
+
+def test_the_fixed_reference_keeps_loudness(waveform):
+    loud = decibel_image(mel_power(waveform, PAPER_MEL))
+    soft = decibel_image(mel_power(waveform / 2, PAPER_MEL))
+    inside = (soft > 0) & (loud < 1)
+    assert inside.float().mean() > 0.5
+    # half the amplitude is 6.02 dB of 80
+    assert torch.allclose((loud - soft)[inside], torch.tensor(6.0206 / 80), atol=1e-4)
+
+
+def test_a_reference_per_clip_would_lose_loudness(waveform):
+    loud, soft = (decibel_image(mel_power(w, PAPER_MEL), None) for w in (waveform, waveform / 2))
+    assert torch.allclose(loud, soft, atol=1e-4)
+
+
+def test_silence_is_zero_and_full_scale_is_one():
+    assert decibel_image(torch.zeros(128, 5)).max() == 0
+    assert decibel_image(torch.full((128, 5), 1e9)).min() == 1

@@ -1,0 +1,289 @@
+"""Edits by paper-cpu, with a tiny random CLIP and small tiles."""
+
+import json
+from dataclasses import replace
+
+import numpy as np
+import pytest
+import torch
+import torch.nn.functional as F
+
+import media_factory as make
+import paper_factory
+from soundini import SoundEditor, edit_file, load_preset
+from soundini.base.boxes import bounds
+from soundini.cli import main
+from soundini.config.recipe import RegionConfig, WindowConfig
+from soundini.editing import files
+from soundini.events import MasksReady, StepDone
+from soundini.media.sound import Sound
+from soundini.media.video import Video
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.packs.loading import load_pack
+from soundini.paper.sampling.latent import LatentWindow
+from soundini.paper.sampling.plan import plan_windows, within_shots
+from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.surfaces import looks
+from soundini.paper.surfaces.plane import FLOOR, UPRIGHT, VEIL
+from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.request.edit import EditRequest, MaskRequest
+
+RECIPE = load_preset("paper-cpu").replace(
+    sampling__steps=4,
+    sampling__drift__speed=0,
+    region__size=64,
+    region__feather=0,
+    sound__envelope="off",
+    guidance__text="moss",
+)
+NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
+MASK = np.zeros((64, 96), np.float32)
+MASK[12:52, 20:76] = 1
+INSIDE = MASK > 0
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory):
+    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("light"))
+
+
+@pytest.fixture(autouse=True)
+def home(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+
+
+@pytest.fixture(scope="module")
+def pack(installed):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        return replace(load_pack("paper-cpu"), decoder=MaterialDecoder(64))
+
+
+def still(count, seed=0):
+    return np.stack([make.texture(64, 96, seed)] * count)
+
+
+def edit(pack, frames, mask=MASK, **settings):
+    return SoundEditor(pack)(frames, NOISE, mask=mask, recipe=RECIPE.replace(**settings)).frames
+
+
+def difference(a, b):
+    return np.abs(a.astype(float) - b)
+
+
+def window_of(pack, targets, recipe):
+    count = len(targets)
+    mask = torch.from_numpy(MASK).expand(count, 1, -1, -1)
+    source = torch.zeros(count, 3, 64, 96)
+    pairs = FlowPairs.still(mask[1:])
+    inputs = WindowInputs(tuple(range(count)), source, mask, targets, torch.ones(count), pairs)
+    return LatentWindow.of(pack, inputs, recipe, UPRIGHT)
+
+
+def sampled(pack, targets, **settings):
+    """Return the materials of keyframes, and the losses of the last step."""
+    recipe = RECIPE.replace(sampling__steps=12, **settings)
+    window = window_of(pack, targets, recipe)
+    *_, last = window.sample(recipe)
+    return pack.decoder(window.of_keyframes(last.x)), last.diagnostics
+
+
+def embedded(pack, material):
+    return pack.joint.embed_images(F.adaptive_avg_pool2d(2 * material.tiles[:, :3] - 1, 32))
+
+
+@pytest.fixture(scope="module")
+def targets(pack):
+    """What tells a red picture from a blue one, and the opposite."""
+    colours = torch.tensor([(0.8, -0.5, -0.8), (-0.8, -0.2, 0.8)])
+    red, blue = pack.joint.embed_images(colours[..., None, None].expand(-1, -1, 32, 32))
+    return F.normalize(torch.stack([red - blue, blue - red]), dim=1)
+
+
+def test_threads_do_not_change_the_gradient_of_the_shared_latent(pack, targets):
+    window = window_of(pack, targets[[0, 0, 0]], RECIPE)
+    latent = torch.zeros(4, 3, 256, 384, requires_grad=True)
+    incoming = torch.randn(3, 3, 256, 384, generator=torch.Generator().manual_seed(0))
+    before = torch.get_num_threads()
+    gradients = []
+    try:
+        for threads in (1, *[3] * 10):
+            torch.set_num_threads(threads)
+            gradients += torch.autograd.grad(window.of_keyframes(latent), latent, incoming)
+    finally:
+        torch.set_num_threads(before)
+    assert all(torch.equal(gradient, gradients[0]) for gradient in gradients)
+
+
+def test_each_keyframe_shows_its_own_sound(pack, targets):
+    material, _ = sampled(pack, targets)
+    unguided, _ = sampled(pack, targets, guidance__strength=0)
+    likeness, plain = ((embedded(pack, m) * targets).sum(1) for m in (material, unguided))
+    assert (likeness > plain + 0.1).all()
+
+
+def test_l_dsg_alone_makes_the_picture_change_as_the_sound_does(pack, targets):
+    material, _ = sampled(pack, targets, guidance__lambda_sound=0)
+    change = embedded(pack, material).diff(dim=0)
+    assert F.cosine_similarity(change, targets.diff(dim=0)) > 0.5
+
+
+def test_l_flow_makes_keyframes_alike(pack, targets):
+    def apart(weight):
+        material, _ = sampled(pack, targets[[0, 0, 0]], guidance__lambda_flow=weight)
+        return material.field.diff(dim=0).abs().mean()
+
+    assert apart(100) < 0.7 * apart(0)
+
+
+def test_l_back_dims_the_light_that_spills(pack, targets):
+    def radiance(weight):
+        settings = {"guidance__lambda_background": weight, "region__spread": True}
+        return sampled(pack, targets[:1], **settings)[0].radiance
+
+    assert radiance(100) < 0.5 * radiance(0)
+
+
+def test_only_the_mask_changes_unless_light_may_spread(pack):
+    source = still(2)
+    edited = edit(pack, source)
+    assert difference(edited, source)[:, INSIDE].mean() > 10
+    np.testing.assert_array_equal(edited[:, ~INSIDE], source[:, ~INSIDE])
+    np.testing.assert_array_equal(edit(pack, source), edited)
+    assert 0 < difference(edit(pack, source, region__spread=True), source)[:, ~INSIDE].mean() < 25
+
+
+def test_the_effect_grows_with_the_strength_from_nothing(pack):
+    source = still(9)
+    edited = edit(pack, source, sound__envelope="0s:0,0.03s:0,0.36s:1")
+    change = difference(edited, source).mean((1, 2, 3))
+    assert change[0] == 0
+    assert (np.diff(change[::2]) > 0).all()
+
+
+def test_the_material_stays_on_its_surface_while_the_camera_pans(pack, monkeypatch):
+    monkeypatch.setattr("soundini.paper.sampling.latent.OWN_ANGLE", 0)
+    wide = make.texture(64, 140)
+    source = np.stack([wide[:, 3 * i : 3 * i + 96] for i in range(7)])
+    edited = edit(pack, source, np.ones((64, 96)))
+    assert difference(edited[0, :, 18:], edited[6, :, :-18]).mean() < 4
+
+
+def test_the_material_moves_by_itself(pack, monkeypatch):
+    table = {
+        name: replace(look, motion=replace(look.motion, velocity=(0, -1)))
+        for name, look in looks.LOOKS.items()
+    }
+    monkeypatch.setattr(looks, "LOOKS", table)
+
+    def motion(speed):
+        edited = edit(pack, still(7), sampling__drift__speed=speed)
+        return difference(edited[1:], edited[:-1]).mean()
+
+    assert motion(1) > 3 * motion(0)
+
+
+@pytest.mark.parametrize("same", [0.6, 2], ids=["steady sound", "changing sound"])
+def test_a_long_shot_goes_on_without_a_seam(pack, monkeypatch, same):
+    monkeypatch.setattr("soundini.paper.sampling.painting.SAME_TARGET", same)
+    recipe = RECIPE.replace(window__stride=3)
+    events = list(SoundEditor(pack).stream(still(19), NOISE, mask=MASK, recipe=recipe))
+    steps = [event for event in events if isinstance(event, StepDone)]
+    assert isinstance(events[0], MasksReady)
+    assert events[0].windows == 3
+    assert len(steps) == steps[-1].step == steps[-1].total == (4 if same < 1 else 12)
+    assert events[-1].seams.ratio < 1.5
+
+
+def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
+    def edited(orientation):
+        monkeypatch.setattr(
+            "soundini.paper.sampling.painting.survey", lambda *_: (orientation, False)
+        )
+        return edit(pack, still(1))
+
+    monkeypatch.setattr("soundini.paper.surfaces.looks.Materials.main_look", lambda *_: "clouds")
+    np.testing.assert_array_equal(edited(FLOOR), edited(VEIL))
+    monkeypatch.setattr("soundini.paper.surfaces.looks.Materials.main_look", lambda *_: "waves")
+    assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
+
+
+def test_a_cut_starts_afresh(pack):
+    source = np.concatenate([still(4), still(4, seed=1)])
+    events = SoundEditor(pack).stream(source, NOISE, mask=MASK, recipe=RECIPE)
+    assert {event.window for event in events if isinstance(event, StepDone)} == {0, 1}
+
+
+@pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])
+def test_windows_cover_every_frame_and_cross_no_cut(count, cuts):
+    config = WindowConfig(frames=3, overlap=1, stride=32)
+    windows = plan_windows(
+        within_shots([0, *cuts, count], config), [bounds(MASK)] * count, (64, 96), RegionConfig(), 8
+    )
+    assert {i for w in windows for i in range(w.start, w.stop)} == set(range(count))
+    for window in windows:
+        assert not any(window.start < cut < window.stop for cut in cuts)
+        assert (window.sampled[0], window.sampled[-1]) == (0, len(window) - 1)
+        assert len(window) <= 65
+
+
+@pytest.mark.parametrize("method", ["blended-diffusion", "layered-atlases"])
+def test_baselines_use_the_same_prior(pack, method):
+    source = still(3)
+    few = {"atlases__steps": 3, "blended__candidates": 1, "window__stride": 1}
+    edited = edit(pack, source, method=method, **few)
+    assert difference(edited, source)[:, INSIDE].mean() > 5
+    np.testing.assert_array_equal(edited[:, ~INSIDE], source[:, ~INSIDE])
+
+
+@pytest.fixture
+def media(tmp_path):
+    video = make.write_video(tmp_path / "in.mp4", 13)
+    return video, make.write_sound(tmp_path / "noise.wav", NOISE.samples, NOISE.sample_rate)
+
+
+def frames_of(path):
+    with Video(path) as reader:
+        return np.stack([frame.rgb for frame in reader.frames()])
+
+
+@pytest.mark.parametrize("stop_at", [2, 7])
+def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch, stop_at):
+    from soundini.jobs.store import WindowFiles
+
+    monkeypatch.setattr("soundini.paper.sampling.painting.SAME_TARGET", 2)
+    recipe = RECIPE.replace(window__stride=3, output__crf=0)
+
+    def run(name, store=None):
+        place = {"mask": MaskRequest(box="20,12,56,40"), "models": "paper-cpu", "recipe": recipe}
+        request = EditRequest(video=media[0], sound=str(media[1]), output=tmp_path / name, **place)
+        return files.run_edit(files.prepare_edit(request, pack), store)
+
+    list(run("whole.mp4"))
+    store = WindowFiles(tmp_path, "job", 0, print)
+    stopped = run("resumed.mp4", store)
+    next(event for event in stopped if isinstance(event, StepDone) and event.step == stop_at)
+    stopped.close()
+    steps = [event.step for event in run("resumed.mp4", store) if isinstance(event, StepDone)]
+    assert steps == list(range(stop_at + 1, 9))
+    np.testing.assert_array_equal(*(frames_of(tmp_path / n) for n in ("whole.mp4", "resumed.mp4")))
+
+
+def test_without_a_region_one_is_chosen_and_the_request_stays_as_it_was(media, tmp_path, capsys):
+    asked = ["edit", str(media[0]), "--sound", str(media[1]), "--models", "paper-cpu"]
+    asked += ["--set", "sampling.steps=2", "-o", str(tmp_path / "out.mp4")]
+    assert main([*asked, "--dry-run"]) == 0
+    assert main([*asked, "--layer", str(tmp_path / "layer")]) == 0
+    assert capsys.readouterr().out.count("the region that suits it is") == 2
+    record = json.loads((tmp_path / "out.recipe.json").read_text())
+    assert record["request"]["mask"]["region"] is None
+    assert record["losses"].keys() == {"sound", "directional", "flow", "background"}
+    assert len(list((tmp_path / "layer").glob("*.png"))) == 13
+
+
+def test_python_takes_the_preset_of_the_pack(media, tmp_path, monkeypatch):
+    asked = []
+    monkeypatch.setattr("soundini.editing.editor.prepare_edit", asked.append)
+    monkeypatch.setattr("soundini.editing.editor.run_edit", lambda _: ())
+    edit_file(*media, tmp_path / "out.mp4", models="paper-cpu")
+    assert asked[0].recipe == load_preset("paper-cpu")

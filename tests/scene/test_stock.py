@@ -1,0 +1,57 @@
+"""What is drawn takes on the levels, sharpness and grain of the footage."""
+
+import cv2
+import numpy as np
+import pytest
+
+from soundini.scene.stock import Stock
+
+PATCH = np.s_[60:120, 100:200]
+
+
+def film(*, grain=0.0, blur=0.0, levels=(0, 255)):
+    picture = np.full((216, 384), 128.0)
+    picture[:, 20:40], picture[:, 300:320] = levels
+    if blur:
+        picture = cv2.GaussianBlur(picture, (0, 0), blur)
+    picture += np.random.default_rng(0).normal(0, grain, picture.shape)
+    return np.dstack([picture.round().clip(0, 255).astype(np.uint8)] * 3)
+
+
+def with_patch(source, level, time=0.0):
+    drawn = source.copy()
+    drawn[PATCH] = level
+    return Stock.of(source).filmed(source, drawn, time)
+
+
+def test_what_was_not_drawn_stays():
+    source = film(grain=4, blur=2, levels=(14, 240))
+    assert np.array_equal(Stock.of(source).filmed(source, source.copy(), 0.0), source)
+
+
+@pytest.mark.parametrize("levels", [(0, 255), (14, 240)])
+def test_nothing_is_darker_or_brighter_than_the_footage_can_be(levels):
+    source = film(levels=levels)
+    assert tuple(with_patch(source, level)[90, 150, 0] for level in (0, 255)) == levels
+
+
+def test_edges_are_soft_in_soft_footage_only():
+    sharp, soft = (with_patch(film(blur=blur), 220)[90, 100, 0] for blur in (0, 2))
+    assert soft < 205 < sharp == 220
+
+
+def test_grain_goes_on_over_what_is_drawn_and_changes_with_time():
+    first, second = (with_patch(film(grain=4), 220, time)[PATCH] for time in (0.0, 0.04))
+    assert 2.5 < first.std() < 5
+    assert not np.array_equal(first, second)
+    assert with_patch(film(), 220)[PATCH].std() == 0
+
+
+def test_what_is_drawn_is_blurred_along_the_way_of_a_panning_camera():
+    sharp = film()
+    sharp[20:40] = 255
+    panned = cv2.blur(sharp, (13, 1))
+    assert Stock.of(sharp).smear == (0, 0)
+    drawn = with_patch(panned, 220)[..., 0]
+    assert drawn[90, 102] < 205  # inside its left edge
+    assert drawn[62, 150] == 220  # and its upper one

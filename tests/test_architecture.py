@@ -23,8 +23,6 @@ BASE = {"errors", "events", "base"}
 """What every package may import."""
 BORDER_NAMES = {"editing": 20}
 """Most names of a package that other packages import, without the laboratory."""
-LABORATORY = {"measure.py", "train.py"}
-"""What of ``cli/`` are commands of the laboratory."""
 
 
 @functools.cache
@@ -160,12 +158,16 @@ def test_no_two_classes_have_one_name():
 
 
 def test_the_product_does_without_the_laboratory():
-    """Its commands import it when they run."""
-    for path, tree in trees().items():
-        if package_of(path) == "cli" and path.relative_to(SOURCE).parts[1] in LABORATORY:
-            at_once = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
-            tree = ast.Module(at_once, [])
-        assert [name for name in imported(tree) if name.startswith("soundini_lab")] == [], path
+    """Only the entry point knows its commands, and only once the product is imported."""
+    found = {
+        (path.relative_to(SOURCE).as_posix(), name)
+        for path, tree in trees().items()
+        for name in imported(tree)
+        if name.startswith("soundini_lab")
+    }
+    assert found == {("cli/main.py", "soundini_lab.commands")}
+    at_once = [n for n in trees()[SOURCE / "cli/main.py"].body if isinstance(n, ast.ImportFrom)]
+    assert "soundini_lab.commands" not in imported(ast.Module(at_once, []))
 
 
 def lines(paths):

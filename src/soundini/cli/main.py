@@ -9,7 +9,7 @@ import sys
 import warnings
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stderr
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import tyro
 
@@ -21,13 +21,14 @@ from soundini.cli.edit import Edit, MaskPreview, Preview, Resume
 from soundini.cli.effects import Effects
 from soundini.cli.hear import Hear
 from soundini.cli.jobs import Jobs
-from soundini.cli.measure import Benchmark, Evaluate, Measure, Study
 from soundini.cli.options import in_one, shown
 from soundini.cli.settings import Settings
-from soundini.cli.train import Data, Train
 from soundini.cli.web import Web
 from soundini.cli.weights import Weights
 from soundini.errors import ConfigError, SoundiniError, needing_torch
+
+if TYPE_CHECKING:
+    from soundini_lab.commands import LabCommand
 
 _MASK_PREVIEW = "mask preview"
 _DASHED = re.compile(r"-.+", re.DOTALL)
@@ -56,12 +57,6 @@ Command = (
     | Annotated[Settings, tyro.conf.subcommand("settings")]
     | Annotated[Doctor, tyro.conf.subcommand("doctor")]
     | Annotated[Weights, tyro.conf.subcommand("weights")]
-    | Annotated[Data, tyro.conf.subcommand("data")]
-    | Annotated[Train, tyro.conf.subcommand("train")]
-    | Annotated[Measure, tyro.conf.subcommand("measure")]
-    | Annotated[Benchmark, tyro.conf.subcommand("benchmark")]
-    | Annotated[Study, tyro.conf.subcommand("study")]
-    | Annotated[Evaluate, tyro.conf.subcommand("evaluate")]
 )
 DESCRIPTION = "Edit a video so that it follows a sound."
 INTERRUPTED = 130
@@ -122,12 +117,14 @@ def run_command(run: Callable[[], int]) -> int:
         return _fail(words, error=error)
 
 
-def parse(argv: Sequence[str]) -> Command:
+def parse(argv: Sequence[str]) -> "Command | LabCommand":
     """Parse a command line without running it.
 
     Raises:
         SystemExit: help was printed, or the arguments are wrong and stderr says why.
     """
+    from soundini_lab.commands import LabCommand  # not at the top: the laboratory imports us
+
     arguments = _with_dashed_files(argv)
     if arguments[:2] == _MASK_PREVIEW.split():
         arguments = [_MASK_PREVIEW, *arguments[2:]]
@@ -141,7 +138,7 @@ def parse(argv: Sequence[str]) -> Command:
         _refuse_repeated(group)
     commands = [
         tyro.cli(
-            Command,
+            Command | LabCommand,
             prog="soundini",
             description=DESCRIPTION,
             args=group,

@@ -1,0 +1,89 @@
+"""The commands ``study make`` and ``study tally``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+import tyro
+from tyro.conf import Positional, arg
+
+from soundini.cli.options import Force, print_warning
+from soundini.errors import ConfigError
+from soundini.request.own_files import keep_other_files
+
+
+@dataclass(frozen=True, kw_only=True)
+class Make:
+    """Make a page of anonymous pairs from a benchmark, on which viewers vote without a server."""
+
+    suite: Positional[Annotated[Path, arg(metavar="SUITE.yaml")]]
+    """The suite of the benchmark. Its first variant is compared with each of the others."""
+    run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")]
+    """The folder of the benchmark's run."""
+    output: Annotated[Path, arg(metavar="PAGE.html", aliases=("-o",))]
+    """The page. The names of the variants are written to a .key.json next to it, which viewers must not see."""
+    data: Annotated[Path | None, arg(metavar="FOLDER")] = None
+    """Folder of the suite's videos and sounds. Default: the folder of the suite."""
+    models: Annotated[str, arg(metavar="PACK")] = "embedded"
+    """The models of the benchmark's run."""
+    seed: int = 0
+    """Seed for the order of the pairs."""
+    force: Force = False
+    """Replace a page that soundini did not write."""
+
+    def run(self) -> int:
+        """Write the page and its key."""
+        from soundini_lab.study import key_path, write_study
+        from soundini_lab.suite import load_suite, plan_jobs
+
+        if self.output.suffix.lower() != ".html":
+            raise ConfigError(
+                "{output}: the page is HTML; choose a name that ends in .html", output=self.output
+            )
+        if not self.force:
+            keep_other_files([self.output, key_path(self.output)])
+        folder = self.data or self.suite.parent
+        suite = load_suite(self.suite, folder)
+        jobs = plan_jobs(suite, folder, self.run_folder, self.models)
+        count = write_study(jobs, self.output, self.seed)
+        print(f"{self.output}: {count} pairs; the names of the variants: {key_path(self.output)}")
+        return 0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Tally:
+    """Count the votes that viewers saved."""
+
+    key: Positional[Annotated[Path, arg(metavar="STUDY.key.json")]]
+    """The key file with the names of the variants."""
+    votes: Positional[Annotated[tuple[Path, ...], arg(metavar="VOTES.json...")]]
+    """The files that viewers saved."""
+
+    def run(self) -> int:
+        """Print a line for each question and pair of variants."""
+        from soundini_lab.study import read_votes, tally
+
+        votes, warnings = read_votes(self.votes)
+        for warning in warnings:
+            print_warning(warning)
+        for result in tally(self.key, votes):
+            interval = f"{result.low:.0%} to {result.high:.0%}, {result.votes} votes"
+            names = f"{result.variant} preferred to {result.other}"
+            print(f"{result.question:<10}{names}: {result.share:.0%} ({interval})")
+        return 0
+
+
+@dataclass(frozen=True)
+class Study:
+    """Ask viewers which edit they prefer."""
+
+    what: (
+        Annotated[Make, tyro.conf.subcommand("make")]
+        | Annotated[Tally, tyro.conf.subcommand("tally")]
+    )
+
+    def run(self) -> int:
+        """Run the chosen subcommand."""
+        return self.what.run()

@@ -16,6 +16,8 @@ from pathlib import Path
 
 import numpy as np
 import torch
+from tagger.data import KIND_CLASS, Clip, load_clips
+from tagger.sources import MEL, OWN, RATE, SOURCES, read_sources
 
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, read_table
@@ -23,8 +25,6 @@ from soundini.hearing.tagger import Tagger
 from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini_lab.recordings import rains_throughout
 from soundini_lab.report import markdown_table
-from soundini_lab.tagger_data import KIND_CLASS, Clip, load_clips
-from soundini_lab.tagger_sources import MEL, OWN, RATE, SOURCES, read_sources
 
 TABLE = read_table()
 KINDS = tuple(TABLE[name].effect for name in KIND_CLASS.values())

@@ -4,7 +4,7 @@
     python bench/train_tagger.py train CACHE --own DATA --run FOLDER
     python bench/train_tagger.py ship FOLDER/tagger.safetensors --own DATA
 
-DATA is the labelled data folder of `soundini train joint`. The clones are those of `lab/recipes/tagger-sources.csv`, each in
+DATA is the labelled data folder of `soundini train joint`. The clones are those of `bench/tagger/sources.csv`, each in
 FOLDER/owner/name. A run resumes from its folder, and writes `tagger.safetensors` there with every checkpoint. `ship` puts it
 into the package.
 """
@@ -14,15 +14,16 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
+from tagger.data import load_clips
+from tagger.sources import SOURCES, prepare, read_sources
+from tagger.teacher import Teacher
+from tagger.training import RECIPE, TaggerRecipe, ship, train_tagger
+
 from soundini.errors import SoundiniError
 from soundini.hearing.table import read_table
 from soundini.hearing.tagger import TAGGER_FILE
 from soundini_lab.loop import TrainStep
 from soundini_lab.recipes import load_train_recipe
-from soundini_lab.tagger import TaggerRecipe, ship, train_tagger
-from soundini_lab.tagger_data import load_clips
-from soundini_lab.tagger_sources import SOURCES, prepare, read_sources
-from soundini_lab.tagger_teacher import Teacher
 
 
 def main() -> None:
@@ -39,7 +40,7 @@ def main() -> None:
     preparing.add_argument("--clones", type=Path, required=True)
     preparing.add_argument("--teacher", type=Path, required=True)
     training.add_argument("--run", type=Path, required=True)
-    training.add_argument("--recipe", type=Path)
+    training.add_argument("--recipe", type=Path, default=RECIPE)
     training.add_argument("--start", type=Path, default=TAGGER_FILE)
     shipping = commands.add_parser("ship")
     shipping.add_argument("weights", type=Path)

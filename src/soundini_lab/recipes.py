@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from importlib import resources
 from pathlib import Path
 from typing import Any, ClassVar, Literal, TypeVar
 
@@ -239,8 +238,7 @@ RecipeT = TypeVar("RecipeT", bound=TrainRecipe)
 
 def load_train_recipe(model: type[RecipeT], path: Path | None = None) -> RecipeT:
     """Read a recipe from a YAML file, by default the shipped one."""
-    shipped = Path(str(resources.files("soundini_lab"))) / "recipes" / model.file
-    return read_settings(path or shipped, model)
+    return read_settings(path or Path(__file__).with_name("recipes") / model.file, model)
 
 
 def read_settings(path: Path, model: type[SettingsT], key: str = "") -> SettingsT:

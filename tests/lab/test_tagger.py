@@ -9,6 +9,18 @@ import numpy as np
 import pytest
 import soundfile
 import torch
+from tagger.data import Clip, Names, is_for_measuring, load_clips
+from tagger.sources import RATE, Repository, decode, files_of, prepare, read_sources
+from tagger.teacher import FEATURES, PATCH, Teacher
+from tagger.training import (
+    RECIPE,
+    WEIGHTS_FILE,
+    TaggerNetwork,
+    TaggerRecipe,
+    effect_logits,
+    train_tagger,
+)
+from tagger.windows import Targets, Windows
 
 from soundini.errors import ConfigError, MediaError, ModelError
 from soundini.hearing.mel import log_mel
@@ -16,17 +28,6 @@ from soundini.hearing.table import read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini_lab.recipes import load_train_recipe
-from soundini_lab.tagger import (
-    WEIGHTS_FILE,
-    TaggerNetwork,
-    TaggerRecipe,
-    effect_logits,
-    train_tagger,
-)
-from soundini_lab.tagger_data import Clip, Names, is_for_measuring, load_clips
-from soundini_lab.tagger_sources import RATE, Repository, decode, files_of, prepare, read_sources
-from soundini_lab.tagger_teacher import FEATURES, PATCH, Teacher
-from soundini_lab.tagger_windows import Targets, Windows
 
 TABLE = read_table()
 CLASSES = list(TABLE)
@@ -80,8 +81,8 @@ def clips(tmp_path_factory: pytest.TempPathFactory) -> list[Clip]:
         repository(top, "b/app", "test", held_out),
     ]
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("soundini_lab.tagger_sources.SYNTHETIC", {"gust": SYNTHETIC["gust"]})
-        patch.setattr("soundini_lab.tagger_sources.SYNTHETIC_SEEDS", [100])
+        patch.setattr("tagger.sources.SYNTHETIC", {"gust": SYNTHETIC["gust"]})
+        patch.setattr("tagger.sources.SYNTHETIC_SEEDS", [100])
         list(prepare(sources, top, top, ImitatedTeacher(), top / "cache"))
     return load_clips(top / "cache", sources, top, CLASSES)
 
@@ -157,7 +158,7 @@ def test_a_label_overrules_the_teacher(clips: list[Clip]):
 
 
 def test_windows_are_finite_and_follow_the_seed(clips: list[Clip]):
-    recipe = load_train_recipe(TaggerRecipe)
+    recipe = load_train_recipe(TaggerRecipe, RECIPE)
     windows = Windows(clips, Targets(TABLE), recipe.shares, recipe.mixtures)
     one, two = (windows.draw(64, np.random.default_rng(0)) for _ in range(2))
     assert all(np.isfinite(a).all() and (a == b).all() for a, b in zip(one, two, strict=True))

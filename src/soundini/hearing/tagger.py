@@ -1,6 +1,6 @@
 """The sound tagger: which classes of AudioSet are heard at each moment, and which effects they call for.
 
-It is trained as ``TaggerNetwork`` of :mod:`soundini_lab.tagger`.
+It is trained as ``TaggerNetwork`` of ``bench/tagger/training.py``.
 """
 
 from __future__ import annotations

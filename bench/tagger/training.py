@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import ClassVar, Literal
+from typing import Literal
 
 import numpy as np
 import torch
@@ -37,10 +37,11 @@ from soundini_lab.loop import (
 from soundini_lab.recipes import TrainRecipe
 from soundini_lab.recordings import load_recordings
 from soundini_lab.sound_tower import fit_sound_head, gather, listen_to
-from soundini_lab.tagger_data import KIND_CLASS, Clip
-from soundini_lab.tagger_teacher import FEATURES
-from soundini_lab.tagger_windows import PATCHES, TaggerExample, Targets, Windows
+from tagger.data import KIND_CLASS, Clip
+from tagger.teacher import FEATURES
+from tagger.windows import PATCHES, TaggerExample, Targets, Windows
 
+RECIPE = Path(__file__).with_name("recipe.yaml")
 WEIGHTS_FILE = "tagger.safetensors"
 KIND_BIAS = 0.4
 """Logit by which the eight kinds are favoured. With it, about 5 % of the development split's other sounds are taken for one."""
@@ -50,8 +51,6 @@ _HEAD_COUNTS = (30, 10, 10, 10)
 
 class TaggerRecipe(TrainRecipe):
     """Settings of the sound tagger's training."""
-
-    file: ClassVar[str] = "tagger.yaml"
 
     steps: int = Field(default=1000, ge=1)
     """Optimiser steps."""
@@ -78,7 +77,7 @@ class TaggerRecipe(TrainRecipe):
     shares: dict[str, float] = Field(
         default={"drawn": 0.62, "sampled": 0.14, "speech": 0.06, "unlabelled": 0.18}
     )
-    """Share of each pool of recordings, see :class:`soundini_lab.tagger_windows.Windows`."""
+    """Share of each pool of recordings, see :class:`tagger.windows.Windows`."""
     mixtures: dict[str, float] = Field(default={"speech": 0.2, "music": 0.04, "background": 0.15})
     """Share of the windows to which each kind of sound is added."""
 

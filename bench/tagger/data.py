@@ -15,9 +15,9 @@ from soundini.errors import MediaError
 from soundini.hearing.table import read_table
 from soundini_lab.data import SOUND_CLASS, SOUND_SHARES, read_manifest, sides
 from soundini_lab.recordings import sound_classes
-from soundini_lab.tagger_sources import OWN, PATCH_COLUMNS, SYNTHETIC_ORIGIN, Repository, cache_file
+from tagger.sources import OWN, PATCH_COLUMNS, SYNTHETIC_ORIGIN, Repository, cache_file
 
-NAMES = Path(__file__).with_name("recipes") / "tagger-names.yaml"
+NAMES = Path(__file__).with_name("names.yaml")
 KIND_CLASS = {
     "fire": "Fire",
     "explosion": "Explosion",
@@ -93,7 +93,7 @@ class Clip:
 
 
 class Names:
-    """Labels recordings by the rules of ``tagger-names.yaml``."""
+    """Labels recordings by the rules of ``names.yaml``."""
 
     def __init__(self, path: Path = NAMES) -> None:
         rules = read_yaml(path)

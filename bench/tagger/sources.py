@@ -22,11 +22,11 @@ from soundini.hearing.mel import MelConfig, mel_spectrogram
 from soundini.media.sound import Sound, resample
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC
-from soundini_lab import tagger_teacher
 from soundini_lab.data import read_manifest
-from soundini_lab.tagger_teacher import Teacher
+from tagger import teacher as tagger_teacher
+from tagger.teacher import Teacher
 
-SOURCES = Path(__file__).with_name("recipes") / "tagger-sources.csv"
+SOURCES = Path(__file__).with_name("sources.csv")
 MEL = MelConfig()
 RATE = MEL.sample_rate
 OWN = "own"

@@ -9,8 +9,8 @@ from typing import NamedTuple
 import numpy as np
 
 from soundini.hearing.table import NO_EFFECT, SAMPLED, EffectShares, SoundClass
-from soundini_lab.tagger_data import KIND_CLASS, Clip
-from soundini_lab.tagger_sources import PATCH_COLUMNS
+from tagger.data import KIND_CLASS, Clip
+from tagger.sources import PATCH_COLUMNS
 
 PATCHES = 3
 """Patches of the teacher in a window: 2.9 s."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -15,10 +16,12 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
-from soundini.cues.sheet import Cues
 from soundini.paper.diffusion.noise import FrameNoise, NoiseKind
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.warp import inside, warp
+
+if TYPE_CHECKING:
+    from soundini.cues.sheet import Cues
 
 CANVAS_SIZE = 3
 """Moving noise is drawn this many times as long as the frame, and then repeats."""

@@ -8,14 +8,13 @@ import io
 import os
 import re
 from collections.abc import Callable, Iterator
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
 from soundini.cli.main import parse
-from soundini.config.help import describe, values_of
+from soundini.config.help import describe, grouped_settings, values_of
 from soundini.config.presets import load_preset, setting
-from soundini.config.recipe import Recipe
-from soundini.config.section import walk_settings
 from soundini.drawing.catalog import catalog
 
 ROOT = Path(__file__).parents[2]
@@ -39,17 +38,18 @@ def on_page_content(content: str, **_context: Any) -> str:
 
 
 def settings_table() -> str:
-    """Write a table of all settings for each section."""
+    """Write a table for each section, in the groups of ``soundini settings``."""
     lines: list[str] = []
-    section = None
-    for name, field in walk_settings(Recipe):
-        if (here := name.rpartition(".")[0]) != section:
-            section = here
-            lines += ["", f"### {section or 'The edit'}", ""]
+    for title, settings in grouped_settings().items():
+        lines += ["", f"### {title}"]
+        for section, names in groupby(settings, lambda name: name.rpartition(".")[0]):
+            lines += ["", f"#### {section}", ""] if section else [""]
             lines += ["| setting | what it does | values | in the presets |", "|---|---|---|---|"]
-        values = html.escape(values_of(field)).replace("|", " &#124; ")
-        shown = f"<code>{name.replace('.', '.<wbr>')}</code>"
-        lines.append(f"| {shown} | {describe(field)} | {values} | {_in_presets(name)} |")
+            for name in names:
+                field = settings[name]
+                values = html.escape(values_of(field)).replace("|", " &#124; ")
+                shown = f"<code>{name.replace('.', '.<wbr>')}</code>"
+                lines.append(f"| {shown} | {describe(field)} | {values} | {_in_presets(name)} |")
     return "\n".join(lines)
 
 

@@ -47,6 +47,17 @@ def test_settings_lists_every_setting_with_its_words(run):
     assert_refused(run("settings", "--preset", "nothing"), "nothing")
 
 
+def test_settings_of_sampling_and_of_baselines_are_listed_apart(run):
+    common, sampling, baselines = run("settings")[1].split("\n# ")[1:]
+    groups = {
+        common: ("seed", "effect.amount", "sampling.drift.speed", "region.feather", "output.crf"),
+        sampling: ("sampling.steps", "region.size", "joint.sound_encoder", "compute.dtype"),
+        baselines: ("blended.candidates", "atlases.steps", "vqgan.step"),
+    }
+    for group, names in groups.items():
+        assert [name for name in names if f"\n{name} = " not in group] == []
+
+
 def test_settings_may_be_read_by_head():
     with start("settings") as process:
         assert process.stdout is not None

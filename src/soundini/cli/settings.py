@@ -5,10 +5,8 @@ from typing import Annotated
 
 import tyro
 
-from soundini.config.help import describe, values_of
+from soundini.config.help import describe, grouped_settings, values_of
 from soundini.config.presets import load_preset, preset_names, setting
-from soundini.config.recipe import Recipe
-from soundini.config.section import walk_settings
 
 
 @dataclass(frozen=True)
@@ -22,7 +20,9 @@ class Settings:
         """Print the settings."""
         recipe = load_preset(self.preset)
         print(f"# preset {self.preset} (there are: {', '.join(preset_names())})")
-        for name, field in walk_settings(Recipe):
-            print(f"\n{name} = {setting(recipe, name)}   ({values_of(field)})")
-            print(f"    {describe(field)}")
+        for title, settings in grouped_settings().items():
+            print(f"\n# {title}")
+            for name, field in settings.items():
+                print(f"\n{name} = {setting(recipe, name)}   ({values_of(field)})")
+                print(f"    {describe(field)}")
         return 0

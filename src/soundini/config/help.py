@@ -1,9 +1,33 @@
-"""Describe a setting in words, from its declaration."""
+"""Group the settings and describe them in words, from their declarations."""
 
 from types import UnionType
 from typing import Literal, Union, get_args, get_origin
 
 from pydantic.fields import FieldInfo
+
+from soundini.config.recipe import Recipe, is_of_sampling
+from soundini.config.section import walk_settings
+
+_OF_NETWORKS = ("joint", "compute")
+_OF_BASELINES = ("blended", "atlases", "vqgan")
+
+
+def grouped_settings() -> dict[str, dict[str, FieldInfo]]:
+    """Return the settings by their dotted names, under a title that says what reads them."""
+    common, sampling, baselines = {}, {}, {}
+    for name, field in walk_settings(Recipe):
+        section = name.partition(".")[0]
+        if section in _OF_BASELINES:
+            baselines[name] = field
+        elif section in _OF_NETWORKS or is_of_sampling(name):
+            sampling[name] = field
+        else:
+            common[name] = field
+    return {
+        "Edits and effects": common,
+        "Only for sampling": sampling,
+        "Only for the baselines": baselines,
+    }
 
 
 def describe(field: FieldInfo) -> str:

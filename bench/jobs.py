@@ -20,7 +20,8 @@ from measuring import machine, write_clip, write_section
 from soundini.config.presets import load_preset
 from soundini.editing.files import prepare_edit
 from soundini.jobs.job import SECONDS_BETWEEN_STATES, Job
-from soundini.jobs.store import JobLog, WindowFiles
+from soundini.jobs.log import JobLog
+from soundini.paper.sampling.window_files import WindowFiles
 from soundini.request.edit import EditRequest, MaskRequest
 
 BOX = "149,56,128,128"

@@ -23,7 +23,7 @@ import torch
 from soundini.base.resize import fit_within, shrink
 from soundini.paper.perceptual.distances import imagenet_classifier
 from soundini.scene.layers import FOREGROUND, PARTS
-from soundini.scene.parser import embedded_parser
+from soundini.scene.parser import load_parser
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN
 
 SIDE = 512
@@ -126,7 +126,7 @@ def scenery_labels(picture: np.ndarray, shares: np.ndarray, named: np.ndarray) -
 
 
 def label_map(picture: np.ndarray, mask: np.ndarray, part: str | None) -> np.ndarray:
-    shares = np.stack([cv2.resize(share, mask.shape[::-1]) for share in embedded_parser()(picture)])
+    shares = np.stack([cv2.resize(share, mask.shape[::-1]) for share in load_parser()(picture)])
     if part:
         named = np.where(mask, PARTS.index(part), NO_FIGURE).astype(np.uint8)
     else:

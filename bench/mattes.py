@@ -17,7 +17,7 @@ import cv2
 import numpy as np
 
 from soundini.scene.layers import Layers
-from soundini.scene.parser import parse_along
+from soundini.scene.mattes import matte_source
 
 RIM = 16
 
@@ -34,7 +34,10 @@ def measure(davis: Path, clip: str, count: int) -> tuple[float, float, float]:
     frames = [cv2.cvtColor(cv2.imread(str(path)), cv2.COLOR_BGR2RGB) for path in paths]
     pictures = [frame.astype(np.float32) / 255 for frame in frames]
     begun = time.process_time()
-    mattes = [Layers(*both).front for both in zip(parse_along(frames), pictures, strict=True)]
+    mattes = [
+        Layers(m.parts, p).front
+        for m, p in zip(matte_source().follow(frames), pictures, strict=True)
+    ]
     seconds = time.process_time() - begun
     folder = davis / "Annotations" / "480p" / clip
     masks = [cv2.imread(str(folder / f"{p.stem}.png"), cv2.IMREAD_GRAYSCALE) > 0 for p in paths]

@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 
 from soundini.scene.layers import PARTS, Layers
-from soundini.scene.parser import SceneParser, embedded_parser
+from soundini.scene.parser import SceneParser, load_parser
 from soundini_lab.scenes import UNKNOWN
 
 
@@ -41,7 +41,7 @@ def main() -> None:
     parser.add_argument("--parser", type=Path)
     parser.add_argument("--beside", nargs="*", default=[], metavar="NAME=FOLDER")
     given = parser.parse_args()
-    parse = SceneParser.load(given.parser) if given.parser else embedded_parser()
+    parse = SceneParser.load(given.parser) if given.parser else load_parser()
     others = {name: Path(folder) for name, folder in (b.split("=", 1) for b in given.beside)}
     tables = {name: np.zeros((len(PARTS), len(PARTS) + 1), int) for name in ("ours", *others)}
     seconds = []

@@ -18,8 +18,8 @@ from soundini.base.files import write_whole
 from soundini.base.resize import shrink
 from soundini.config.presets import load_preset
 from soundini.config.recipe import Recipe
+from soundini.drawing.change import rank_correlation
 from soundini.editing.editor import SoundEditor
-from soundini.editing.metrics import rank_correlation
 from soundini.masks.shapes import shape_mask
 from soundini.media.sound import Sound
 from soundini.media.synthetic import FILE, demo_clip

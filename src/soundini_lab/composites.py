@@ -19,7 +19,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.paper.diffusion.denoiser import seen_channels
 from soundini.scene.layers import Layers
-from soundini.scene.parser import parse_along
+from soundini.scene.parser import load_parser
 from soundini_lab.data import IMAGE_CLASS
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import PriorRecipe
@@ -298,7 +298,7 @@ class CompositeCrops:
         seed = int(rng.integers(2**31))
         matte = region * matte_of(region, seed)
         moment = Moment(age=float(rng.exponential(_MEAN_AGE)))
-        layers = Layers(next(parse_along([source])), source)
+        layers = Layers(load_parser()(cv2.convertScaleAbs(source, alpha=255)), source)
         scene = Scene(source, layers, matte, amount, seed, moment, variety=1.0)
         drawn = np.clip(builtin_effects()[effect](scene), 0, 1)
         return (source + matte[..., None] * (drawn - source)).astype(np.float32)

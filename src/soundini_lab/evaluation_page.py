@@ -11,7 +11,7 @@ from PIL import Image, ImageDraw
 from safetensors.numpy import load_file
 
 from soundini.base.files import write_whole
-from soundini.editing.metrics import rank_correlation
+from soundini.drawing.change import rank_correlation
 from soundini_lab.data import CLASSES
 from soundini_lab.evaluation import LOUD, PROTOTYPE_PICTURES, QUIET, RAMP_SECONDS, Subject
 from soundini_lab.judge import MODEL

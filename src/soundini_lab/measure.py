@@ -18,9 +18,9 @@ from pydantic import TypeAdapter
 from torch import Tensor
 
 from soundini.base.generators import finish
+from soundini.drawing.change import rank_correlation
 from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import reading_edit
-from soundini.editing.metrics import rank_correlation
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.media.video import Video

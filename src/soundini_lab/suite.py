@@ -34,8 +34,9 @@ from soundini.masks.requested import make_masks
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
-from soundini.models.compute import pick_device, pick_dtype
+from soundini.models.compute import pick_device
 from soundini.models.pack import Pack
+from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs import with_prior
 from soundini.paper.packs.pack import Encoders
 from soundini.paper.sampling.methods import METHODS

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.editing.preview import EXCERPT_FRAMES
+from soundini.editing.overview import EXCERPT_FRAMES
 from soundini.scene.camera import CameraPath
 
 FRAMES = 240

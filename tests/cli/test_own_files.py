@@ -8,7 +8,7 @@ import pytest
 
 import media_factory as make
 from soundini.config.presets import override
-from soundini.editing.preview import Overview
+from soundini.editing.overview import Overview
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
 

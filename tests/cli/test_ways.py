@@ -14,6 +14,7 @@ from soundini.media.synthetic.sounds import RATE, shower, write_wav
 from soundini.media.video import Video
 from soundini.request.edit import _LIGHT_PRESETS
 from soundini.request.record import Record
+from soundini.scene.camera import CameraPath
 
 from .conftest import assert_refused
 
@@ -153,3 +154,13 @@ def test_hear_gives_effects_classes_and_a_phrase(run, patter, moss):
     assert heard["phrase"] == SoundEditor.from_pretrained().describe(shower(2.0)) != ""
     assert 'in words: "wet moss"' in run("hear", patter, *moss)[1]
     assert_refused(run("hear", patter, "--table", "absent.csv"), "absent.csv")
+
+
+def test_the_method_is_chosen_before_a_frame_is_read(
+    run, video, patter, moss, out, with_clip, brief, monkeypatch
+):
+    added = []
+    add = CameraPath.add
+    monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
+    assert run("edit", video, "-s", patter, *moss, "-o", out)[0] == 0
+    assert len(added) == len(frames_of(video))

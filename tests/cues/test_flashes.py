@@ -6,14 +6,13 @@ import cv2
 import numpy as np
 import pytest
 
-from cue_factory import RATE, footage, steady
+from cue_factory import RATE, footage, frame_of, steady
 from soundini.config.recipe import Recipe
 from soundini.config.stored import completed
 from soundini.cues.sheet import write_cues
 from soundini.cues.strikes import without_flicker
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Frame
 from soundini.effects import registry
 from soundini.kit import effect
 from soundini.kit.testing import TINY, check_effect, flashes_a_second, sample_scene
@@ -46,10 +45,8 @@ def flashes(name, sound, **settings):
     cues = write_cues(street(), Classes((name,), np.ones((FRAMES, 1))), driver, recipe)
     own = effect_settings(cues.effects.values(), recipe.effect.settings)
     drawing = Drawing(recipe, own, TINY, TINY)
-    frame = Frame(PICTURE, np.ones(TINY, np.float32), PICTURE)
-    drawn = (
-        drawing._draw_frame(frame, PICTURE, PICTURE, PARTS, cues[[i]], None) for i in range(FRAMES)
-    )
+    frame = frame_of(PICTURE, parts=PARTS)
+    drawn = (drawing._draw(frame, cues[[i]], None) for i in range(FRAMES))
     return flashes_a_second([each.edited / 255 for each in drawn], RATE)
 
 

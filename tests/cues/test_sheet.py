@@ -47,11 +47,11 @@ def test_no_shot_is_looked_at_until_one_of_its_frames_is_drawn(monkeypatch):
             return row
 
     asked = []
+    assert steady("rain", 9).layouts == ()
     monkeypatch.setattr(sheet, "shot_layouts", lambda *_: Counted(range(9)))
     few = steady("fire", 9)[2:8][[1, 4]]
     assert asked == []
     assert few.layouts[1] == 6
-    assert steady("rain", 9).layouts == ()
 
 
 @pytest.mark.parametrize(

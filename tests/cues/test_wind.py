@@ -3,7 +3,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from cue_factory import footage, track_of
+from cue_factory import Parser, footage, track_of
 from soundini.config.recipe import Recipe
 from soundini.cues.wind import with_wind
 from soundini.scene.layers import PARTS
@@ -23,12 +23,11 @@ GRASS = (70, 130, 50)
         (SNOW, (), "gust", "gust"),
     ],
 )
-def test_wind_brings_snow_only_for_a_reason(hiss, monkeypatch, ground, named, setting, effect):
+def test_wind_brings_snow_only_for_a_reason(hiss, ground, named, setting, effect):
     parts = np.zeros((len(PARTS), 9, 16), np.float32)
     parts[PARTS.index("ground")] = 1
-    monkeypatch.setattr("soundini.cues.wind.embedded_parser", lambda: lambda _: parts)
     wind = Classes(("gust", "snow_wind"), np.float32([[1, 0]]))
     track = replace(track_of(hiss, np.array([0.5]), 1.0), meant=wind, named=named)
-    camera = footage(1, pictures=[np.full((36, 64, 3), ground, np.uint8)]).camera
-    chosen = with_wind(track, camera, Recipe().replace(effect__wind=setting))
+    film = footage(1, pictures=[np.full((36, 64, 3), ground, np.uint8)], parser=Parser(parts))
+    chosen = with_wind(track, film, Recipe().replace(effect__wind=setting))
     assert chosen.mean_meant[effect] == 1

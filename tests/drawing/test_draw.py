@@ -4,12 +4,11 @@ import cv2
 import numpy as np
 import pytest
 
-from cue_factory import steady
+from cue_factory import frame_of, steady
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Frame
 from soundini.errors import ConfigError
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
@@ -34,7 +33,7 @@ def street(side):
 def changes(name, side, strength=(1.0,), mask=None, **settings):
     """Return what one effect changes in successive frames."""
     source = street(side)
-    frame = Frame(source, np.ones((side, side), np.float32) if mask is None else mask, source)
+    frame = frame_of(source, mask)
     recipe = load_preset("fast").replace(**{"seed": 3, **settings})
     cues = steady(name, len(strength), first=24, strength=strength)
     chosen = effect_settings(cues.effects.values(), recipe.effect.settings)

@@ -6,11 +6,10 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import cues_of
+from cue_factory import cues_of, frame_of
 from soundini.config.presets import load_preset
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
-from soundini.drawing.stream import Frame
 from soundini.request.record import read_request
 
 RECIPE = load_preset("fast").replace(method="drawn")
@@ -37,7 +36,7 @@ def test_the_recipe_chooses_the_look(name):
     def drawn(look):
         settings = effect_settings(cues.effects.values(), {})
         drawing = Drawing(RECIPE.replace(effect__look=look), settings, size, size)
-        (frame,) = drawing.run(iter([Frame(picture, np.ones(size, np.float32), picture)]), cues)
+        (frame,) = drawing.run(iter([frame_of(picture)]), cues)
         return frame.edited.astype(int)
 
     assert np.abs(drawn(1) - drawn(2)).max() > 20

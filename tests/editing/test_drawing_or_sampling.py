@@ -87,11 +87,13 @@ FAST = preset_for("embedded", "fast")
     [
         load_preset("fast"),
         FAST,
+        load_preset("quality"),
+        preset_for("embedded", "quality"),
         override(FAST, ["seed=3", "effect.amount=2", "sound.gain=2", "sampling.drift.speed=2"]),
         FAST.replace(method="drawn", sampling__steps=4),
     ],
 )
-def test_fast_only_draws(recipe):
+def test_fast_and_quality_only_draw(recipe):
     assert not is_sampled(recipe, "embedded")
 
 
@@ -100,7 +102,8 @@ def test_fast_only_draws(recipe):
     [
         Recipe(),
         recipe_from({"seed": 3}),
-        preset_for("embedded", "quality"),
+        preset_for("embedded", "quality").replace(method="soundini"),
+        preset_for("embedded", "quality").replace(sampling__steps=7),
         FAST.replace(sampling__steps=FAST.sampling.steps),
         FAST.replace(guidance__strength=0.01),
         FAST.replace(window__stride=4),
@@ -152,7 +155,8 @@ assert main(["edit", *asked, "--dry-run", "-o", "out.mp4"]) == 0
 assert main(["preview", *asked, "-o", "strip.png"]) == 0
 assert main(["hear", "in.mp4"]) == 0
 SoundEditor.from_pretrained()(np.zeros((2, 32, 32, 3), np.uint8), effect="rain")
-sys.exit(main(["edit", *asked, "--preset", "quality", "-o", "sampled.mp4"]))
+assert main(["edit", *asked, "--preset", "quality", "-o", "fine.mp4"]) == 0
+sys.exit(main(["edit", *asked, "--method", "soundini", "-o", "sampled.mp4"]))
 """
 
 
@@ -205,11 +209,13 @@ def dusk():
     registry.all_effects.cache_clear()
 
 
-@pytest.mark.parametrize("preset", ["fast", "quality"])
+@pytest.mark.parametrize("method", ["auto", "soundini"])
 def test_a_sound_can_be_said_to_be_an_effect_that_no_network_knows(
-    editor, dusk, clip, hiss, preset
+    editor, dusk, clip, hiss, method
 ):
-    events = list(editor.stream(clip, hiss, heard_as="twilight", recipe=preset))
+    events = list(
+        editor.stream(clip, hiss, heard_as="twilight", recipe=FAST.replace(method=method))
+    )
     assert not [event for event in events if isinstance(event, StepDone)]
     assert events[-2].rgb.mean() < 0.8 * clip[-1].mean()
 

@@ -8,10 +8,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import cues_of, path_of, turned
+from cue_factory import cues_of, footage, path_of, turned
 from soundini.config.presets import load_preset, override
 from soundini.drawing.draw import Drawing
-from soundini.drawing.film import like_the_film
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame
 from soundini.editing.files import prepare_edit, run_edit
@@ -19,7 +18,9 @@ from soundini.effects import registry
 from soundini.events import FrameDone
 from soundini.kit import effect
 from soundini.media.sound import load_sound
+from soundini.paper.sampling.film import like_the_film
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.scene.footage import Seen, seen_along
 from soundini.scene.picture import WHOLE, within
 
 HEIGHT, WIDTH = SIZE = 72, 128
@@ -39,15 +40,20 @@ def spots(monkeypatch):
             cv2.circle(canvas.picture, middle, height // 8, (1, 0, 0), -1)
 
     known = {**registry.all_effects(), "spots": draw}
-    for module in ("effects.registry", "cues.sheet", "editing.passes"):
+    for module in ("effects.registry", "cues.sheet", "editing.method"):
         monkeypatch.setattr(f"soundini.{module}.all_effects", lambda: known)
+
+
+def seen_frames(pictures, cues):
+    for seen in seen_along(footage(1), pictures, cues.slates([True] * len(pictures))):
+        yield Frame(seen.picture, np.ones(seen.picture.shape[:2], np.float32), seen.picture, seen)
 
 
 def drawn(name, pictures, recipe=RECIPE):
     cues = cues_of([name], [[1.0]] * len(pictures), pictures=pictures)
     size = pictures[0].shape[:2]
     settings = effect_settings(cues.effects.values(), recipe.effect.settings)
-    frames = (Frame(each, np.ones(size, np.float32), each) for each in pictures)
+    frames = seen_frames(pictures, cues)
     return np.array([f.edited for f in Drawing(recipe, settings, size, size).run(frames, cues)])
 
 
@@ -122,7 +128,7 @@ def test_sampling_adds_nothing_to_bars_black_frames_and_grey():
     film = framed(SCENE[..., [0, 0, 0]], ((9, 9), (0, 0)))
     sources = [0 * film, film]
     cues = cues_of(["rain"], [[1.0]] * 2, pictures=sources)
-    frames = (Frame(s, np.ones(s.shape[:2]), s + np.uint8((40, 20, 0))) for s in sources)
+    frames = (Frame(s, np.ones(s.shape[:2]), s + np.uint8((40, 20, 0)), Seen(s)) for s in sources)
     black, grey = (f.edited for f in like_the_film(frames, cues, RECIPE, is_drawn=False))
     assert not black.any()
     assert np.array_equal(grey[:9], film[:9])

@@ -15,6 +15,8 @@ from soundini.effects.registry import FIRST, builtin_effects
 from soundini.kit.compose import Take, draw_effects
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
+from soundini.scene.footage import Seen
+from soundini.scene.mattes import Mattes
 
 REFERENCE = Path(__file__).with_name("pictures.npz")
 LEGACY = Path(__file__).with_name("legacy_pictures.npz")
@@ -45,7 +47,7 @@ def draw(name, case, is_legacy=False):
     ]
     return draw_effects(
         picture,
-        parts,
+        Seen(picture, Mattes(parts)),
         mask,
         takes,
         seed=1,

@@ -9,16 +9,8 @@ from soundini.cli import main
 from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.jobs.job import Job, list_jobs
-from soundini.jobs.store import (
-    LOG,
-    LOSSES,
-    WINDOWS,
-    JobLog,
-    WindowFiles,
-    last_step,
-    read_sealed,
-    write_sealed,
-)
+from soundini.jobs.log import LOG, LOSSES, JobLog, last_step, read_sealed, write_sealed
+from soundini.paper.sampling.window_files import WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest, MaskRequest
 
 from .conftest import BOX

@@ -74,9 +74,9 @@ def test_hearing_and_parsing_load_without_torch_and_print_nothing():
     code = """
 import sys
 from soundini.hearing.tagger import embedded_tagger
-from soundini.scene.parser import embedded_parser
+from soundini.scene.parser import load_parser
 embedded_tagger()
-embedded_parser()
+load_parser()
 assert "torch" not in sys.modules
 """
     ended = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)

@@ -9,14 +9,14 @@ import pytest
 import effect_plugin
 import media_factory as make
 from soundini.base.generators import finish
+from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cues import layouts
 from soundini.cues.sheet import write_cues
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
 from soundini.jobs.job import Job, read_record
-from soundini.jobs.sealed import read_sealed, write_sealed
-from soundini.jobs.store import WINDOWS
 from soundini.media.synthetic.sounds import crackle
+from soundini.paper.sampling.window_files import WINDOWS
 from soundini.request.edit import EditRequest, preset_for
 
 CUES = f"{WINDOWS}/cues-0.safetensors"

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from soundini.jobs.job import RECORD
-from soundini.jobs.store import LOG, LOSSES
+from soundini.jobs.log import LOG, LOSSES
 
 KILLS = 30
 

@@ -10,7 +10,8 @@ from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.events import FileDone, StepDone
 from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, read_record
-from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS
+from soundini.jobs.log import LOG, LOSSES
+from soundini.paper.sampling.window_files import STATE, WINDOWS
 
 
 def stopped(folder, request, steps, between=0.0):

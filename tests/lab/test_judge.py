@@ -9,7 +9,7 @@ from soundini.errors import ConfigError, MaskError, ModelError
 from soundini.kit.scene import Moment, Scene
 from soundini.paper.geometry import to_model
 from soundini.scene.layers import Layers
-from soundini.scene.parser import parse_along
+from soundini.scene.parser import load_parser
 from soundini_lab.data import CLASSES
 from soundini_lab.judge import REVISION, SENTENCES, Judge, class_columns
 from soundini_lab.metrics import Confusion
@@ -91,7 +91,7 @@ def test_the_public_model_names_effects():
     noise = np.random.default_rng(0).random((144, 192, 1))
     ground = (0.2 + 0.3 * noise) * np.array([0.6, 0.8, 0.4])
     source = np.where(rows < 0.45, np.array([0.6, 0.7, 0.85]), ground).astype(np.float32)
-    layers = Layers(next(parse_along([source])), source)
+    layers = Layers(load_parser()(np.uint8(np.rint(255 * source))), source)
     everywhere = np.ones(source.shape[:2], np.float32)
 
     def likeness(picture):

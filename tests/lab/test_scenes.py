@@ -10,7 +10,7 @@ import torch
 from soundini.cli import main
 from soundini.errors import MediaError
 from soundini.scene.layers import PARTS
-from soundini.scene.parser import CERTAINTY, SceneParser, embedded_parser
+from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _matte_loss
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
@@ -95,4 +95,4 @@ def test_the_parser_computes_what_the_trained_network_does():
         picture = cv2.resize(rng.integers(0, 256, (9, 9, 3), np.uint8), size)
         logits = network(torch.from_numpy(picture).permute(2, 0, 1)[None] / 127.5 - 1)
         expected = (CERTAINTY * logits).softmax(1)
-        np.testing.assert_allclose(embedded_parser().parse_resized(picture), expected[0], atol=1e-4)
+        np.testing.assert_allclose(load_parser().parse_resized(picture), expected[0], atol=1e-4)

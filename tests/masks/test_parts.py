@@ -3,9 +3,11 @@
 import numpy as np
 import pytest
 
+from cue_factory import Parser
 from soundini.errors import MaskError
 from soundini.masks.parts import masks_of_parts
 from soundini.scene.layers import PARTS
+from soundini.scene.mattes import ParsedMattes
 
 
 def meadow(frames=2):
@@ -47,23 +49,23 @@ def test_an_unseen_part_is_refused_and_the_visible_ones_named():
         list(masks_of_parts("vehicle", meadow()))
 
 
-def test_the_parts_that_a_message_names_leave_out_the_one_it_denies(monkeypatch):
+def test_the_parts_that_a_message_names_leave_out_the_one_it_denies():
     shares = np.full((len(PARTS), 12, 16), 0.02, np.float32)
     shares[PARTS.index("sky")] = 0.3
     shares[PARTS.index("ground")] = 0.54
-    monkeypatch.setattr("soundini.masks.parts.parse_along", lambda frames: (shares for _ in frames))
+    mattes = ParsedMattes(Parser(shares))
     with pytest.raises(MaskError, match=r"no sky is seen in the video; there is ground$"):
-        list(masks_of_parts("sky", meadow()))
+        list(masks_of_parts("sky", meadow()[:1], mattes=mattes))
 
 
-def test_a_tight_ground_reaches_between_white_legs_and_not_over_them(monkeypatch):
+def test_a_tight_ground_reaches_between_white_legs_and_not_over_them():
     frame = np.full((180, 320, 3), 200, np.uint8)
     frame[110:130, 120:200] = 120  # their shadow
     shares = np.zeros((len(PARTS), 180, 320), np.float32)
     legs = shares[PARTS.index("animal")]
     legs[40:120, 130:146] = legs[40:120, 170:186] = 1
     shares[PARTS.index("ground")] = 1 - legs
-    monkeypatch.setattr("soundini.masks.parts.parse_along", lambda frames: (shares for _ in frames))
-    ground = next(masks_of_parts("ground", [frame], tight=True))
+    mattes = ParsedMattes(Parser(shares))
+    ground = next(masks_of_parts("ground", [frame], tight=True, mattes=mattes))
     assert ground[legs == 0].min() > 0.9
     assert ground[legs == 1].max() < 0.1

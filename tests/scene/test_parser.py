@@ -10,13 +10,14 @@ from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
 from soundini.scene.layers import PARTS, Layers
-from soundini.scene.parser import WEIGHTS_FILE, SceneParser, embedded_parser, parse_along
+from soundini.scene.mattes import matte_source
+from soundini.scene.parser import WEIGHTS_FILE, SceneParser, load_parser
 
 
 @pytest.mark.parametrize("size", [(90, 160), (37, 211), (16, 16), (1080, 1920)])
 def test_shares_of_a_place_sum_to_one_and_layers_have_the_pictures_size(size):
     picture = np.random.default_rng(0).integers(0, 256, (*size, 3), np.uint8)
-    shares = embedded_parser()(picture)
+    shares = load_parser()(picture)
     assert len(shares) == len(PARTS)
     assert np.allclose(shares.sum(0), 1, atol=1e-5)
     sky = Layers(shares, picture.astype(np.float32) / 255).sky
@@ -47,7 +48,7 @@ def test_weights_of_another_network_are_refused(tmp_path, change):
 def test_threads_share_a_parser():
     rng = np.random.default_rng(0)
     pictures = [rng.integers(0, 256, (40 + 20 * n, 90, 3), np.uint8) for n in range(4)]
-    parser = embedded_parser()
+    parser = load_parser()
     with ThreadPoolExecutor(4) as pool:
         results = list(pool.map(parser, pictures))
     assert all(map(np.array_equal, results, map(parser, pictures)))
@@ -59,7 +60,7 @@ def test_the_number_of_opencv_threads_changes_no_bit():
     try:
         for threads in (1, 2, 5):
             cv2.setNumThreads(threads)
-            results.append(embedded_parser()(meadow(120)).tobytes())
+            results.append(load_parser()(meadow(120)).tobytes())
     finally:
         cv2.setNumThreads(before)
     assert len(set(results)) == 1
@@ -75,6 +76,10 @@ def meadow(horizon):
         rng.normal(0, 60, (200, 448, 3)).astype(np.float32), (0, 0), 3
     )
     return picture.clip(0, 255).astype(np.uint8)[200 - horizon :][:256]
+
+
+def parse_along(pictures, first=0):
+    return [mattes.parts for mattes in matte_source().follow(pictures, first)]
 
 
 def test_parts_move_with_the_picture():
@@ -99,8 +104,8 @@ def test_parts_change_at_a_cut():
     before = meadow(120)
     after = np.ascontiguousarray(meadow(120)[::-1])
     shares = list(parse_along([before, before, before, after, after, after]))
-    assert np.abs(shares[2] - embedded_parser()(before)).mean() < 0.02
-    assert np.abs(shares[3] - embedded_parser()(after)).mean() < 0.02
+    assert np.abs(shares[2] - load_parser()(before)).mean() < 0.02
+    assert np.abs(shares[3] - load_parser()(after)).mean() < 0.02
 
 
 def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatch):
@@ -109,9 +114,9 @@ def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatc
         trust[keyframe.number :: 3] = 1
         return keyframe.shares, trust
 
-    monkeypatch.setattr("soundini.scene.parser._carry", carry)
+    monkeypatch.setattr("soundini.scene.mattes._carry", carry)
     _, between, _ = parse_along(map(meadow, (100, 120, 140)))
-    assert np.array_equal(between, embedded_parser()(meadow(120)))
+    assert np.array_equal(between, matte_source().parts(meadow(120)))
 
 
 def test_a_spotted_animal_has_no_rim_of_grass():
@@ -164,5 +169,5 @@ def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):
     weights = {name: v for name, v in load_file(shipped).items() if "outline" not in name}
     save_file(weights, tmp_path / WEIGHTS_FILE)
     shares = SceneParser.load(tmp_path)(meadow(120))
-    assert shares.shape == embedded_parser()(meadow(120)).shape
+    assert shares.shape == load_parser()(meadow(120)).shape
     assert np.allclose(shares.sum(0), 1, atol=1e-5)

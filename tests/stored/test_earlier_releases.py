@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from soundini.base.sealed import read_sealed
 from soundini.batch.file import Outcome, read_batch
 from soundini.batch.run import LocalBatch, job_of
 from soundini.config.recipe import GuidanceConfig, Recipe
@@ -16,7 +17,6 @@ from soundini.config.section import setting_names
 from soundini.config.stored import ABSENT, FORMAT
 from soundini.events import StepDone
 from soundini.jobs.job import jobs_folder
-from soundini.jobs.sealed import read_sealed
 from soundini.web.guard import key_of
 from soundini.web.jobs import FOR_EVER
 from soundini.web.limits import Limits

@@ -4,8 +4,12 @@ import cv2
 import numpy as np
 
 from soundini.config.recipe import Recipe, SoundConfig
-from soundini.cues.sheet import Footage, write_cues
+from soundini.cues.sheet import write_cues
+from soundini.drawing.stream import Frame
 from soundini.scene.camera import CameraPath
+from soundini.scene.footage import Footage, Seen
+from soundini.scene.mattes import Mattes, ParsedMattes
+from soundini.scene.parser import load_parser
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, listen
 
@@ -20,9 +24,31 @@ def path_of(frames):
     return path
 
 
-def footage(count, first=0, pictures=None):
+class Parser:
+    """Sees the same parts in every picture, and counts them."""
+
+    def __init__(self, shares):
+        self.shares = shares
+        self.count = 0
+
+    def parse_resized(self, picture):
+        self.count += 1
+        return self.shares
+
+
+def footage(count, first=0, pictures=None, parser=None):
     camera = path_of([GREY] * count if pictures is None else pictures)
-    return Footage(range(first, first + count), (first + np.arange(count + 1)) / RATE, camera)
+    mattes = ParsedMattes(parser or load_parser())
+    return Footage(
+        range(first, first + count), (first + np.arange(count + 1)) / RATE, camera, mattes
+    )
+
+
+def frame_of(picture, mask=None, parts=None):
+    """Return a frame of the first pass."""
+    mask = np.ones(picture.shape[:2], np.float32) if mask is None else mask
+    mattes = Mattes(load_parser()(picture) if parts is None else parts)
+    return Frame(picture, mask, picture, Seen(picture, mattes))
 
 
 def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None, recipe=None):

@@ -76,23 +76,6 @@ def roi_box(
     return Box(x, y, width, height)
 
 
-def edit_size(box: Box, long_side: int, multiple: int) -> tuple[int, int]:
-    """Return the height and width at which a box is edited.
-
-    The aspect ratio is as close to that of the box as ``multiple`` allows.
-
-    Args:
-        long_side: Longer side, in pixels.
-        multiple: The model's total stride. Both sides are multiples of it.
-    """
-    scale = long_side / max(box.width, box.height)
-
-    def fit(side: int) -> int:
-        return max(multiple, round(side * scale / multiple) * multiple)
-
-    return fit(box.height), fit(box.width)
-
-
 def _place(centre: float, side: int, frame_side: int) -> int:
     """Return the first pixel of a side, centred on a point if it fits."""
     first = round(centre - side / 2)

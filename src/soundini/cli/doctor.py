@@ -40,7 +40,8 @@ class Doctor:
                 'none, so effects are only drawn; to sample, run in your clone: pip install ".[paper]"',
             )
             return 0
-        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack
 
         _compute()
@@ -59,7 +60,8 @@ def _compute() -> None:
     import torch
 
     from soundini.base.memory import free_bytes
-    from soundini.models.compute import cuda_fault, pick_device, pick_dtype
+    from soundini.models.compute import cuda_fault, pick_device
+    from soundini.paper.arithmetic import pick_dtype
 
     device = pick_device()
     print("compute")

@@ -17,27 +17,26 @@ from soundini.config.section import walk_settings
 from soundini.editing.cost import estimate
 from soundini.editing.edit import FileEdit
 from soundini.editing.models import ModelCache
+from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
-from soundini.editing.preview import Overview
 from soundini.errors import MaskError, Message, UnheardError
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
 
 
-def print_plan(request: EditRequest, *, exact: bool = False, any_models: bool = False) -> None:
+def print_plan(request: EditRequest, *, exact: bool = False) -> None:
     """Print the plan of an edit, with the time of one measured step.
 
     Args:
         exact: whether to read all of a long video, and not only an excerpt.
-        any_models: see :func:`soundini.cli.job.prepare`.
     """
     console = Console()
     overview = Overview.of(request)
     if not exact and (excerpts := overview.for_dry_run()):
         with suppress(MaskError, UnheardError):  # the mask may be empty in the excerpt alone
-            _print_from_excerpts(overview, excerpts, console, any_models)
+            _print_from_excerpts(overview, excerpts, console)
             return
-    with closing(prepare(request, console, any_models=any_models)) as edit:
+    with closing(prepare(request, console)) as edit:
         with console.status("measuring a step"):
             cost = estimate(edit)
         _print_start(edit, edit.frames, float(edit.times[-1]))
@@ -53,15 +52,12 @@ def _print_from_excerpts(
     overview: Overview,
     excerpts: Sequence[tuple[range, np.ndarray]],
     console: Console,
-    any_models: bool,
 ) -> None:
     """Print the plan of a long edit. Windows are counted for all of it, and the rest is taken from its excerpts."""
     models = ModelCache()
     with ExitStack() as stack:
         edits = [
-            stack.enter_context(
-                closing(prepare(alone, console, models.open(alone), frames, any_models=any_models))
-            )
+            stack.enter_context(closing(prepare(alone, console, models.open(alone), frames)))
             for alone, (frames, _) in zip(overview.request.each, excerpts, strict=True)
         ]
         with console.status("measuring a step"):

@@ -76,13 +76,13 @@ class Edit(EditOptions):
     def run(self) -> int:
         """Edit, or print what an edit would take."""
         request = self.request(self.output, self.layer)
+        from soundini.cli.job import chosen, do_edit
+
         if self.dry_run:
             from soundini.cli.dry_run import print_plan
 
-            print_plan(request, exact=self.exact, any_models=self.any_models)
+            print_plan(chosen(request) if self.any_models else request, exact=self.exact)
             return 0
-        from soundini.cli.job import do_edit
-
         record = Record.read(self.recipe.recipe) if self.recipe.recipe is not None else None
         done = do_edit(
             request,
@@ -160,9 +160,10 @@ class Preview(EditOptions):
         with tempfile.TemporaryDirectory() as folder:
             request = self.request(Path(folder) / "preview.mp4")
             output = check_picture(self.output, request.inputs, force=self.force)
-            from soundini.editing.preview import Overview, drawn_only
+            from soundini.cli.job import chosen
+            from soundini.editing.overview import Overview
 
-            request = drawn_only(request)
+            request = chosen(request) if self.any_models else request
             excerpts = [None] if self.exact else Overview.of(request).around_loudest(self.frames)
             try:
                 shown = self._edited(request, excerpts)
@@ -184,9 +185,7 @@ class Preview(EditOptions):
         shown: list[tuple[np.ndarray, np.ndarray, int]] = []
         pack = None
         for excerpt in excerpts:
-            with closing(
-                prepare(request, Console(), pack, excerpt, any_models=self.any_models)
-            ) as edit:
+            with closing(prepare(request, Console(), pack, excerpt)) as edit:
                 pack = edit.pack
                 request = edit.request
                 if not shown:
@@ -267,12 +266,12 @@ class MaskPreview:
         with Photograph(path) if is_photograph(path) else Video(path) as reader:
             first, stop = part_bounds(reader, self.clip.start, self.clip.end)
             count = sum(1 for _ in islice(reader.times(), first, stop))
-            chosen = set(spread(count, self.frames))
+            picked = set(spread(count, self.frames))
             held = {}
 
             def frames():
                 for index, frame in enumerate(reader.frames(first, stop)):
-                    if index in chosen:
+                    if index in picked:
                         held[index] = frame.rgb
                     yield frame.rgb
 
@@ -280,9 +279,9 @@ class MaskPreview:
             size = reader.info.height, reader.info.width
             taken = reader.as_taken() if isinstance(reader, Photograph) else reader
             masks = make_masks(asked, region, taken, frames(), first, stop, notes, size)
-            drawn = [overlay(held.pop(i), m) for i, m in enumerate(masks) if i in chosen]
+            drawn = [overlay(held.pop(i), m) for i, m in enumerate(masks) if i in picked]
         write_png(output, strip([[*map(reader.info.as_shown, drawn)]]))
-        numbers = ", ".join(str(first + i) for i in sorted(chosen))
+        numbers = ", ".join(str(first + i) for i in sorted(picked))
         for note in notes:
             print_warning(note)
         print(f"{output}: the mask over frame {numbers} of {self.clip.video}")

@@ -35,31 +35,24 @@ if TYPE_CHECKING:
     from soundini.request.edit import EditRequest
 
 
-def prepare(
-    request: EditRequest,
-    console: Console,
-    pack: Pack | None = None,
-    excerpt: range | None = None,
-    *,
-    any_models: bool = False,
-) -> FileEdit:
-    """Check the inputs, load the models unless they are given, and show the progress.
+def chosen(request: EditRequest) -> EditRequest:
+    """Choose the models of a request that names none, and offer to download what they need."""
+    gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
+    from soundini.editing.method import with_models
 
-    Args:
-        any_models: whether sounds that no effect draws are sampled, in place of what the request names.
-    """
+    gc.enable()
+    return with_models(request, _offer_clip if sys.stdin and sys.stdin.isatty() else None)
+
+
+def prepare(
+    request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None
+) -> FileEdit:
+    """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
-        gc.disable()  # imports leave nothing to collect, and looking for it takes a tenth of their time
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
-        from soundini.editing.ways import sampled_request
 
-        gc.enable()
-        edit = finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
-    offer = _offer_clip if sys.stdin and sys.stdin.isatty() else None
-    if any_models and (sampled := sampled_request(edit, offer)) is not None:
-        return prepare(sampled, console, excerpt=excerpt)
-    return edit
+        return finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
 
 
 def _offer_clip() -> None:
@@ -85,7 +78,7 @@ def do_edit(
         folder: the job's folder; None for a new one among the others.
         curve: file to write the strength of the effect at each frame to. The curve of a second sound is written next to it.
         force: whether to replace files that soundini did not write.
-        any_models: see :func:`prepare`.
+        any_models: whether the models are left to soundini.
     """
     console = Console(soft_wrap=True)
     preview = PreviewFile(preview_file, request.inputs, force=force)
@@ -98,7 +91,7 @@ def do_edit(
         check_curve(path, request.inputs, force=force)
     if not force:
         keep_other_files(request.written, request.inputs)
-    edit = prepare(request, console, any_models=any_models)
+    edit = prepare(chosen(request) if any_models else request, console)
     from soundini.editing.files import run_edit
 
     with closing(edit):

@@ -14,15 +14,15 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.config.pointing import Point
+from soundini.config.pointing import Point, parse_place
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
 from soundini.kit.layout import SceneMap, Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
-from soundini.scene.camera import CameraPath
+from soundini.scene.footage import Footage
 from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.matching import agreement
-from soundini.scene.parser import embedded_parser
+from soundini.scene.mattes import MatteSource
 from soundini.scene.shot import ShotFootage
 
 MAX_VIEWS = 8
@@ -54,18 +54,29 @@ _SURVEYS: WeakKeyDictionary[ShotFootage, _Survey] = WeakKeyDictionary()
 """What was found in each shot, for as long as the shot is kept."""
 
 
+def needs_layout(effects: Sequence[Effect], place: str) -> bool:
+    return any("layout" in effect.needs or (effect.spot and place) for effect in effects)
+
+
 def shot_layouts(
-    camera: CameraPath, effects: Sequence[Effect], points: Sequence[tuple[int | None, Point]] = ()
+    footage: Footage, effects: Sequence[Effect], place: str = ""
 ) -> Sequence[ShotLayout]:
-    """Return the layout of each frame, with the sites of some effects.
+    """Return the layout of each frame with the sites of some effects, or none if no effect needs it.
 
     A shot is parsed when one of its frames is first needed, and not again for other effects or points.
 
     Args:
-        points: that the user chose, each with its frame, counted from the first that was read. The last one in a shot counts.
-            One without a frame is for the beginning of all other shots.
+        place: see ``effect.place``. A point outside these frames is taken for the nearest one, unless that shot has its own.
     """
-    return _Layouts(camera, effects, points)
+    if not needs_layout(effects, place):
+        return ()
+    count = len(footage.frames)
+    points = parse_place(place)
+    timed = [(p.frame_in(footage.frames, footage.times), p) for p in points if p.moment is not None]
+    timed.sort(key=lambda item: 0 <= item[0] < count)
+    nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
+    everywhere = [(None, point) for point in points if point.moment is None]
+    return _Layouts(footage, effects, [*everywhere, *nearest])
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
@@ -131,13 +142,16 @@ def _old_fire_sites(frame: Mapping[str, Any]) -> dict[str, Any]:
 
 
 class _Layouts(Sequence[ShotLayout]):
+    """Of the points, each with its frame, the last one in a shot counts. One without a frame is for all other shots."""
+
     def __init__(
         self,
-        camera: CameraPath,
+        footage: Footage,
         effects: Sequence[Effect],
         points: Sequence[tuple[int | None, Point]],
     ) -> None:
-        self._camera = camera
+        self._camera = footage.camera
+        self._mattes = footage.mattes
         self._effects = effects
         self._points = points
         self._chosen: dict[int, list[ShotLayout]] = {}
@@ -153,7 +167,7 @@ class _Layouts(Sequence[ShotLayout]):
         footage = shots[bisect_right(shots, frame, key=lambda shot: shot.first) - 1]
         first = footage.first
         if first not in self._chosen:
-            survey = _SURVEYS.setdefault(footage, _Survey(footage.level))
+            survey = _SURVEYS.setdefault(footage, _Survey(footage.level, self._mattes))
             self._chosen[first] = survey.layouts(self._effects, self._point_in(footage))
         return self._chosen[first][frame - first]
 
@@ -167,8 +181,9 @@ class _Layouts(Sequence[ShotLayout]):
 class _Survey:
     """What is found in a shot, for all edits of it."""
 
-    def __init__(self, footage: ShotFootage) -> None:
+    def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
         self._footage = footage
+        self._mattes = mattes
         self._own_sites: dict[Effect, list[Any]] = {}
         self._lock = Lock()
 
@@ -201,7 +216,7 @@ class _Survey:
 
     @cached_property
     def _found(self) -> tuple[Shot, list[ShotLayout]]:
-        return _surveyed(self._footage)
+        return _surveyed(self._footage, self._mattes)
 
     def _track(self, frame: int, point: Point) -> list[tuple[float, float, float]]:
         footage = self._footage
@@ -210,9 +225,9 @@ class _Survey:
         return self._found[0].track(frame, staged.imag + 0.5, staged.real + footage.aspect / 2)
 
 
-def _surveyed(footage: ShotFootage) -> tuple[Shot, list[ShotLayout]]:
+def _surveyed(footage: ShotFootage, mattes: MatteSource) -> tuple[Shot, list[ShotLayout]]:
     """Return a shot as effects see it, and the layout in each of its frames, without sites."""
-    ground = _Ground(footage)
+    ground = _Ground(footage, mattes)
     shot = Shot([*ground.views.values()], len(footage), ground.motion)
     layout = shot.layout
     moved = footage.moved
@@ -236,14 +251,15 @@ class _Ground:
         views: by their frames. Further copies are parsed only if something is tracked.
     """
 
-    def __init__(self, footage: ShotFootage) -> None:
+    def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
         self._footage = footage
+        self._mattes = mattes
         frames = list(footage.copies)
         self.views: dict[int, View] = {}
         for frame in frames[:: -(-len(frames) // MAX_VIEWS)]:
             picture = footage.picture(frame)
             right, down = footage.moved[frame].tolist()
-            self.views[frame] = View(picture, embedded_parser()(picture), (right, down), frame)
+            self.views[frame] = View(picture, self._mattes.parts(picture), (right, down), frame)
 
     def motion(self, frame: int, row: float, column: float) -> tuple[float, float, float]:
         """Return how the ground at a place moves to the next frame: right, down, and by which share it grows."""
@@ -267,7 +283,7 @@ class _Ground:
         maps = {frame: _fixed(view.shares) for frame, view in self.views.items()}
         for frame in footage.copies:
             if min(abs(frame - other) for other in maps) >= PARSED_STEP:
-                maps[frame] = _fixed(embedded_parser()(footage.picture(frame)))
+                maps[frame] = _fixed(self._mattes.parts(footage.picture(frame)))
         parsed = sorted(maps)
         found = []
         for frame, match in enumerate(footage.matches):

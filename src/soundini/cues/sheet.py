@@ -7,21 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields, replace
-from fractions import Fraction
 from typing import Generic, Protocol, TypeVar
 
 import numpy as np
 
-from soundini.config.pointing import parse_place
 from soundini.config.recipe import DriftConfig, Recipe
-from soundini.cues.layouts import shot_layouts
+from soundini.cues.layouts import needs_layout, shot_layouts
 from soundini.cues.music import music_along
 from soundini.cues.strikes import earlier_strikes, lingering, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.scene.camera import CameraPath
+from soundini.scene.footage import Footage, Slate
 from soundini.scene.picture import TONES
 from soundini.scene.stage import Stage
 from soundini.soundtrack.align import AlignedSound
@@ -39,36 +37,6 @@ LONG_FRAME = 0.24
 """Seconds from which an effect is seen to stand still in a frame."""
 
 Item_co = TypeVar("Item_co", covariant=True)
-
-
-@dataclass(frozen=True, eq=False)
-class Footage:
-    """The frames of a part of a video, without their pixels.
-
-    Args:
-        frames: their numbers in the video.
-        times: second of the video at which each begins, and the end of the last.
-    """
-
-    frames: range
-    times: Sequence[Fraction | float]
-    camera: CameraPath
-
-    def layouts(self, effects: Sequence[Effect], place: str = "") -> Sequence[ShotLayout]:
-        """Return the layout of each frame, or none if no effect needs it. A shot is looked at once, when it is needed.
-
-        Args:
-            place: see ``effect.place``. A point outside these frames is taken for the nearest one, unless that shot has its own.
-        """
-        if not _need_layout(effects, place):
-            return ()
-        count = len(self.frames)
-        points = parse_place(place)
-        timed = [(p.frame_in(self.frames, self.times), p) for p in points if p.moment is not None]
-        timed.sort(key=lambda item: 0 <= item[0] < count)
-        nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
-        everywhere = [(None, point) for point in points if point.moment is None]
-        return shot_layouts(self.camera, effects, [*everywhere, *nearest])
 
 
 @dataclass(frozen=True, eq=False)
@@ -137,6 +105,14 @@ class Cues:
 
     def stage(self, row: int) -> Stage:
         return Stage.of(self.stages[row])
+
+    def slates(self, is_wanted: Sequence[bool]) -> list[Slate]:
+        """Describe each frame for :func:`soundini.scene.footage.seen_along`."""
+        rows = zip(self.frames.tolist(), self.shots.tolist(), self.hidden.tolist(), strict=True)
+        return [
+            Slate(frame, shot, self.stage(row), is_hidden, is_wanted[row])
+            for row, (frame, shot, is_hidden) in enumerate(rows)
+        ]
 
     def standstills(self, is_masked: Sequence[bool]) -> Iterator[Message]:
         """Say when effects stand still, because the frames that they are seen in last so long."""
@@ -211,7 +187,7 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     frames = np.array(footage.frames)
     camera = footage.camera
     # Only what lies in the scene turns with the camera.
-    is_level = _need_layout(effects, recipe.effect.place)
+    is_level = needs_layout(effects, recipe.effect.place)
     shots = [shot.level if is_level else shot for shot in camera.shots]
     lengths = [len(shot) for shot in shots]
     moved = np.concatenate([shot.moved for shot in shots])
@@ -241,12 +217,8 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         tones=np.repeat(np.array(tones, np.float32), lengths, 0),
         hidden=np.concatenate([shot.is_hidden for shot in shots]),
         earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins),
-        layouts=footage.layouts(effects, recipe.effect.place),
+        layouts=shot_layouts(footage, effects, recipe.effect.place),
     )
-
-
-def _need_layout(effects: Sequence[Effect], place: str) -> bool:
-    return any("layout" in effect.needs or (effect.spot and place) for effect in effects)
 
 
 def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:

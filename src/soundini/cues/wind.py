@@ -6,10 +6,8 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
-from soundini.scene.camera import CameraPath
+from soundini.scene.footage import Footage
 from soundini.scene.layers import PARTS
-from soundini.scene.parser import embedded_parser
-from soundini.scene.shot import ShotFootage
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import snowy_forms
 
@@ -23,7 +21,7 @@ NOTICED = 0.05
 """Share of wind below which it never shows."""
 
 
-def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTrack:
+def with_wind(track: SoundTrack, footage: Footage, recipe: Recipe) -> SoundTrack:
     """Let wind bring snow if ``effect.wind`` says so, or else if the sound's name or the scene does."""
     names = track.meant.names
     shares = track.meant.shares.copy()
@@ -33,16 +31,17 @@ def with_wind(track: SoundTrack, camera: CameraPath, recipe: Recipe) -> SoundTra
         if recipe.effect.wind in (plain, snowy):
             snows = recipe.effect.wind == snowy
         else:
-            snows = not track.is_said and (snowy in track.named or _is_snowy(camera.shots[0]))
+            snows = not track.is_said and (snowy in track.named or _is_snowy(footage))
         if snows:
             shares[:, names.index(snowy)] += shares[:, names.index(plain)]
             shares[:, names.index(plain)] = 0
     return replace(track, meant=Classes(names, shares))
 
 
-def _is_snowy(shot: ShotFootage) -> bool:
+def _is_snowy(footage: Footage) -> bool:
+    shot = footage.camera.shots[0]
     picture = shot.picture(min(shot.copies))
-    parts = embedded_parser()(picture)
+    parts = footage.mattes.parts(picture)
     height, width = parts.shape[1:]
     ground = shrink(picture, (width, height))[parts[PARTS.index("ground")] > 0.5].astype(int)
     if len(ground) < LEAST_GROUND * height * width:

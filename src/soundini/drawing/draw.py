@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import cmath
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
-from itertools import islice
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -25,7 +24,8 @@ from soundini.kit.compose import Take, draw_effects, find_spot
 from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
 from soundini.kit.scene import Moment
-from soundini.scene.parser import KEYFRAME_STEP, parse_along
+from soundini.scene.footage import Seen
+from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.picture import Edges
 from soundini.scene.stage import FAINTEST, Stage
 
@@ -61,7 +61,6 @@ class Drawing:
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
         is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
-        is_still: whether all frames show the same picture, which is then parsed once.
     """
 
     recipe: Recipe
@@ -69,8 +68,6 @@ class Drawing:
     frame_size: tuple[int, int]
     region_size: tuple[int, int]
     is_cut_out: bool = False
-    is_still: bool = False
-    _still_parts: list[np.ndarray] = field(default_factory=list, init=False, repr=False)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -101,75 +98,42 @@ class Drawing:
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
     ) -> Stream:
-        """Draw into the frames, in groups that end where the scene is parsed.
+        """Draw into the frames, a few at once. Each is begun while the mattes of the next are found.
 
         Args:
             spent: called with the seconds that each group takes.
         """
-        before = None
-        start = 0
-        while start < len(cues):
-            stop = _end_of_group(cues, start)
-            frames = yield from take(stream, stop - start)
+        cues = cues.turned(self.region_size)
+        for start in range(0, len(cues), KEYFRAME_STEP):
             began = time.perf_counter()
-            follows = start > 0 and cues.frames[start] == cues.frames[start - 1] + 1
-            lead = before if follows and cues.shots[start] == cues.shots[start - 1] else None
-            drawn, before = self._draw(frames, cues[start:stop], lead, start)
+            drawn: list[Future[Frame]] = []
+            with one_thread(), ThreadPoolExecutor(self.threads) as pool:
+                for row in range(start, min(len(cues), start + KEYFRAME_STEP)):
+                    frames = yield from take(stream, 1)
+                    if not frames or not self._is_visible(frames[0], cues, row):
+                        drawn += [pool.submit(replace, frame) for frame in frames]
+                        continue
+                    layout = cues.layouts[row] if cues.layouts else None
+                    drawn.append(pool.submit(self._draw, frames.pop(), cues[[row]], layout))
             if spent is not None:
                 spent(time.perf_counter() - began)
-            del frames  # so that each is freed when the next stage is done with it
-            while drawn:
-                yield drawn.pop(0)
-            start = stop
+            while drawn:  # so that each is freed when the next stage is done with it
+                yield drawn.pop(0).result()
         yield from stream
 
-    def _draw(
-        self, frames: Sequence[Frame], cues: Cues, before: np.ndarray | None, first: int
-    ) -> tuple[list[Frame], np.ndarray | None]:
-        """Draw into neighbouring frames of one shot, and return the last one as it was parsed too.
+    @staticmethod
+    def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
+        return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.any())
 
-        Args:
-            before: that of the frames before. The parts of the scene continue from it without a jump.
-            first: number of the first frame in the stream.
-        """
-        stages = [cues.stage(i) for i in range(len(frames))]
-        visible = [
-            i
-            for i, frame in enumerate(frames)
-            if cues.strength[i] and stages[i].shown >= FAINTEST and frame.mask.any()
-        ]
-        if not visible:
-            return list(frames), None
-        numbers = range(visible[0], visible[-1] + 1)
-        size, _ = self._sizes(stages[0])
-        fitted = {i: stages[i].fitted(frames[i].source, size) for i in numbers}
-        staged = {i: stages[i].unfaded(stages[i].levelled(fitted[i])) for i in numbers}
-        seen = [] if before is None or numbers.start else [before]
-        lead = len(seen)
-        for i in numbers:  # behind a flash, things are where they were
-            seen.append(seen[-1] if seen and cues.hidden[i] else staged[i])
-        parsed = islice(self._parsed(seen, first + numbers.start - lead), lead, None)
-        cues = cues.turned(self.region_size)
-        layouts = {i: cues.layouts[i] if cues.layouts else None for i in visible}
-        with one_thread(), ThreadPoolExecutor(self.threads) as pool:
-            drawings = {
-                i: pool.submit(
-                    self._draw_frame, frames[i], fitted[i], staged[i], parts, cues[[i]], layouts[i]
-                )
-                for i, parts in zip(numbers, parsed, strict=True)
-                if i in visible
-            }
-        drawn = [drawings[i].result() if i in drawings else frame for i, frame in enumerate(frames)]
-        return drawn, seen[-1] if numbers.stop == len(frames) else None
+    def _staged(self, seen: Seen, stage: Stage, picture: np.ndarray | None = None) -> Seen:
+        """Return the source as effects see it. ``picture`` is its picture, if that is staged already."""
+        assert seen.mattes is not None
+        if picture is None:
+            fitted = stage.fitted(seen.picture, self._sizes(stage)[0])
+            picture = stage.unfaded(stage.levelled(fitted))
+        return Seen(picture, seen.mattes.levelled(stage))
 
-    def _parsed(self, pictures: Sequence[np.ndarray], first: int) -> Iterable[np.ndarray]:
-        if not self.is_still:
-            return parse_along(pictures, first)
-        if not self._still_parts:
-            self._still_parts.extend(parse_along(pictures[:1], 0))
-        return self._still_parts[:1] * len(pictures)
-
-    def spot(self, frame: np.ndarray, cue: Cues) -> tuple[str, tuple[float, float], Edges] | None:
+    def spot(self, seen: Seen, cue: Cues) -> tuple[str, tuple[float, float], Edges] | None:
         """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
 
         Returns:
@@ -179,26 +143,16 @@ class Drawing:
         strongest = max(columns, key=lambda column: cue.shares[0, column])
         effect = cue.effects[strongest]
         stage = cue.stage(0)
-        size, _ = self._sizes(stage)
-        staged = stage.unfaded(stage.levelled(stage.fitted(frame, size)))
-        (parts,) = self._parsed([staged], 0)
+        seen = self._staged(seen, stage)
         moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
         take = Take(effect, self.settings[effect.name], 1.0, [moment])
         layout = cue.layouts[0] if cue.layouts else None
-        spot = find_spot(staged, parts, take, seed=self.recipe.seed, layout=layout)
+        spot = find_spot(seen, take, seed=self.recipe.seed, layout=layout)
         if spot is None:
             return None
-        return effect.name, *_in_frame(stage, spot, size[1] / size[0])
+        return effect.name, *_in_frame(stage, spot, seen.picture.shape[1] / len(seen.picture))
 
-    def _draw_frame(
-        self,
-        frame: Frame,
-        fitted: np.ndarray,
-        staged: np.ndarray,
-        parts: np.ndarray,
-        cue: Cues,
-        layout: ShotLayout | None,
-    ) -> Frame:
+    def _draw(self, frame: Frame, cue: Cues, layout: ShotLayout | None) -> Frame:
         recipe = self.recipe
         strength = float(cue.strength[0])
         takes = [
@@ -214,10 +168,13 @@ class Drawing:
         if not takes:
             return frame
         stage = cue.stage(0)
-        mask = stage.fitted(frame.mask, (staged.shape[0], staged.shape[1]))
+        size, _ = self._sizes(stage)
+        fitted = stage.fitted(frame.source, size)
+        staged = stage.unfaded(stage.levelled(fitted))
+        mask = stage.fitted(frame.mask, size)
         drawn = draw_effects(
             staged,
-            parts,
+            self._staged(frame.seen, stage, staged if frame.source is frame.seen.picture else None),
             mask if mask.min() >= 1 else stage.levelled(mask),
             takes,
             seed=recipe.seed,
@@ -313,15 +270,6 @@ def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndar
     if weight.min() >= 1:
         return edited
     return cv2.blendLinear(edited, source, weight, 1 - weight)
-
-
-def _end_of_group(cues: Cues, start: int) -> int:
-    """Return one past the next frame that the parser looks at, or that the following one does not continue."""
-    stop = min(len(cues), start + KEYFRAME_STEP - start % KEYFRAME_STEP)
-    gaps = np.flatnonzero(
-        (np.diff(cues.frames[start:stop]) != 1) | (np.diff(cues.shots[start:stop]) != 0)
-    )
-    return start + 1 + int(gaps[0]) if len(gaps) else stop
 
 
 def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:

@@ -1,19 +1,12 @@
-"""Give an edit the look of its film: no colours that the film lacks, and nothing in its bars and black frames."""
+"""Keep the colours of a monochrome film."""
 
 from __future__ import annotations
-
-from dataclasses import replace
-from itertools import count
 
 import cv2
 import numpy as np
 
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
-from soundini.drawing.stream import Frame, Stream
-
-DRAWN_FADE = 4.0
-"""Factor on a fade for what is sampled from a drawing, which has faded already."""
 
 
 def keeps_tones(cue: Cues, recipe: Recipe) -> bool:
@@ -31,21 +24,3 @@ def in_tones(source: np.ndarray, edited: np.ndarray, tones: np.ndarray) -> np.nd
         for each in (source, edited)
     )
     return cv2.add(source, after - before, dtype=cv2.CV_8U)
-
-
-def like_the_film(stream: Stream, cues: Cues, recipe: Recipe, *, is_drawn: bool) -> Stream:
-    """Take back what sampling did to bars, fades and the colours of a monochrome film."""
-    rows = count()
-    for item in stream:
-        if not isinstance(item, Frame):
-            yield item
-            continue
-        cue = cues[[next(rows)]]
-        stage = cue.stage(0)
-        source = stage.inside(item.source)
-        edited = stage.inside(item.edited)
-        if (shown := stage.shown * (DRAWN_FADE if is_drawn else 1)) < 1:
-            edited = cv2.addWeighted(edited, shown, source, 1 - shown, 0)
-        if keeps_tones(cue, recipe):
-            edited = in_tones(source, edited, cue.tones[0])
-        yield replace(item, edited=stage.framed(edited, item.source))

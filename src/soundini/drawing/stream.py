@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from soundini.events import EditEvent
+from soundini.scene.footage import Seen
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
@@ -15,6 +16,10 @@ DRAWING_SECONDS = 0.3
 class Frame:
     """A frame on its way through the pass of one sound.
 
+    Args:
+        source: what the pass was given, which is the result of the one before.
+        seen: the frame as it was filmed. Whatever is measured is measured in this one.
+
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``: ``float32 [H, W]`` in [0, 1].
     """
@@ -22,6 +27,7 @@ class Frame:
     source: np.ndarray
     mask: np.ndarray
     edited: np.ndarray
+    seen: Seen
 
 
 Stream = Iterator[Frame | EditEvent]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -18,7 +18,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
 from soundini.models.store import LIGHT_PACK
-from soundini.scene.parser import KEYFRAME_STEP
+from soundini.scene.mattes import KEYFRAME_STEP
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -56,7 +56,7 @@ def estimate(edit: FileEdit) -> Cost:
         if one.sampler is not None:
             from soundini.paper.sampling.cost import time_sampling
 
-            seconds += time_sampling(one.sampler, read)
+            seconds += time_sampling(one.sampler, lambda frames, read=read: [*read(frames)])
         used = used_bytes(one.sampler and one.sampler.pack.device)
         memory = max(memory, used + _memory_need(one)(one.recipe))
     return Cost(seconds, round(memory / _MIB))
@@ -124,20 +124,22 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
     return lambda recipe: with_frames(*step(recipe))
 
 
-def _read(edit: FileEdit, one: Pass, frames: range) -> list[Frame]:
+def _read(edit: FileEdit, one: Pass, frames: range) -> Iterator[Frame]:
+    """Decode some frames, and return them so that their mattes are found as they are taken."""
     few = replace(edit, passes=(one,)).cut(frames, neighbours=False)
-    masks = few.passes[0].region.masks
-    return [Frame(f.rgb, masks[i], f.rgb) for i, f in enumerate(few.sources())]
+    (own,) = few.passes
+    seen = own.seen([frame.rgb for frame in few.sources()], np.ones(len(frames), bool))
+    return (frame for frame in own.frames(seen) if isinstance(frame, Frame))
 
 
-def _time_drawing(one: Pass, read: Callable[[range], Sequence[Frame]]) -> float:
+def _time_drawing(one: Pass, read: Callable[[range], Iterator[Frame]]) -> float:
     """Return the seconds that it takes to draw into a frame, once what an effect computes only once is there."""
     assert one.drawing is not None
     start = next(i for i, box in enumerate(one.region.bounds) if box is not None)
     timed = range(start, min(len(one.cues), start + KEYFRAME_STEP))
     frames = read(timed)
     cues = replace(one.cues[list(timed)], strength=np.ones(len(timed), np.float32))
-    list(one.drawing.run(iter(frames[:1]), cues[:1]))
+    list(one.drawing.run(read(timed[:1]), cues[:1]))
     began = time.perf_counter()
-    list(one.drawing.run(iter(frames), cues))
-    return (time.perf_counter() - began) / len(frames)
+    list(one.drawing.run(frames, cues))
+    return (time.perf_counter() - began) / len(timed)

@@ -8,8 +8,8 @@ from fractions import Fraction
 
 import numpy as np
 
+from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame, Stream
-from soundini.editing.metrics import SeamMeter, change_in, loudness_correlation
 from soundini.editing.passes import Pass
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
@@ -18,6 +18,7 @@ from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
+from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.record import Plugin
@@ -39,7 +40,8 @@ def run_passes(
     first = passes[0]
     progress = Progress(store, sum(one.steps for one in passes))
     meter = _Meter(first)
-    stream = meter.watching(first.run(iter(frames), progress, 0))
+    seen = first.seen(frames, np.any([one.needs_mattes for one in passes], 0))
+    stream = meter.watching(first.run(seen, progress, 0))
     windows = first.windows
     for one in passes[1:]:
         stream = one.run(stream, progress, windows)

@@ -6,6 +6,7 @@ import difflib
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from functools import partial, wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
@@ -14,25 +15,25 @@ import numpy as np
 from pydantic import ValidationError, validate_call
 
 from soundini.base.boxes import bounds
-from soundini.config.recipe import Recipe, SoundConfig
+from soundini.config.recipe import Recipe, RegionConfig, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
-from soundini.cues.sheet import Footage
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import suited_region
-from soundini.editing.metrics import LazyWarpError
+from soundini.editing.method import with_models
 from soundini.editing.passes import Region, plan_pass
-from soundini.editing.ways import sampled_request
 from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.masks.parts import masks_of_parts
-from soundini.masks.shapes import feather
+from soundini.masks.requested import refine_masks, without_feather
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
+from soundini.media.video import VideoFrame
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
+from soundini.paper.sampling.seams import LazyWarpError
 from soundini.request.edit import (
     NO_SOUND,
     AddedSound,
@@ -43,7 +44,9 @@ from soundini.request.edit import (
     recipe_of_next_sound,
 )
 from soundini.request.paths import sidecar_path
-from soundini.scene.camera import CameraPath
+from soundini.scene.footage import FootageReader
+from soundini.scene.mattes import MatteSource, matte_source
+from soundini.scene.tracking import track_masks
 from soundini.soundtrack.align import PlacedSound, sound_start
 from soundini.soundtrack.hearing import hear
 
@@ -220,8 +223,8 @@ class SoundEditor:
         Args:
             frames: ``uint8`` RGB.
             sound: a :class:`~soundini.Sound`, or samples in [-1, 1] with ``sample_rate``.
-            mask: 1 = edit, in [0, 1] (or 0 to 255, or bool); one for all frames or one for each. It is feathered here. None, and
-                the effect goes where it belongs.
+            mask: 1 = edit, in [0, 1] (or 0 to 255, or bool); one for all frames or one for each. The recipe's ``region`` inverts,
+                dilates, feathers and tracks it. None, and the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
@@ -260,22 +263,16 @@ class SoundEditor:
             if self.terms or settings.guidance.words or is_sampled(settings, models)
             else self._pack
         )
-        edges = [i / frame_rate for i in range(len(frames) + 1)]
+        reader = FootageReader(partial(_timed, frames, frame_rate), matte_source(models))
+        footage = reader.read(None)
         if mask is None and region is None:
-            region = suited_region(pack, settings, placed, (0, edges[-1]), iter(frames)) or None
+            span = 0, len(frames) / frame_rate
+            region = (
+                suited_region(pack, settings, placed, span, iter(frames), footage.mattes) or None
+            )
         if region is not None:
-            if mask is not None:
-                raise MaskError("give either a mask or a region, not both")
-            mask = np.stack(list(masks_of_parts(region, frames, tight=settings.region.tight)))
             settings = settings.replace(region__spread=True)
-        elif mask is None:
-            mask = np.ones(frames.shape[1:3], np.float32)
-        is_sharp = settings.region.tight and region is not None
-        masks = _as_masks(mask, frames.shape[:3], 0 if is_sharp else settings.region.feather)
-        camera = CameraPath()
-        for frame in frames:
-            camera.add(frame)
-        footage = Footage(range(len(frames)), edges, camera)
+        masks = _masks(mask, region, frames, settings.region, footage.mattes)
         where = Region(masks, list(map(bounds, masks)), (frames.shape[1], frames.shape[2]))
         planned = plan_pass(pack, settings, footage, where, placed, terms=self.terms)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
@@ -326,7 +323,8 @@ class SoundEditor:
 
 def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
     with needing_torch():
-        from soundini.models.compute import check_sampling, pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import check_sampling, pick_dtype
         from soundini.paper.packs.loading import load_pack
 
         chosen = pick_device(device)
@@ -377,21 +375,37 @@ def _levels(values: np.ndarray) -> np.ndarray:
     return meaning.mask(picture)
 
 
-def _as_masks(mask: np.ndarray, shape: tuple[int, ...], feather_share: float) -> np.ndarray:
-    scaled = _levels(np.asarray(mask))
-    if scaled.shape == shape[1:]:
-        scaled = np.broadcast_to(scaled, shape)
-    if scaled.shape != shape:
+def _timed(frames: np.ndarray, frame_rate: float, _side: int | None) -> Iterator[VideoFrame]:
+    step = 1 / Fraction(frame_rate)
+    return (VideoFrame(index, index * step, step, rgb) for index, rgb in enumerate(frames))
+
+
+def _masks(
+    mask: np.ndarray | None,
+    region: str | None,
+    frames: np.ndarray,
+    config: RegionConfig,
+    mattes: MatteSource,
+) -> list[np.ndarray]:
+    """Make the mask of each frame, by the same rules as for a file."""
+    if region is not None:
+        if mask is not None:
+            raise MaskError("give either a mask or a region, not both")
+        found = masks_of_parts(region, frames, tight=config.tight, mattes=mattes)
+        return list(refine_masks(found, without_feather(config), []))
+    given = np.ones(frames.shape[1:3], np.float32) if mask is None else _levels(np.asarray(mask))
+    if given.shape not in (frames.shape[:3], frames.shape[1:3]):
         raise MaskError(
             "the mask is {mask}, the frames are {frames}; make them equal",
-            mask=list(scaled.shape),
-            frames=list(shape),
+            mask=list(given.shape),
+            frames=list(frames.shape[:3]),
         )
-    if not scaled.any():
+    if not (given.any() or config.invert):
         raise MaskError("the mask is empty: nothing in it is white; white is what is edited")
-    regions = [box for box in map(bounds, scaled) if box is not None]
-    radius = feather_share * min(max(r.width for r in regions), max(r.height for r in regions))
-    return np.stack([feather(m, radius) for m in scaled])
+    masks = given
+    if given.ndim == 2:
+        masks = track_masks([0], lambda _: given, frames) if config.track else [given] * len(frames)
+    return list(refine_masks(masks, config, []))
 
 
 def _checked(function: Callable[P, R]) -> Callable[P, R]:
@@ -550,10 +564,7 @@ def edit_file(
         end=_bound(end),
         also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
     )
-    edit = prepare_edit(request)
-    if models is None and (sampled := sampled_request(edit)) is not None:
-        edit = prepare_edit(sampled)
-    for _ in run_edit(edit):
+    for _ in run_edit(prepare_edit(request if models else with_models(request))):
         pass
     return sidecar_path(request.output)
 

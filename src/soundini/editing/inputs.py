@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping
 from contextlib import ExitStack
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cache
 from itertools import islice, repeat
@@ -14,7 +14,6 @@ from pathlib import Path
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
 from soundini.editing.sounds import load_sounds, sound_notes
@@ -26,7 +25,7 @@ from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph, open_again
-from soundini.media.video import Video
+from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
 from soundini.models.store import LIGHT_PACK
@@ -34,7 +33,8 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path
-from soundini.scene.camera import CameraPath
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.mattes import MatteSource, matte_source
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 
@@ -42,6 +42,10 @@ HEARD_PER_SECOND = 4
 GLIMPSED_FRAMES = 49
 GLIMPSE_STEP = 16
 """A region is chosen by the sound at so many moments a second, and by every so many of the first frames."""
+
+
+FootageKey = tuple[Path, int, int | None]
+"""A video, the first frame of a part, and one past its last or None."""
 
 
 @dataclass(frozen=True)
@@ -56,7 +60,7 @@ class Reading:
 
     excerpt: range | None = None
     side: int | None = None
-    known: MutableMapping[tuple[Path, int, int | None], Footage] = field(default_factory=dict)
+    known: MutableMapping[FootageKey, Footage] = field(default_factory=dict)
 
 
 def reading_edit(
@@ -88,9 +92,8 @@ def reading_edit(
             passes.append((yield from reading_pass))
             notes += passes[-1].misses() if reading.excerpt is None else ()
         unless_done.pop_all()
-    if is_still and (drawing := passes[0].drawing) is not None:
-        passes[0] = replace(passes[0], drawing=replace(drawing, is_still=True))
-    times = [Fraction(time) for time in reading.known[part.key].times]
+    reading.known[part.key] = passes[0].footage
+    times = [Fraction(time) for time in passes[0].footage.times]
     return FileEdit(
         request=request,
         pack=load(),
@@ -104,67 +107,71 @@ def reading_edit(
     )
 
 
+def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
+    first, stop = part_bounds(reader, start, end)
+    # The length of a photograph's film depends on the sound.
+    return reader.info.path, first, len(reader) if reader.info.is_photograph else stop
+
+
+def footage_reader(
+    info: VideoInfo, key: FootageKey, models: str, known: Footage | None = None
+) -> FootageReader:
+    """Return the reader of a part of a file, with the mattes of some models."""
+    _, first, stop = key
+
+    def decode(side: int | None) -> Iterator[VideoFrame]:
+        began, seconds = None, 0.0
+        with open_again(info, side=side) as reader:
+            for frame in reader.frames(first, stop):
+                began = frame.time if began is None else began
+                seconds = float(frame.time + frame.duration - began)
+                yield frame
+        if began is None:
+            raise _no_frame(info.path, first)
+        if seconds > SOUND_SECONDS.value:
+            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
+            raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
+
+    return FootageReader(
+        decode,
+        known.mattes if known else matte_source(models),
+        pixel_aspect=float(info.sample_aspect_ratio),
+        is_still=info.is_photograph,
+        footage=known,
+    )
+
+
 @dataclass(frozen=True)
 class _Part:
     """The frames that are read.
 
     Args:
-        stop: one past the last, or None for the end of the video.
         span: seconds at which they begin and end.
         began: second at which the edited part begins, which is earlier for an excerpt.
     """
 
     reader: Video
     reading: Reading
-    first: int
-    stop: int | None
+    key: FootageKey
+    source: FootageReader
     span: tuple[float, float]
     began: float
 
     @classmethod
     def of(cls, request: EditRequest, reader: Video, reading: Reading) -> _Part:
-        first, stop = part_bounds(reader, request.start, request.end)
-        if reader.info.is_photograph:  # its length depends on the sound, and belongs in the key
-            stop = len(reader)
-        span = _span(request, reader, first, stop)
-        if (excerpt := reading.excerpt) is None:
-            return cls(reader, reading, first, stop, span, span[0])
-        read = _span(request, reader, excerpt.start, excerpt.stop)
-        return cls(reader, reading, excerpt.start, excerpt.stop, read, span[0])
-
-    @property
-    def key(self) -> tuple[Path, int, int | None]:
-        return self.reader.info.path, self.first, self.stop
+        key = key_of(reader, request.start, request.end)
+        span = whole = _span(request, reader, *key[1:])
+        if (excerpt := reading.excerpt) is not None:
+            key = key[0], excerpt.start, excerpt.stop
+            span = _span(request, reader, *key[1:])
+        source = footage_reader(reader.info, key, request.models, reading.known.get(key))
+        return cls(reader, reading, key, source, span, whole[0])
 
     @property
     def frame_size(self) -> tuple[int, int]:
         info = self.reader.info
         scale = min(1.0, (self.reading.side or math.inf) / max(info.width, info.height))
         return max(1, round(scale * info.height)), max(1, round(scale * info.width))
-
-    def pictures(self, side: int | None) -> Iterator[np.ndarray]:
-        """Decode the frames. The first time, this also measures their times and the camera."""
-        is_new = self.key not in self.reading.known
-        camera = CameraPath(float(self.reader.info.sample_aspect_ratio))
-        times: list[Fraction] = []
-        end = Fraction(0)
-        with open_again(self.reader.info, side=side) as reader:
-            for frame in reader.frames(self.first, self.stop):
-                if is_new and times and reader.info.is_photograph:
-                    camera.repeat()
-                elif is_new:
-                    camera.add(frame.rgb)
-                times.append(frame.time)
-                end = frame.time + frame.duration
-                yield frame.rgb
-        if not times:
-            raise _no_frame(reader.info.path, self.first)
-        if (seconds := float(end - times[0])) > SOUND_SECONDS.value:
-            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
-            raise SOUND_SECONDS.exceeded(reader.info.path, what)  # a damaged file may claim that
-        if is_new:
-            frames = range(self.first, self.first + len(times))
-            self.reading.known[self.key] = Footage(frames, [*times, end], camera)
 
 
 def _read_pass(
@@ -182,13 +189,13 @@ def _read_pass(
     mask = request.mask
     chosen = ""
     if request.models == LIGHT_PACK and not (mask.has_region or mask.whole_frame):
-        frames = (frame.rgb for frame in part.reader.frames(part.first, part.stop))
-        chosen = suited_region(load(), recipe, sound, part.span, frames)
+        frames = (frame.rgb for frame in part.reader.frames(*part.key[1:]))
+        chosen = suited_region(load(), recipe, sound, part.span, frames, part.source.mattes)
         mask = MaskRequest(region=chosen or None)
     yield from _spool_masks(mask, recipe, part, spool, notes)
     region = Region(spool, spool.bounds, part.frame_size, chosen)
     try:
-        return plan_pass(load(), recipe, part.reading.known[part.key], region, sound, driver)
+        return plan_pass(load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver)
     except SoundiniError as error:
         if request.driven_by is not None:
             error.add_note(f"the effect follows {request.driven_by}")
@@ -203,24 +210,25 @@ def _spool_masks(
     if (excerpt := part.reading.excerpt) is not None and recipe.region.track:
         inside = [text for text in mask.paths if keyed_path(text)[0] in (None, *excerpt)]
         mask = mask.model_copy(update={"paths": tuple(inside) or mask.paths})
-    footage = part.reading.known.get(part.key)
+    footage = part.source.footage
     if footage is None or mask.region or recipe.region.track:
-        # parts of the scene are found in the size of the edit
-        frames = part.pictures(part.reading.side if mask.region else FLOW_SIDE)
+        side = part.reading.side if mask.region else FLOW_SIDE  # parts are fitted at full size
+        frames = (frame.rgb for frame in part.source.frames(side))
     else:  # these masks only count the frames
         frames = repeat(np.empty(0), len(footage.frames))
-    ends = [end for end in (part.reader.info.frame_count, part.stop) if end is not None]
-    total = max(1, min(ends) - part.first) if ends else None
-    bounds = part.first, part.stop
+    _, first, stop = part.key
+    ends = [end for end in (part.reader.info.frame_count, stop) if end is not None]
+    total = max(1, min(ends) - first) if ends else None
     reader = part.reader
     if isinstance(reader, Photograph) and mask.has_region:
         reader = reader.as_taken()
-    if reader.info.is_photograph and mask.region:  # its parts are found once
-        first, *others = frames
-        (one,) = make_masks(mask, recipe.region, reader, [first], *bounds, notes, part.frame_size)
+    how = first, stop, notes, part.frame_size, part.source.mattes
+    if reader.info.is_photograph and mask.region:  # its parts are fitted once
+        picture, *others = frames
+        (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
         masks = repeat(one, 1 + len(others))
     else:
-        masks = make_masks(mask, recipe.region, reader, frames, *bounds, notes, part.frame_size)
+        masks = make_masks(mask, recipe.region, reader, frames, *how)
     for made in masks:
         spool.add(made)
         yield MaskMade(len(spool), total)
@@ -232,16 +240,18 @@ def suited_region(
     sound: PlacedSound,
     span: tuple[float, float],
     frames: Iterator[np.ndarray],
+    mattes: MatteSource,
 ) -> str:
     """Name the parts of the scene that suit the material of an edit, or nothing if it paints none."""
-    if recipe.effect.name or not pack.has_prior or with_prior(pack).decoder is None:
+    is_drawn = recipe.effect.name or recipe.method == "drawn"
+    if is_drawn or not pack.has_prior or with_prior(pack).decoder is None:
         return ""
     from soundini.paper.sampling import painting
 
     span = span[0], min(span[1], span[0] + SOUND_SECONDS.value)
     times = np.linspace(*span, 1 + math.ceil((span[1] - span[0]) * HEARD_PER_SECOND))
     track = track_of(pack, recipe, sound.along(times, span))
-    glimpses = islice(frames, 0, GLIMPSED_FRAMES, GLIMPSE_STEP)
+    glimpses = map(mattes.parts, islice(frames, 0, GLIMPSED_FRAMES, GLIMPSE_STEP))
     return painting.suited_region(track, with_prior(pack), recipe.guidance.words, glimpses)
 
 

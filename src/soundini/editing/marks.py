@@ -104,8 +104,10 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
     if one.drawing is None or not one.has_place or one.has_region:
         return None
     row = frames.index(frame)
-    with closing(edit.cut([row], neighbours=False).sources()) as sources:
-        found = one.drawing.spot(next(sources).rgb, one.cues[[row]])
+    few = edit.cut([row], neighbours=False)
+    with closing(few.sources()) as sources:
+        (seen,) = few.passes[0].seen([next(sources).rgb], np.ones(1, bool))
+    found = one.drawing.spot(seen, one.cues[[row]])
     if found is None:
         return None
     name, (x, y), box = found

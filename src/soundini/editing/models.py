@@ -22,7 +22,8 @@ def load_models(request: EditRequest) -> Pack:
     if request.models == EMBEDDED and not samples and not _has_words(request) and is_plain:
         return embedded_pack()
     with needing_torch():
-        from soundini.models.compute import check_sampling, pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import check_sampling, pick_dtype
         from soundini.paper.packs.loading import load_encoders, load_pack
 
         device = pick_device(compute.device)

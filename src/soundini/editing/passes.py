@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import count
 from typing import TYPE_CHECKING, cast
@@ -14,23 +14,23 @@ from soundini.config.pointing import SAME_TIME, parse_place
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import hits_along
-from soundini.cues.sheet import Cues, Footage, Indexed, Picked, shown_classes, write_cues
+from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
 from soundini.drawing.draw import Drawing, only_leaves_out, region_size
-from soundini.drawing.film import like_the_film
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
+from soundini.editing.method import PassMethod, choose_method
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
 from soundini.models.pack import Pack
 from soundini.models.store import LIGHT_PACK
-from soundini.paper.joint.protocol import KnowsSoundClasses
 from soundini.paper.packs import with_prior
+from soundini.paper.sampling.film import like_the_film
 from soundini.paper.sampling.store import Progress
-from soundini.request.edit import is_sampled
+from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import (
     Classes,
@@ -72,14 +72,17 @@ class Region:
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Pass:
-    """Everything that one sound does to the frames. It draws, samples, or does both in this order.
+    """Everything that one sound does to the frames.
 
     Args:
+        footage: all that was read, even if the pass is over a few of its frames.
         driver: the sound that sets its strength and its hits, along all frames that were read.
         is_driven: whether that is another sound.
     """
 
+    method: PassMethod
     recipe: Recipe
+    footage: Footage
     track: SoundTrack
     cues: Cues
     region: Region
@@ -152,8 +155,7 @@ class Pass:
                 "choose it yourself with {option}",
                 {"option": Option("sound.heard_as", next(iter(meant)))},
             )
-        flashes = any(map(has_hits, self.cues.effects.values()))
-        if flashes and not self.recipe.effect.limit_flashes:
+        if self.cues.effects and not self.recipe.effect.limit_flashes:
             yield Message(
                 "the effect may flash more than three times a second, which can cause seizures; "
                 "warn your viewers, or use {option}",
@@ -244,14 +246,28 @@ class Pass:
                 {"until": until, "total": float(self.cues.durations.sum())},
             )
 
+    @property
+    def needs_mattes(self) -> np.ndarray:
+        """Whether it reads the mattes of each frame."""
+        if self.method == "sampled":
+            return np.full(len(self.cues), bool(self.sampler and self.sampler.look))
+        return (self.cues.strength > 0) & [box is not None for box in self.region.bounds]
+
+    def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
+        """Give its masks to the frames of the source, or to the results of the pass before."""
+        masks = map(self.region.masks.__getitem__, count())
+        for item in stream:
+            if isinstance(item, Seen):
+                yield Frame(item.picture, next(masks), item.picture, item)
+            elif isinstance(item, Frame):
+                yield Frame(item.edited, next(masks), item.edited, item.seen)
+            else:
+                yield item
+
     def run(
-        self,
-        stream: Iterator[np.ndarray | Frame | EditEvent],
-        progress: Progress,
-        first_window: int,
+        self, stream: Iterator[Seen | Frame | EditEvent], progress: Progress, first_window: int
     ) -> Stream:
-        """Edit source frames, or the results of the pass before."""
-        frames = _with_masks(stream, self.region.masks)
+        frames = self.frames(stream)
         if self.drawing is not None:
             spent = None if self.sampler else progress.spend
             frames = self.drawing.run(frames, self.cues, spent)
@@ -259,6 +275,10 @@ class Pass:
             frames = self.sampler.run(frames, progress, first_window)
             frames = like_the_film(frames, self.cues, self.recipe, is_drawn=bool(self.drawing))
         return frames
+
+    def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
+        """Look at the source of its frames, and find the mattes of those that are wanted."""
+        return seen_along(self.footage, pictures, self.cues.slates(is_wanted.tolist()))
 
     def cued(self, cues: Cues) -> Pass:
         """Return the same pass by another cue sheet of its frames."""
@@ -311,18 +331,19 @@ def plan_pass(
     Raises:
         SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
     """
-    track = with_wind(track_of(pack, recipe, _along(sound, footage)), footage.camera, recipe)
-    driving = track.aligned if driver is None else _along(driver, footage)
-    samples = _is_sampled(pack, recipe, track, has_terms=bool(terms))
-    if samples and pack.reads_texts:  # CLIP makes the picture, and no effect does
+    moments = moments_of(footage.times)
+    track = with_wind(track_of(pack, recipe, sound.along(*moments)), footage, recipe)
+    driving = track.aligned if driver is None else driver.along(*moments)
+    method = choose_method(pack, recipe, track, has_terms=bool(terms))
+    if method != "drawn" and pack.reads_texts:  # CLIP makes the picture, and no effect does
         nothing = Classes((), track.meant.shares[:, :0])
         cues = write_cues(footage, nothing, driving, recipe)
         if track.table and with_prior(pack).decoder and not recipe.guidance.words:
             cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
     else:
         cues = write_cues(footage, track.meant, driving, recipe)
-    sampler = None
-    if samples:
+    sampler = drawing = None
+    if method != "drawn":
         from soundini.paper.sampling.choice import plan_sampling
 
         sampler = plan_sampling(
@@ -335,20 +356,15 @@ def plan_pass(
             terms=terms,
             spills=bool(region.chosen),
         )
-    elif not is_sampled(recipe, pack.models) and all_effects().keys().isdisjoint(track.meant.names):
-        raise ConfigError(
-            "these models know no effect that can be drawn; use {option}, or another method",
-            option=Option("models", "embedded"),
-        )
-    drawing = None
-    if sampler is None or sampler.starts_at_drawing:
+    if method != "sampled":
         size = region_size(region.bounds, region.frame_size, recipe.region)
         is_cut_out = only_leaves_out(region.masks[0], recipe.region)
         drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size, is_cut_out)
-    track = replace(track, strength=cues.strength)
     return Pass(
+        method=method,
         recipe=recipe,
-        track=track,
+        footage=footage,
+        track=replace(track, strength=cues.strength),
         cues=cues,
         region=region,
         drawing=drawing,
@@ -378,34 +394,5 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
     return replace(listen(sound, listener, said or described), described=described)
 
 
-def _is_sampled(pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: bool) -> bool:
-    """Return whether a pass samples. Effects that the models do not know are only drawn."""
-    is_asked = is_sampled(recipe, pack.models) or (has_terms and recipe.method == "auto")
-    if not (is_asked and pack.has_prior):
-        return False
-    joint = with_prior(pack).joint
-    if not isinstance(joint, KnowsSoundClasses):
-        return not recipe.effect.name
-    shown = shown_classes(track.meant, recipe.sound.typical)[0]
-    return not shown or any(name in joint.sound_classes or not is_drawn(name) for name in shown)
-
-
-def _along(sound: PlacedSound, footage: Footage) -> AlignedSound:
-    edges = np.array(footage.times, float)
-    return sound.along((edges[:-1] + edges[1:]) / 2, (float(edges[0]), float(edges[-1])))
-
-
 def _settings(cues: Cues, recipe: Recipe) -> dict[str, Section]:
     return effect_settings(cues.effects.values(), recipe.effect.settings)
-
-
-def _with_masks(
-    stream: Iterator[np.ndarray | Frame | EditEvent], masks: Indexed[np.ndarray]
-) -> Stream:
-    numbers = count()
-    for item in stream:
-        picture = item.edited if isinstance(item, Frame) else item
-        if isinstance(picture, np.ndarray):
-            yield Frame(picture, masks[next(numbers)], picture)
-        else:
-            yield picture

@@ -11,7 +11,6 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.resize import shrink
-from soundini.cues.sheet import Footage
 from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass
@@ -25,11 +24,10 @@ _Sounds = tuple[PlacedSound, PlacedSound | None]
 
 
 class ReadEdit:
-    """A prepared edit, and the footage that was read for it. Its masks are deleted with this object."""
+    """A prepared edit whose masks are deleted with this object."""
 
-    def __init__(self, edit: FileEdit, footage: Footage) -> None:
+    def __init__(self, edit: FileEdit) -> None:
         self._edit = edit
-        self._footage = footage
         self._sounds: dict[int, tuple[object, _Sounds]] = {}
         weakref.finalize(self, edit.close)
 
@@ -38,10 +36,7 @@ class ReadEdit:
         passes = []
         for number, (alone, before) in enumerate(zip(request.each, self._edit.passes, strict=True)):
             sounds = self._load(number, alone)
-            one = plan_pass(pack, alone.recipe, self._footage, before.region, *sounds)
-            if one.drawing is not None and before.drawing is not None:
-                one = replace(one, drawing=replace(one.drawing, is_still=before.drawing.is_still))
-            passes.append(one)
+            passes.append(plan_pass(pack, alone.recipe, before.footage, before.region, *sounds))
         return replace(self._edit, request=request, pack=pack, passes=tuple(passes), spools=())
 
     @staticmethod

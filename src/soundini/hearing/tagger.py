@@ -5,7 +5,9 @@ It is trained as ``TaggerNetwork`` of ``bench/tagger/training.py``.
 
 from __future__ import annotations
 
+import hashlib
 import json
+from collections import deque
 from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass
@@ -39,6 +41,8 @@ _DOUBT = 0.01
 """Share that every effect is given, so that a single certain moment makes no change."""
 _BLUR = 3
 """Moments on either side that a window reaches."""
+_KEPT_SOUNDS = 8
+"""Sounds whose tags are kept: an edit asks once to choose its method, and again for its frames."""
 _CHUNK_COLUMNS = 2048
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
@@ -81,6 +85,7 @@ class Tagger:
 
     def __init__(self, path: Path) -> None:
         self._network = FeatureNetwork(path)
+        self._heard: deque[tuple[bytes, Tags]] = deque(maxlen=_KEPT_SOUNDS)
         with reading_weights(path, "the sound network") as weights, safe_open(path, "np") as file:
             self._layers = {
                 name: (weights[f"{name}.weight"].T, weights[f"{name}.bias"]) for name in TAG_LAYERS
@@ -106,7 +111,10 @@ class Tagger:
     def __call__(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
     ) -> np.ndarray:
-        tags = self.tag(mel_spectrogram(waveform, self.mel))
+        key = hashlib.blake2b(np.ascontiguousarray(waveform).data).digest()
+        if (tags := dict(self._heard.copy()).get(key)) is None:
+            tags = self.tag(mel_spectrogram(waveform, self.mel))
+            self._heard.append((key, tags))
         curves = [np.interp(times, tags.times, c) for c in self.shares(tags, window_seconds).T]
         return np.stack(curves, 1).astype(np.float32)
 

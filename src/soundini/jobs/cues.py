@@ -6,9 +6,9 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cues.layouts import pack_layouts, unpack_layouts
 from soundini.cues.sheet import BY_FRAME, Cues
-from soundini.jobs.sealed import read_sealed, write_sealed
 
 _ARRAYS = ("velocities", *BY_FRAME)
 

@@ -26,10 +26,11 @@ from soundini.editing.models import weight_hashes
 from soundini.errors import ConfigError, MediaError, Message
 from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
+from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
-from soundini.jobs.store import LOG, LOSSES, STATE, WINDOWS, JobLog, WindowFiles, last_step
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
+from soundini.paper.sampling.window_files import STATE, WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs, versions

@@ -14,6 +14,7 @@ from soundini.config.section import Section
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.scene.footage import Seen
 from soundini.scene.layers import Layers
 from soundini.scene.stock import Stock
 
@@ -41,13 +42,12 @@ class Take:
         return stable_seed(seed, *self.effect.name.encode()) & 0x7FFFFFFF
 
 
-def find_spot(
-    picture: np.ndarray, parts: np.ndarray, take: Take, *, seed: int, layout: ShotLayout | None
-) -> Spot | None:
+def find_spot(seen: Seen, take: Take, *, seed: int, layout: ShotLayout | None) -> Spot | None:
     """Return where :func:`draw_effects` puts an effect if there is no mask."""
-    source = np.multiply(picture, np.float32(1 / 255))
-    whole = np.ones(picture.shape[:2], np.float32)
-    layers = Layers(parts, source)
+    assert seen.mattes is not None
+    source = np.multiply(seen.picture, np.float32(1 / 255))
+    whole = np.ones(source.shape[:2], np.float32)
+    layers = Layers(seen.mattes.parts, source, figures=seen.mattes.figures)
     own_seed = take.own_seed(seed)
     return take.effect.spot_in(
         Scene(source, layers, whole, take.amount, own_seed, take.moments[0], layout, take.settings)
@@ -56,7 +56,7 @@ def find_spot(
 
 def draw_effects(
     picture: np.ndarray,
-    parts: np.ndarray,
+    seen: Seen,
     mask: np.ndarray,
     takes: Sequence[Take],
     *,
@@ -69,7 +69,7 @@ def draw_effects(
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
     Args:
-        parts: the picture's :attr:`soundini.scene.layers.Layers.shares`.
+        seen: the same picture as the source has it, and its mattes. Edges, grain and levels are measured in it.
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
@@ -82,7 +82,10 @@ def draw_effects(
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
     if not whole:
         matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
-    layers = Layers(parts, source, has_solid_figures=not is_legacy)
+    assert seen.mattes is not None
+    filmed = source if seen.picture is picture else np.multiply(seen.picture, np.float32(1 / 255))
+    figures = None if is_legacy else seen.mattes.figures
+    layers = Layers(seen.mattes.parts, filmed, not is_legacy, figures)
     drawn = source
     for take in takes:
         own_seed = take.own_seed(seed)
@@ -99,4 +102,4 @@ def draw_effects(
     drawn = cv2.convertScaleAbs(drawn, alpha=255)
     if not takes or is_legacy:
         return drawn
-    return Stock.of(picture).filmed(picture, drawn, takes[0].moments[0].time)
+    return Stock.of(seen.picture).filmed(picture, drawn, takes[0].moments[0].time)

@@ -9,12 +9,13 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, distance_inside, grey, smoothstep, wrap
+from soundini.base.pixels import distance_inside, grey, smoothstep, wrap
 from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
-from soundini.scene.layers import FOREGROUND, FOREGROUND_SHARE, LIVING, PARTS, Layers
+from soundini.scene.figures import FIGURE_SHARE
+from soundini.scene.layers import FOREGROUND, LIVING, PARTS, Layers, bystanders
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
 FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
@@ -234,7 +235,7 @@ class Scene(Generic[SettingsT]):
         """
         layers = self.layers
         front = self.coarse_parts(*FOREGROUND)
-        if float(front.max()) < FOREGROUND_SHARE:
+        if float(front.max()) < FIGURE_SHARE:
             return layers.ground
         around = (FOREGROUND_GAP, FOREGROUND_GAP)
         seen = cv2.blur(self.coarse_parts("ground", "water"), around)
@@ -256,27 +257,16 @@ class Scene(Generic[SettingsT]):
         rows = np.where(seen, own, np.float32(height))
         return np.minimum.accumulate(rows[::-1], 0)[::-1]
 
-    def behind(self, row: float) -> np.ndarray:
-        """Return where something that stands on a row of the ground is not hidden by nearer people, animals and vehicles.
+    @cached_property
+    def bystanders(self) -> tuple[str, ...]:
+        """The kinds of figure that can stand in front of the effect, because it is not meant for them."""
+        found = bystanders(self.layers.shares, self.matte if self.has_region else None)
+        return found if found or self.layers.has_solid_figures else LIVING  # as in release 0.4
 
-        A vehicle inside a chosen region hides nothing, because the effect is meant for it.
-        """
+    def behind(self, row: float) -> np.ndarray:
+        """Return where something that stands on a row of the ground is not hidden by nearer :attr:`bystanders`."""
         if row not in self._behind:
-            foreground = self.layers.foreground
-            near = smoothstep(foreground.bottom - row, -25 * self.unit, -10 * self.unit)
-            near[0] = 0
-            square = np.ones((5, 5), np.uint8)
-            front = self.layers.of(*(LIVING if self.has_region else FOREGROUND))
-            seen = self._behind[row] = np.ones(self.size, np.float32)
-            left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
-            if wide:
-                box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
-                front = cv2.morphologyEx(
-                    front[box], cv2.MORPH_CLOSE, square
-                )  # no gaps between stripes
-                around = blur(cv2.dilate(near.take(foreground.labels[box[0]]), square), 1)
-                around = cv2.resize(around, (self.size[1], len(around)))[:, box[1]]
-                seen[box] -= smoothstep(front, 0.5, 0.95) * around
+            self._behind[row] = 1 - self.layers.hiding(row, self.bystanders)
         return self._behind[row]
 
     @cached_property

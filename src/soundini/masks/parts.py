@@ -2,14 +2,14 @@
 
 import re
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 
 import cv2
 import numpy as np
 
 from soundini.errors import MaskError
 from soundini.scene.layers import FOREGROUND, PARTS, Layers
-from soundini.scene.parser import embedded_parser, parse_along
+from soundini.scene.mattes import MatteSource, matte_source
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -20,8 +20,6 @@ _BETWEEN = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
 """Between the names of two parts."""
 _LEAST_NAMED = 0.005
 """Smallest share of the video that a part must fill to be named in a message."""
-_LEAST_CHOSEN = 0.035
-"""Smallest share that it must fill to be chosen for an edit."""
 
 _FROM = 0.35
 _TO = 0.65
@@ -30,27 +28,10 @@ _DOUBT = 0.15
 """Added to both shares where a tight mask grows beyond its fitted edge."""
 
 
-def parts_of(frame: np.ndarray) -> np.ndarray:
+def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
     """Return the part that each pixel of a frame shows, ``uint8 [H, W]``, as an index of ``PARTS``."""
-    layers = Layers(embedded_parser()(frame), frame.astype(np.float32) / 255)
+    layers = Layers(mattes.parts(frame), frame.astype(np.float32) / 255)
     return np.argmax([layers.of(name) for name in PARTS], 0).astype(np.uint8)
-
-
-def first_seen(regions: Iterable[str], frames: Iterable[np.ndarray]) -> str:
-    """Return the first region that is large enough in the frames to be edited, or else the background."""
-    shares = np.mean([(embedded_parser()(frame) > 0.5).mean((1, 2)) for frame in frames], 0)
-    for region in regions:
-        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= _LEAST_CHOSEN:
-            return region
-    return BACKGROUND
-
-
-def without_people(
-    frames: Sequence[np.ndarray], masks: Iterable[np.ndarray]
-) -> Iterator[np.ndarray]:
-    """Take the people out of the masks of successive frames."""
-    for frame, mask, shares in zip(frames, masks, parse_along(frames), strict=True):
-        yield mask * _mask_of(frame, shares, [BACKGROUND], tight=True)
 
 
 def _mask_of(frame: np.ndarray, shares: np.ndarray, names: list[str], *, tight: bool) -> np.ndarray:
@@ -85,13 +66,18 @@ def _tightened(mask: np.ndarray, layers: Layers, names: list[str]) -> np.ndarray
 
 
 def masks_of_parts(
-    names: str, frames: Iterable[np.ndarray], *, tight: bool = False
+    names: str,
+    frames: Iterable[np.ndarray],
+    *,
+    tight: bool = False,
+    mattes: MatteSource | None = None,
 ) -> Iterator[np.ndarray]:
     """Yield masks of one or several parts of a scene, which are steady in time.
 
     Args:
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
         tight: whether the masks reach up to the outlines of people, animals and vehicles, without a rim.
+        mattes: what finds the parts; by default the embedded parser.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
@@ -115,7 +101,8 @@ def masks_of_parts(
     shown = False
     found = np.zeros(len(PARTS))
     count = 0
-    for shares in parse_along(passed()):
+    for each in (mattes or matte_source()).follow(passed()):
+        shares = each.parts
         mask = _mask_of(waiting.popleft(), shares, wanted, tight=tight)
         shown = shown or bool((mask > 0.5).any())
         found += (shares > 0.5).mean((1, 2))

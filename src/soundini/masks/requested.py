@@ -17,6 +17,7 @@ from soundini.masks.shapes import ShapeKind, dilate, feather, shape_mask
 from soundini.media.video import Video
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
+from soundini.scene.mattes import MatteSource
 from soundini.scene.tracking import track_masks
 
 WEAK_MASK = 0.5
@@ -34,14 +35,16 @@ def make_masks(
     stop: int | None = None,
     notes: list[Message] | None = None,
     size: tuple[int, int] | None = None,
+    mattes: MatteSource | None = None,
 ) -> Iterator[np.ndarray]:
-    """Read or draw the masks, track, invert, dilate and feather them.
+    """Read or draw the masks, track and refine them.
 
     Args:
         frames: the frames of the part, from number ``first`` on.
         stop: one past the last frame, or None for the end of the video.
         notes: a list to which assumptions about the mask are added, one line each.
         size: height and width of the masks, if they are smaller than the video.
+        mattes: finds the parts of the scene; by default the embedded parser.
 
     Yields:
         float32 ``[H, W]`` in [0, 1], one for each frame.
@@ -49,18 +52,40 @@ def make_masks(
     Raises:
         MaskError: several masks, an empty one, one of another size.
     """
-    radius = 0.0 if region.tight and request.region is not None else None
-    empty = True
-    highest = 0.0
     notes = [] if notes is None else notes
-    before: np.ndarray | None = None
-    finished: np.ndarray | None = None
     scale = 1.0 if size is None else size[0] / video.info.height
 
     def fit(mask: np.ndarray) -> np.ndarray:
         return mask if size is None else shrink(mask, (size[1], size[0]))
 
-    for mask in _unrefined(request, region, video, frames, first, stop, notes, fit):
+    _check_one_way(request)
+    if request.region is not None:
+        masks = masks_of_parts(request.region, frames, tight=region.tight, mattes=mattes)
+        region = without_feather(region)
+    else:
+        masks = _given(request, region, video, frames, first, stop, notes, fit)
+    return refine_masks(masks, region, notes, fit, scale)
+
+
+def without_feather(region: RegionConfig) -> RegionConfig:
+    """Return the settings for masks of the scene's parts, which keep their fitted edges if they are tight."""
+    return region.model_copy(update={"feather": 0.0}) if region.tight else region
+
+
+def refine_masks(
+    masks: Iterable[np.ndarray],
+    region: RegionConfig,
+    notes: list[Message],
+    fit: Callable[[np.ndarray], np.ndarray] = lambda mask: mask,
+    scale: float = 1.0,
+) -> Iterator[np.ndarray]:
+    """Invert, dilate and feather masks. ``fit`` brings one to its final size, which is ``scale`` times the video's."""
+    radius = None
+    empty = True
+    highest = 0.0
+    before: np.ndarray | None = None
+    finished: np.ndarray | None = None
+    for mask in masks:
         if mask is not before or finished is None:  # one mask often serves many frames
             before = mask
             highest = max(highest, float(mask.max()))
@@ -86,7 +111,26 @@ def make_masks(
         )
 
 
-def _unrefined(
+def _check_one_way(request: MaskRequest) -> None:
+    shapes = _shapes(request)
+    ways = len(shapes) + bool(request.paths) + request.whole_frame + (request.region is not None)
+    if ways > 1:
+        raise MaskError(
+            "say what to edit in exactly one way: {mask}, {region}, {box}, {ellipse}, {polygon} or {whole}",
+            mask=Option("mask"),
+            region=Option("region"),
+            box=Option("box"),
+            ellipse=Option("ellipse"),
+            polygon=Option("polygon"),
+            whole=Option("whole_frame"),
+        )
+
+
+def _shapes(request: MaskRequest) -> list[ShapeKind]:
+    return [kind for kind in get_args(ShapeKind) if getattr(request, kind) is not None]
+
+
+def _given(
     request: MaskRequest,
     region: RegionConfig,
     video: Video,
@@ -108,20 +152,7 @@ def _unrefined(
         )
 
     size = video.info.height, video.info.width
-    shapes = [kind for kind in get_args(ShapeKind) if getattr(request, kind) is not None]
-    ways = len(shapes) + bool(request.paths) + request.whole_frame + (request.region is not None)
-    if ways > 1:
-        raise MaskError(
-            "say what to edit in exactly one way: {mask}, {region}, {box}, {ellipse}, {polygon} or {whole}",
-            mask=Option("mask"),
-            region=Option("region"),
-            box=Option("box"),
-            ellipse=Option("ellipse"),
-            polygon=Option("polygon"),
-            whole=Option("whole_frame"),
-        )
-    if request.region is not None:
-        return masks_of_parts(request.region, frames, tight=region.tight)
+    shapes = _shapes(request)
     stills: dict[int, np.ndarray] = {}
     for number, path in map(keyed_path, request.paths):
         masks = Masks(path, size, video, region.label, region.invert, stop)

@@ -232,10 +232,17 @@ def is_sampled(recipe: Recipe, models: str) -> bool:
     """Return whether a recipe asks these models for sampling, and not for drawing alone."""
     if recipe.method != "auto":
         return recipe.method != "drawn"
-    presets = (load_preset("fast"), preset_for(EMBEDDED, "fast"))
-    # A copy by pydantic's own methods does not turn sampling on, so the values are compared too.
-    changed = all(any(map(is_of_sampling, differing(recipe, preset))) for preset in presets)
-    return models != EMBEDDED or changed
+    return models != EMBEDDED or drawing_preset(recipe) is None
+
+
+def drawing_preset(recipe: Recipe) -> str | None:
+    """Return the preset that only draws from which a recipe has its settings of sampling, or None if it has its own."""
+    for name in ("fast", "quality"):
+        # A copy by pydantic's own methods does not turn sampling on, so the values are compared.
+        presets = (load_preset(name), preset_for(EMBEDDED, name))
+        if not all(any(map(is_of_sampling, differing(recipe, preset))) for preset in presets):
+            return name
+    return None
 
 
 def preset_for(models: str | Path, name: str) -> Recipe:

@@ -6,7 +6,9 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.base.resize import fit_within
+from soundini.base.pixels import blur, smoothstep
+from soundini.base.resize import fit_within, shrink
+from soundini.scene.figures import FIGURE_SHARE, Figure
 
 PARTS = (
     "sky",
@@ -33,11 +35,11 @@ HORIZON_SHARE = 0.15
 DEFAULT_HORIZON = 0.45
 """Horizon of a frame without ground and sky, as a share of its height."""
 
-FOREGROUND_SHARE = 0.15
-"""Share of people, animals and vehicles in a pixel from which it belongs to a figure."""
-
 FOREGROUND_COLUMNS = 480
 """Approximate number of columns of :attr:`Layers.foreground`."""
+
+BESIDE = (-25 / 540, -10 / 540)
+"""Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -114,6 +116,7 @@ class Layers:
         shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
         picture: the frame, in [0, 1].
         has_solid_figures: whether people, animals and vehicles get a solid matte. Otherwise they are fitted like the scenery.
+        figures: those of the shot. Without them, each connected piece stands on its own lowest row.
 
     Shape:
         ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
@@ -122,6 +125,7 @@ class Layers:
     shares: np.ndarray
     picture: np.ndarray
     has_solid_figures: bool = True
+    figures: tuple[Figure, ...] | None = None
     _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
@@ -167,7 +171,7 @@ class Layers:
     @cached_property
     def foreground(self) -> Foreground:
         """People, animals and vehicles as separate figures."""
-        solid = (self.front[:, :: self.step] > FOREGROUND_SHARE).astype(np.uint8)
+        solid = (self.front[:, :: self.step] > FIGURE_SHARE).astype(np.uint8)
         count, labels = cv2.connectedComponents(solid)
         # The last pixel of each run marks its label in its row. This is faster than OpenCV's statistics.
         rows, columns = np.divmod(
@@ -177,7 +181,37 @@ class Layers:
         present[rows, labels[rows, columns].astype(int)] = True
         top = present.argmax(0)
         bottom = len(labels) - 1 - present[::-1].argmax(0)
-        return Foreground(labels, top, bottom)
+        if self.figures:  # a head that the fitted edge cuts off is as near as its body
+            small = cv2.resize(labels, self.shares.shape[:0:-1], interpolation=cv2.INTER_NEAREST)
+            alphas = (shrink(each.alpha, small.shape[::-1]).ravel() for each in self.figures)
+            overlaps = np.array([np.bincount(small.ravel(), alpha, count) for alpha in alphas])
+            feet = np.array([round(each.foot * len(labels)) - 1 for each in self.figures])
+            bottom = np.where(overlaps.any(0), feet[overlaps.argmax(0)], bottom)
+        return Foreground(labels, np.minimum(top, bottom), bottom)
+
+    def hiding(self, row: float, parts: tuple[str, ...] = FOREGROUND) -> np.ndarray:
+        """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.
+
+        This is the rule for what hides what: a figure is in front if its feet are on that row or nearer.
+
+        Args:
+            parts: the kinds of figure that can hide it, see :func:`bystanders`.
+        """
+        height, width = self.picture.shape[:2]
+        hidden = np.zeros((height, width), np.float32)
+        front = self.of(*parts)
+        left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
+        if not wide:
+            return hidden
+        near = smoothstep(self.foreground.bottom - row, *(height * np.array(BESIDE)).tolist())
+        near[0] = 0
+        square = np.ones((5, 5), np.uint8)
+        box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
+        front = cv2.morphologyEx(front[box], cv2.MORPH_CLOSE, square)  # no gaps between stripes
+        around = blur(cv2.dilate(near.take(self.foreground.labels[box[0]]), square), 1)
+        around = cv2.resize(around, (width, len(around)))[:, box[1]]
+        hidden[box] = smoothstep(front, 0.5, 0.95) * around
+        return hidden
 
     @cached_property
     def _small(self) -> np.ndarray:
@@ -293,6 +327,18 @@ def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, floa
     odds *= np.clip(6 * nearby * (1 - nearby), 0, 1)
     likely = np.clip(part, 4e-3, 1 - 4e-3)
     return likely / (likely + (1 - likely) * cv2.exp(-odds))
+
+
+def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]:
+    """Return the kinds of figure that can stand in front of an edit.
+
+    A region is meant for the vehicles in it, and for its people and animals if they are most of it.
+    """
+    if region is None:
+        return FOREGROUND
+    inside = shrink(region, (shares.shape[2], shares.shape[1]))
+    living = (shares[np.isin(PARTS, LIVING)] * inside).sum()
+    return () if living > 0.5 * inside.sum() else LIVING
 
 
 def unknown(picture: np.ndarray) -> Layers:

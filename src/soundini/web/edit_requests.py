@@ -43,9 +43,10 @@ def edit_request(
     effects = []
     for alone, recipe in zip(form.each, recipes, strict=True):
         sound = str(files[alone.sound].path) if alone.sound in files else alone.sound
-        effect = AddedSound(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
+        if form.is_described and alone.description is None:
+            recipe = recipe.replace(method="drawn")
         effects.append(
-            _drawn(effect) if form.is_described and alone.description is None else effect
+            AddedSound(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
         )
     first, *others = effects
     request = EditRequest(
@@ -80,12 +81,6 @@ def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFac
                 across=facts.width,
                 down=facts.height,
             )
-
-
-def _drawn(effect: AddedSound) -> AddedSound:
-    """Keep the light pack from sampling a sound, and from choosing a region for it."""
-    mask = effect.mask if effect.mask.has_region else MaskRequest(whole_frame=True)
-    return effect.model_copy(update={"mask": mask, "recipe": effect.recipe.replace(method="drawn")})
 
 
 def preview_frames(form: EditForm, part: range) -> range:

@@ -12,7 +12,6 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.generators import finish
-from soundini.cues.sheet import Footage
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
@@ -20,6 +19,7 @@ from soundini.events import FrameDone
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest, preset_for
+from soundini.scene.footage import Footage
 from soundini.web.examples import synthetic_sound
 from soundini.web.playing import play_request
 

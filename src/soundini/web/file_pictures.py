@@ -22,8 +22,9 @@ _KEPT_FINDERS = 16
 class FilePictures:
     """The part of :class:`soundini.web.service.EditService` that needs a file and no edit."""
 
-    def __init__(self, uploads: Uploads) -> None:
+    def __init__(self, uploads: Uploads, models: str) -> None:
         self.uploads = uploads
+        self.models = models
         # If two threads import diffusers at once, one of them finds it half imported.
         self._loading = threading.Lock()
         self._finders: dict[tuple[str, int], ObjectFinder] = {}
@@ -50,10 +51,11 @@ class FilePictures:
     def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
         from soundini.masks.parts import parts_of
+        from soundini.scene.mattes import matte_source
 
         picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
         with self._loading:
-            return parts_of(picture)
+            return parts_of(picture, matte_source(self.models))
 
     def object_mask(
         self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False

@@ -2,27 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
-from dataclasses import dataclass
-from fractions import Fraction
+from collections.abc import Generator
 from itertools import islice
-from pathlib import Path
 
-import numpy as np
-
-from soundini.cues.sheet import Footage, Picked
+from soundini.cues.layouts import shot_layouts
+from soundini.editing.inputs import FootageKey, footage_reader
 from soundini.effects.registry import all_effects
-from soundini.kit.effect import Effect
-from soundini.kit.layout import ShotLayout
-from soundini.media.video import Video
-from soundini.request.part import part_bounds
-from soundini.scene.camera import CameraPath
+from soundini.media.video import Video, VideoFrame
+from soundini.media.video_info import VideoInfo
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.mattes import MatteSource
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
-
-FootageKey = tuple[Path, int, int | None]
-"""See :class:`soundini.editing.inputs.Reading`."""
 
 _FRAME_SECONDS = 0.010
 _PIXELS_SECONDS = 0.008
@@ -39,64 +31,34 @@ def is_slow_to_read(facts: VideoFacts, frames: int) -> bool:
     return frames * each > _PATIENCE and not facts.is_photograph
 
 
-def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
-    return reader.info.path, *part_bounds(reader, start, end)
-
-
-def reading(key: FootageKey, kept: SmallFrames) -> Generator[float, None, Footage]:
+def reading(
+    info: VideoInfo, key: FootageKey, models: str, kept: SmallFrames
+) -> Generator[float, None, Footage]:
     """Read a part as an edit does, find the places of all effects in it, and yield the share that is done."""
-    path, first, stop = key
-    times: list[Fraction] = []
-    end = Fraction(0)
-    with Video(path, side=FLOW_SIDE) as reader:
-        camera = CameraPath(float(reader.info.sample_aspect_ratio))
-        total = max(1, min(stop or len(reader), len(reader)) - first)
-        for frame in reader.frames(first, stop):
-            kept.keep(reader.info, frame.index, frame.rgb)
-            camera.add(frame.rgb)
-            times.append(frame.time)
-            end = frame.time + frame.duration
-            if len(times) % _REPORTED_FRAMES == 0:
-                yield _DECODED_SHARE * len(times) / total
-    footage = Footage(range(first, first + len(times)), [*times, end], camera)
-    layouts = footage.layouts(list(all_effects().values()))
-    for shot in camera.shots:
-        yield _DECODED_SHARE + (1 - _DECODED_SHARE) * shot.first / total
+    _, first, stop = key
+    ends = [end for end in (stop, info.frame_count) if end is not None]
+    total = max(1, min(ends, default=first) - first)
+    reader = footage_reader(info, key, models)
+    for done, frame in enumerate(reader.frames(FLOW_SIDE), 1):
+        kept.keep(info, frame.index, frame.rgb)
+        if done % _REPORTED_FRAMES == 0:
+            yield _DECODED_SHARE * min(1, done / total)
+    footage = reader.read(FLOW_SIDE)
+    layouts = shot_layouts(footage, list(all_effects().values()))
+    for shot in footage.camera.shots:
+        yield _DECODED_SHARE + (1 - _DECODED_SHARE) * shot.first / len(footage.frames)
         _ = layouts[shot.first]
     return footage
 
 
-@dataclass(frozen=True, eq=False)
-class StillFootage(Footage):
-    """A part of a video as if every frame were one from its middle.
-
-    Args:
-        moment: two of these frames, which have the layout of all.
-    """
-
-    moment: Footage
-
-    @classmethod
-    def of(cls, reader: Video, key: FootageKey) -> StillFootage:
-        _, first, stop = key
-        times = list(islice(reader.times(), first, stop))
-        step = 1 / reader.info.frame_rate
-        with Video(reader.info.path, side=FLOW_SIDE) as small:
-            picture = next(small.near([float(times[len(times) // 2])]), None)
-            picture = next(small.frames(first)).rgb if picture is None else picture
-        aspect = float(reader.info.sample_aspect_ratio)
-        moment = Footage(range(first, first + 2), [0, step, 2 * step], _held(picture, 2, aspect))
-        frames = range(first, first + len(times))
-        return cls(frames, [*times, times[-1] + step], _held(picture, len(times), aspect), moment)
-
-    def layouts(self, effects: Sequence[Effect], place: str = "") -> Sequence[ShotLayout]:
-        found = self.moment.layouts(effects, place)
-        return found and Picked(found, [0] * len(self.frames))  # pyright: ignore[reportReturnType]
-
-
-def _held(picture: np.ndarray, frames: int, pixel_aspect: float) -> CameraPath:
-    camera = CameraPath(pixel_aspect)
-    camera.add(picture)
-    for _ in range(frames - 1):
-        camera.repeat()
-    return camera
+def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footage:
+    """Return a part of a video as if every frame were one from its middle."""
+    _, first, stop = key
+    times = list(islice(reader.times(), first, stop))
+    with Video(reader.info.path, side=FLOW_SIDE) as small:
+        picture = next(small.near([float(times[len(times) // 2])]), None)
+        picture = next(small.frames(first)).rgb if picture is None else picture
+    step = 1 / reader.info.frame_rate
+    frames = [VideoFrame(index, time, step, picture) for index, time in enumerate(times, first)]
+    aspect = float(reader.info.sample_aspect_ratio)
+    return FootageReader(lambda _: frames, mattes, pixel_aspect=aspect, is_still=True).read(None)

@@ -12,7 +12,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit, run_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
-from soundini.editing.preview import Overview
+from soundini.editing.overview import Overview
 from soundini.errors import ConfigError, MaskError, UnheardError
 from soundini.events import FileDone, FrameDone, MaskMade, StepDone
 from soundini.jobs.job import Job, read_record

@@ -9,16 +9,18 @@ from typing import Generic, TypeVar
 
 from soundini.base.generators import finish
 from soundini.config.recipe import SoundConfig
-from soundini.cues.sheet import Footage
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
-from soundini.editing.inputs import Reading
+from soundini.editing.inputs import FootageKey, Reading, key_of
 from soundini.editing.replanning import ReadEdit
+from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects
-from soundini.media.video import Video, VideoFrame
+from soundini.media.video import VideoFrame
 from soundini.models.pack import Pack
 from soundini.request.edit import NO_SOUND, EditRequest
-from soundini.web.footage import FootageKey, StillFootage, key_of
+from soundini.scene.footage import Footage
+from soundini.scene.mattes import matte_source
+from soundini.web.footage import still_footage
 from soundini.web.form import EditForm
 from soundini.web.small_frames import SmallFrames, size_within
 
@@ -111,7 +113,7 @@ class KeptEdits:
         """Plan the edit of a form.
 
         Args:
-            is_draft: whether to decode one frame only, see :class:`~soundini.web.footage.StillFootage`. The masks must not depend
+            is_draft: whether to decode one frame only, see :func:`still_footage`. The masks must not depend
                 on the frames.
         """
 
@@ -128,16 +130,14 @@ class KeptEdits:
 
     def _read(self, request: EditRequest, pack: Pack, *, is_draft: bool) -> ReadEdit:
         known: dict[FootageKey, Footage] = dict(self._footage)
-        if is_draft:
-            with Video(request.video) as reader:
-                key = key_of(reader, request.start, request.end)
-                known = {key: StillFootage.of(reader, key)}
+        with open_source(request) as reader:
+            key = key_of(reader, request.start, request.end)
+            if is_draft:
+                known = {key: still_footage(reader, key, matte_source(request.models))}
         edit = finish(preparing_edit(request, pack, reading=Reading(side=self._side, known=known)))
-        part = edit.info.path, range(edit.frames[0], edit.frames[-1] + 1)
-        key = next(key for key, footage in known.items() if (key[0], footage.frames) == part)
         if not is_draft:
-            self.add_footage(key, known[key])
-        return ReadEdit(edit, known[key])
+            self.add_footage(key, edit.passes[0].footage)
+        return ReadEdit(edit)
 
 
 def _key_of_masks(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:

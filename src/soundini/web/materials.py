@@ -41,7 +41,7 @@ def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
     passes = list(edit.passes)
     for number, path in enumerate(materials):
         if path is not None and (sampler := passes[number].sampler) is not None:
-            from soundini.web.repainting import Repainting
+            from soundini.paper.sampling.repainting import Repainting
 
             passes[number] = replace(passes[number], sampler=Repainting.of(sampler, np.load(path)))
     return replace(edit, passes=tuple(passes))

@@ -5,7 +5,7 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.scene.layers import PARTS, Layers
-from soundini.scene.parser import embedded_parser
+from soundini.scene.parser import load_parser
 
 _SIDE = 320
 """Pixels of the longer side of the picture in which an object is searched."""
@@ -42,7 +42,7 @@ class ObjectFinder:
 
     def __init__(self, frame: np.ndarray) -> None:
         picture = fit_within(frame, _SIDE)
-        layers = Layers(embedded_parser()(frame), picture.astype(np.float32) / 255)
+        layers = Layers(load_parser()(frame), picture.astype(np.float32) / 255)
         self._probabilities = {name: layers.of(name) for name in PARTS}
         lab = cv2.cvtColor(picture, cv2.COLOR_RGB2LAB)
         # most colours are near grey, so the bins of the two colour axes are half as wide

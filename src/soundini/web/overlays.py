@@ -21,6 +21,7 @@ from soundini.media.video import VideoFrame
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_bounds
+from soundini.scene.mattes import matte_source
 from soundini.web.form import EditForm
 from soundini.web.views import OverlayProgress
 
@@ -97,7 +98,15 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 yield frame.rgb
 
         of_masks = reader.as_taken() if isinstance(reader, Photograph) else reader
-        masks = make_masks(request.mask, request.recipe.region, of_masks, frames(), first, stop)
+        masks = make_masks(
+            request.mask,
+            request.recipe.region,
+            of_masks,
+            frames(),
+            first,
+            stop,
+            mattes=matte_source(request.models),
+        )
         like = replace(info, width=width, height=height, sample_aspect_ratio=Fraction(1))
         began: Fraction | None = None
         with VideoWriter(path, like, crf=23, preset="veryfast") as writer:

@@ -20,6 +20,7 @@ from PIL import Image
 from soundini.base.files import write_whole
 from soundini.base.generators import finish
 from soundini.editing.edit import FileEdit
+from soundini.editing.inputs import key_of
 from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
@@ -28,8 +29,8 @@ from soundini.events import FrameDone
 from soundini.media.video import Video
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
-from soundini.scene.parser import KEYFRAME_STEP
-from soundini.web.footage import key_of, reading
+from soundini.scene.mattes import KEYFRAME_STEP
+from soundini.web.footage import reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
 from soundini.web.kept_edits import KeptEdits, PlayedEdit
@@ -126,11 +127,11 @@ class FramePlayer:
         self._models = ModelCache()
         self._edits = KeptEdits(MAX_SIDE)
 
-    def read(self, video: Path, start: str | None, end: str | None) -> Iterator[float]:
+    def read(self, video: Path, start: str | None, end: str | None, models: str) -> Iterator[float]:
         """Read a part of a video unless that was done, and yield the share that is done. Frames are drawn meanwhile."""
         with Video(video) as reader:
             key = key_of(reader, start, end)
-        with closing(reading(key, self._edits.small_frames)) as steps:
+        with closing(reading(reader.info, key, models, self._edits.small_frames)) as steps:
             while not self._edits.has_footage(key):
                 self._urgency.wait()
                 try:

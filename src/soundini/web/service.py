@@ -70,10 +70,9 @@ class EditService(FilePictures):
     ) -> None:
         self.folder = folder = (folder or home_folder() / "web").absolute()
         self.limits = limits = limits or Limits()
-        self.models = models
         self._lock = _lock_folder(folder)
         try:
-            super().__init__(Uploads(folder, limits, lambda: self.queue.needed()))
+            super().__init__(Uploads(folder, limits, lambda: self.queue.needed()), models)
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
             self._copying = threading.Lock()
@@ -243,7 +242,7 @@ class EditService(FilePictures):
         if self._is_slow_to_read(owner, form):
             video = self.uploads.find(owner, form.video)
             with in_labels({video.path: video.label}):
-                yield from self._player.read(video.path, form.start, form.end)
+                yield from self._player.read(video.path, form.start, form.end, self.models)
 
     def play(
         self,

@@ -48,7 +48,8 @@ class Evaluate:
         """Measure the requested parts and write the page."""
         from soundini.cli.progress import counter
         from soundini.config.presets import override
-        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack
         from soundini_lab.evaluation import EvaluationSettings, Results, Subject
         from soundini_lab.evaluation_page import write_page

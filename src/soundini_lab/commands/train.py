@@ -56,7 +56,8 @@ class PackOptions(RunOptions):
     """The pack whose weights are trained further."""
 
     def load_start(self, dtype: str) -> tuple[ModelPack, EmbeddedJointSpace]:
-        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack
         from soundini_lab.evaluation import joint_of
 
@@ -163,7 +164,8 @@ class TrainVqgan(RunOptions):
     """Folder of a VQGAN to train further. Default: random weights."""
 
     def run(self) -> int:
-        from soundini.models.compute import pick_device, pick_dtype
+        from soundini.models.compute import pick_device
+        from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.baselines.vqgan import load_vqgan
         from soundini_lab.photographs import LabelledImages
         from soundini_lab.recipes import VqganRecipe

@@ -8,7 +8,7 @@ from soundini.base import memory
 from soundini.base.memory import free_bytes
 from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
-from soundini.models.compute import pick_dtype
+from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.sampling import cost
 from soundini.paper.sampling.cost import forecast, ways_to_compute

@@ -8,8 +8,8 @@ import torch
 
 from soundini.base.files import file_hash
 from soundini.errors import ModelError
-from soundini.models.compute import pick_dtype
 from soundini.models.store import models_folder
+from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.paper import PaperJointSpace

@@ -249,7 +249,7 @@ def frames_of(path):
 
 @pytest.mark.parametrize("stop_at", [2, 7])
 def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch, stop_at):
-    from soundini.jobs.store import WindowFiles
+    from soundini.paper.sampling.window_files import WindowFiles
 
     monkeypatch.setattr("soundini.paper.sampling.painting.SAME_TARGET", 2)
     recipe = RECIPE.replace(window__stride=3, output__crf=0)

@@ -6,11 +6,12 @@ from scipy.stats import spearmanr
 from soundini import SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
-from soundini.editing.metrics import SeamMeter, border_pairs, rank_correlation
+from soundini.drawing.change import rank_correlation
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.sampling.frames import fade_from
 from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.seams import SeamMeter, border_pairs
 
 SIZE = (8, 8)
 

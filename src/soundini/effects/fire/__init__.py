@@ -127,7 +127,8 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     blaze = blaze_of(scene, flames)
     if blaze is None:
         return
-    hidden = np.zeros(scene.size, np.float32) if is_on_people(scene) else scene.layers.of(*LIVING)
+    others = LIVING if is_on_vehicle(scene) else scene.bystanders
+    hidden = scene.layers.hiding(float(flames.feet[:, 0].min()), others)
     _light_scene(scene, canvas, flames, scene.coarse(blaze.glow))
     _char(scene, canvas.picture, flames, blaze)
     draw_flames(canvas.picture, scene, blaze, hidden, settings.color)

@@ -10,10 +10,10 @@ from torch import nn
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError
 from soundini.hearing.tagger import embedded_tagger
-from soundini.models.compute import pick_memory_format
 from soundini.models.config import embedded_folder, read_config
 from soundini.models.pack import VQGAN_FOLDER, find_pack, joint_folder
 from soundini.models.store import LIGHT_PACK, OWN_SOUND_ENCODER, PACKS, models_folder
+from soundini.paper.arithmetic import pick_memory_format
 from soundini.paper.baselines.vqgan import OFFICIAL, WEIGHTS_FILE
 from soundini.paper.diffusion.adm import TIMESTEP_KEY, load_unet, unet_class
 from soundini.paper.diffusion.denoiser import ConditionEmbedding, UNetDenoiser

@@ -102,7 +102,9 @@ class _WindowEditor:
             changes = torch.from_numpy(finished.result)
             edited = self._paste(drawn, changes)
         return [
-            _Sampled(frame.source, frame.mask, edited[i], drawn[i], changes[i], self._box)
+            _Sampled(
+                frame.source, frame.mask, edited[i], frame.seen, drawn[i], changes[i], self._box
+            )
             for i, frame in enumerate(frames)
         ]
 

@@ -27,6 +27,7 @@ from soundini.paper.sampling.window import (
 from soundini.paper.surfaces.canvas import PaintGround
 from soundini.paper.surfaces.plane import Facing, TiledPlane, survey
 from soundini.paper.surfaces.prior import GUIDANCE_GAIN
+from soundini.scene.parser import load_parser
 
 SEEN_FAR = 0.8
 SEEN_TILE = 1.1
@@ -177,7 +178,7 @@ class LatentWindow:
 def sample_frames(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:
     """Sample frames on planes that do not follow the camera, for baselines. The last step's ``x`` holds the frames."""
     picture = (127.5 * (inputs.source[0] + 1)).byte().permute(1, 2, 0).contiguous().cpu().numpy()
-    orientation, _ = survey(picture, inputs.mask[0, 0].cpu().numpy())
+    orientation, _ = survey(load_parser(pack.models)(picture), inputs.mask[0, 0].cpu().numpy())
     window = LatentWindow.of(pack, inputs, recipe, orientation)
     for step in window.sample(recipe):
         yield step if step.index + 1 < step.total else replace(step, x=window.decode(step.x).frames)

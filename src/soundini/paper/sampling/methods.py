@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.models.compute import pick_dtype
+from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.baselines.blended_diffusion import best_of, candidate, uncoupled
 from soundini.paper.baselines.layered_atlases import (
     ClipPoints,
@@ -33,6 +33,7 @@ from soundini.paper.sampling.window import (
     guidance_terms,
     sample_window,
     sampling_plan,
+    starts_at_drawing,
 )
 
 
@@ -58,6 +59,17 @@ class Method:
     fit_steps: str = ""
     weights: Callable[[ModelPack, Recipe], dict[str, Path]] = lambda pack, recipe: {}
     resumes: bool = False
+
+
+def applied(recipe: Recipe) -> Recipe:
+    """Return a recipe with the changes that its method makes."""
+    method = "soundini" if recipe.method == "auto" else recipe.method
+    return METHODS[method].settings(recipe.replace(method=method))
+
+
+def refines(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether effects are to be drawn into the frames before they are sampled."""
+    return starts_at_drawing(pack, applied(recipe))
 
 
 def extra_weights(pack: ModelPack, recipe: Recipe) -> dict[str, Path]:

@@ -21,7 +21,7 @@ from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
-from soundini.masks.parts import BACKGROUND, first_seen, without_people
+from soundini.masks.parts import BACKGROUND
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.joint.phrases import shown_shares
@@ -35,12 +35,16 @@ from soundini.paper.sampling.window import WindowInputs
 from soundini.paper.surfaces.canvas import PaintGround
 from soundini.paper.surfaces.looks import SKY, Materials
 from soundini.paper.surfaces.plane import FLOOR, VEIL, TiledPlane, region_size, survey
+from soundini.scene.layers import PARTS, Layers
+from soundini.scene.stage import Stage
 from soundini.soundtrack.hearing import SoundTrack
 
 TRACKED_SIDE = 320
 """Longer side in pixels at which a surface is followed."""
 MAX_VIEWS = 64
 """Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
+LEAST_CHOSEN = 0.035
+"""Smallest share of the video that a part must fill to be chosen for an edit."""
 STEADIED = 1.5
 """Seconds over which the sound is averaged for a material."""
 
@@ -65,13 +69,22 @@ def _steadied(rows: Tensor, track: SoundTrack) -> Tensor:
 
 
 def suited_region(
-    track: SoundTrack, pack: ModelPack, words: str, frames: Iterable[np.ndarray]
+    track: SoundTrack, pack: ModelPack, words: str, parts: Iterable[np.ndarray]
 ) -> str:
-    """Name the parts of the scene in a few frames that suit an edit's text, or else its sound."""
+    """Name those of the parts of a few frames that suit an edit's text, or else its sound."""
     materials = embed_materials(track, pack, words)
-    parts = materials.looks[materials.main_look(track.strength)].parts
-    regions = ["ground,water" if part == "ground" else part for part in parts]
-    return first_seen(takewhile(BACKGROUND.__ne__, regions), frames)
+    suited = materials.looks[materials.main_look(track.strength)].parts
+    regions = ["ground,water" if part == "ground" else part for part in suited]
+    return first_seen(takewhile(BACKGROUND.__ne__, regions), parts)
+
+
+def first_seen(regions: Iterable[str], parts: Iterable[np.ndarray]) -> str:
+    """Return the first region that is large enough in the parts of some frames to be edited, or else the background."""
+    shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
+    for region in regions:
+        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= LEAST_CHOSEN:
+            return region
+    return BACKGROUND
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -153,7 +166,7 @@ class Painter:
         self._look = sampler.materials.looks[sampler.look]
         self._rises = self._look.motion.rises if sampler.spills else 0.0
         self._plane: TiledPlane | None = None
-        self._spares_people = False
+        self._spared: tuple[str, ...] = ()
         self._latents = torch.empty(0)
 
     def edit(self, batch: WindowFrames) -> Generator[EditEvent, None, list[Frame]]:
@@ -162,8 +175,7 @@ class Painter:
         steps = self._steps
         is_sampled = window in self._sampler.sampled_windows
         known = steps.stored(window)
-        sources = [frame.source for frame in batch.frames]
-        surface = self.surface(window, sources, [f.mask for f in batch.frames], batch.shared > 0)
+        surface = self.surface(window, batch.frames, batch.shared > 0)
         if isinstance(known, FinishedWindow):
             finished = known
         elif not is_sampled:
@@ -182,34 +194,39 @@ class Painter:
     def surface(
         self,
         window: Window,
-        frames: Sequence[np.ndarray],
-        masks: Sequence[np.ndarray],
+        frames: Sequence[Frame],
         continues: bool,
     ) -> PaintedRegion:
         """Follow the region through the frames of the next window."""
+        masks = [frame.mask for frame in frames]
+        stages = [self._sampler.cues.stage(window.start + i) for i in range(len(frames))]
         height, width = masks[0].shape
         scale = min(1.0, TRACKED_SIDE / max(height, width))
         size = max(1, round(scale * width)), max(1, round(scale * height))
         small = [shrink(mask, size) for mask in masks]
         if self._plane is None or not continues:
             largest = int(np.argmax([mask.sum() for mask in small]))
-            orientation, self._spares_people = survey(frames[largest], small[largest])
+            mattes = frames[largest].seen.mattes
+            assert mattes is not None
+            orientation, self._spared = survey(mattes.parts, stages[largest].inside(small[largest]))
             if orientation is FLOOR and self._look.parts[:1] == SKY:
                 orientation = VEIL  # clouds do not lie on the ground
             self._plane = TiledPlane.of(small[largest], orientation)
         planes = []
         before = None
         for frame, mask in zip(frames, small, strict=True):
-            picture = torch.tensor(shrink(frame, size)).permute(2, 0, 1)[None] / 127.5 - 1
+            picture = (
+                torch.tensor(shrink(frame.seen.picture, size)).permute(2, 0, 1)[None] / 127.5 - 1
+            )
             if before is not None:
                 flow = self._pack.flow(picture.to(self._device), before.to(self._device))
                 back = flow[0].permute(1, 2, 0).cpu().numpy()
                 self._plane = self._plane.followed(back, picture[0].mean(0).numpy(), mask)
             planes.append(self._plane)
             before = picture
-        if self._spares_people:
-            masks = list(without_people(frames, masks))
-        return PaintedRegion(window, frames, masks, planes, continues)
+        if self._spared:
+            masks = [_behind(*each, self._spared) for each in zip(frames, stages, strict=True)]
+        return PaintedRegion(window, [frame.source for frame in frames], masks, planes, continues)
 
     def latent(self, surface: PaintedRegion) -> tuple[LatentWindow, Recipe]:
         """Return the latent of a window's keyframes, and the settings to sample it with.
@@ -284,6 +301,16 @@ class Painter:
             now = material.between(before, (i - keyframes[before]) / max(span, 1))
             painted = (255 * canvas.paint(now, canvas.texels(now), strength)[0]).round().byte()
             yield painted.permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+def _behind(frame: Frame, stage: Stage, figures: tuple[str, ...]) -> np.ndarray:
+    """Return the mask of a frame without some kinds of figure, which stand in front of all that is painted."""
+    mattes = frame.seen.mattes
+    assert mattes is not None
+    picture = stage.inside(frame.seen.picture).astype(np.float32) / 255
+    mask = frame.mask.copy()
+    stage.inside(mask)[:] *= 1 - Layers(mattes.parts, picture).hiding(0, figures)
+    return mask
 
 
 def _risen(mask: np.ndarray, share: float) -> np.ndarray:

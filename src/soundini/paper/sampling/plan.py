@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
-from soundini.base.boxes import Box, edit_size, roi_box
+from soundini.base.boxes import Box, roi_box
 from soundini.config.recipe import RegionConfig, WindowConfig
 
 Span = tuple[int, int, list[int]]
@@ -132,3 +132,20 @@ def _union(boxes: Sequence[Box | None]) -> Box | None:
 
 def _recentred(box: Box, width: int, height: int) -> Box:
     return Box(box.x - (width - box.width) // 2, box.y - (height - box.height) // 2, width, height)
+
+
+def edit_size(box: Box, long_side: int, multiple: int) -> tuple[int, int]:
+    """Return the height and width at which a box is edited.
+
+    The aspect ratio is as close to that of the box as ``multiple`` allows.
+
+    Args:
+        long_side: Longer side, in pixels.
+        multiple: The model's total stride. Both sides are multiples of it.
+    """
+    scale = long_side / max(box.width, box.height)
+
+    def fit(side: int) -> int:
+        return max(multiple, round(side * scale / multiple) * multiple)
+
+    return fit(box.height), fit(box.width)

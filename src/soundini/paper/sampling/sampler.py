@@ -22,7 +22,7 @@ from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.finite import check_steps
-from soundini.paper.sampling.methods import METHODS
+from soundini.paper.sampling.methods import METHODS, applied
 from soundini.paper.sampling.plan import Window
 from soundini.paper.sampling.store import FinishedWindow, Progress, RunningWindow, WarpSums
 from soundini.paper.sampling.window import OwnTerm
@@ -71,11 +71,6 @@ class Sampler(ABC):
     terms: tuple[OwnTerm, ...] = ()
 
     @property
-    def starts_at_drawing(self) -> bool:
-        """Whether effects are drawn into the frames first."""
-        return False
-
-    @property
     def look(self) -> str:
         """The kind of material that is painted, if any."""
         return ""
@@ -94,8 +89,7 @@ class Sampler(ABC):
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         """Return the same sampling with other settings, and windows for them."""
-        method = "soundini" if recipe.method == "auto" else recipe.method
-        chosen = replace(self, recipe=METHODS[method].settings(recipe.replace(method=method)))
+        chosen = replace(self, recipe=applied(recipe))
         return replace(chosen, windows=chosen.plan(bounds))
 
     def picked(self, frames: list[int]) -> Self:

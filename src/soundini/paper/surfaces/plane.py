@@ -8,8 +8,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.scene.layers import PARTS
-from soundini.scene.parser import embedded_parser
+from soundini.scene.layers import PARTS, bystanders
 
 MIN_POINTS = 24
 """Points of a region that are needed to measure its motion. With fewer, the whole frame's is taken."""
@@ -56,21 +55,18 @@ VEIL = Facing(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68,
 """For a region that is most of a scene, which has to stay visible."""
 
 
-def survey(frame: np.ndarray, mask: np.ndarray) -> tuple[Facing, bool]:
-    """Tell ground, sky, an object and a whole scene apart by what a mask mostly covers.
+def survey(shares: np.ndarray, mask: np.ndarray) -> tuple[Facing, tuple[str, ...]]:
+    """Tell ground, sky, an object and a whole scene apart by the parts that a mask mostly covers.
 
     Returns:
-        Its orientation, and whether it takes in people who are not what it is about.
+        Its orientation, and the kinds of figure that it takes in although it is not about them.
     """
-    probabilities = embedded_parser()(frame)
-    weights = cv2.resize(mask, probabilities.shape[:0:-1], interpolation=cv2.INTER_AREA)
-    inside = (probabilities * weights).sum((1, 2))
+    weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    inside = (shares * weights).sum((1, 2))
     parts: dict[str, float] = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
-    people = PARTS.index("person")
-    has_bystanders = (
-        inside[people] > 0.5 * probabilities[people].sum() and 0.005 < parts["person"] < 0.6
-    )
-    return _orientation(parts, float(weights.mean())), bool(has_bystanders)
+    seen: dict[str, bool] = dict(zip(PARTS, inside > 0.5 * shares.sum((1, 2)), strict=True))
+    spared = tuple(name for name in bystanders(shares, mask) if seen[name] and parts[name] > 0.005)
+    return _orientation(parts, float(weights.mean())), spared
 
 
 def _orientation(parts: Mapping[str, float], area: float) -> Facing:

@@ -1,23 +1,25 @@
-"""Choose the excerpts of a long video that a preview or a dry run needs."""
+"""Survey a part of a video without decoding it: its sounds, and the excerpts that a preview or a dry run needs."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from itertools import islice
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from soundini.config.pointing import parse_place
 from soundini.cues.strikes import least_strength, scaled_strength
-from soundini.editing.passes import Pass
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
-from soundini.models.config import read_config
-from soundini.models.pack import find_pack
-from soundini.models.store import PACKS
 from soundini.request.edit import EditRequest
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
+from soundini.scene.footage import moments_of
+from soundini.soundtrack.align import AlignedSound
+
+if TYPE_CHECKING:
+    from soundini.editing.passes import Pass
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""
@@ -25,20 +27,6 @@ TAIL = 0.5
 """Seconds that are read after it."""
 EXCERPT_FRAMES = 97
 """Fewest frames that a dry run reads of a long part."""
-
-
-def drawn_only(request: EditRequest) -> EditRequest:
-    """Return the request of a quick preview, which does not sample what starts from a drawing."""
-    if request.models in ("debug", *PACKS):
-        return request
-    sees_source = read_config(find_pack(request.models)).get("sees_source")
-    recipes = []
-    for recipe in request.recipes:
-        sampling = recipe.sampling
-        draws = sees_source and sampling.draft > 0 and sampling.see and sampling.condition > 0
-        is_ours = recipe.method in ("auto", "soundini")
-        recipes.append(recipe.replace(method="drawn") if draws and is_ours else recipe)
-    return request.with_recipes(recipes)
 
 
 @dataclass(frozen=True, eq=False)
@@ -65,14 +53,18 @@ class Overview:
         is_quick = info.is_photograph or is_quick_to_read(len(times), info.width, info.height)
         return cls(request, range(first, first + len(times)), np.array([*times, end]), is_quick)
 
-    def strengths(self) -> list[np.ndarray]:
-        """Return the strength of each sound at each frame. This needs no models."""
-        span = float(self.edges[0]), float(self.edges[-1])
-        middles = (self.edges[:-1] + self.edges[1:]) / 2
+    def sounds(self) -> list[tuple[AlignedSound, AlignedSound]]:
+        """Return each sound along the frames, and the one that drives it."""
+        middles, span = moments_of(self.edges)
         with open_source(self.request) as reader:
             loaded = [load_sounds(alone, reader, span[0], span) for alone in self.request.each]
-        drivers = [(driver or sound).along(middles, span) for sound, driver in loaded]
-        return [np.maximum(each.strength()[1], least_strength(each)) for each in drivers]
+        return [
+            (s.along(middles, span), (driver or s).along(middles, span)) for s, driver in loaded
+        ]
+
+    def strengths(self) -> list[np.ndarray]:
+        """Return the strength of each sound at each frame. This needs no models."""
+        return [np.maximum(each.strength()[1], least_strength(each)) for _, each in self.sounds()]
 
     def around(self, shown: range) -> range | None:
         """Return the frames to read for a preview of some, or None for all.

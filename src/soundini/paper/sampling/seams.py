@@ -1,4 +1,4 @@
-"""Measure an edit while it runs: how it follows the sound, and how visible its window borders are."""
+"""Measure how steady an edit is: the borders of its windows, and its warp error. Importing this needs no torch."""
 
 from __future__ import annotations
 
@@ -6,13 +6,16 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Any
 
-import cv2
 import numpy as np
 
 from soundini.base.resize import fit_within
+from soundini.drawing.change import change_of, mean_size, measured
 from soundini.errors import needing_torch
 from soundini.events import SeamFigures, TemporalFigures
 from soundini.paper.sampling.plan import Window
+
+WARP_SIDE = 128
+"""Longer side in pixels at which the warp error of a drawn edit is measured."""
 
 
 def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
@@ -23,16 +26,6 @@ def border_pairs(windows: Sequence[Window]) -> frozenset[int]:
     return frozenset(
         i for before, after in pairwise(windows) for i in range(after.start, before.stop + 1)
     )
-
-
-PIXEL_STEP = 4
-"""Every fourth row and column is measured."""
-WARP_SIDE = 128
-"""Longer side in pixels at which the warp error of a drawn edit is measured."""
-MIN_FRAMES = 12
-"""Frames that a correlation needs."""
-MIN_RANGE = 0.15
-"""Range of the strength that a correlation needs. A steadier sound gives nothing to follow."""
 
 
 class SeamMeter:
@@ -56,14 +49,14 @@ class SeamMeter:
         Shape:
             ``source``, ``edited``: ``uint8 [H, W, 3]``, native; ``mask``: ``[H, W]`` in [0, 1].
         """
-        change = _change(source, edited)
-        mask = _measured(mask)
+        change = change_of(source, edited)
+        mask = measured(mask)
         if self._before is not None:
             last, last_mask = self._before
             weight = mask + last_mask
-            if _weighted_mean(change, weight) or _weighted_mean(last, weight):
+            if mean_size(change, weight) or mean_size(last, weight):
                 border = index in self._borders
-                self._sums[border] += _weighted_mean(change - last, weight)
+                self._sums[border] += mean_size(change - last, weight)
                 self._pairs[border] += 1
         self._before = change, mask
 
@@ -96,51 +89,3 @@ class LazyWarpError(TemporalFigures):
         figures = measure_frames(*zip(*self._copies, strict=True)) or TemporalFigures(0.0, 0.0, 0)
         vars(self).update(vars(figures), _copies=[])
         return vars(self)[name]
-
-
-def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
-    """Return the mean absolute change of a frame inside a mask, in grey levels."""
-    return _weighted_mean(_change(source, edited), _measured(mask))
-
-
-def _change(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
-    """Return what an edit adds at the measured pixels, ``int16 [h, w, 3]``."""
-    return _measured(edited).astype(np.int16) - _measured(source)
-
-
-def _measured(picture: np.ndarray) -> np.ndarray:
-    return picture[::PIXEL_STEP].take(range(0, picture.shape[1], PIXEL_STEP), 1)
-
-
-def _weighted_mean(change: np.ndarray, weight: np.ndarray) -> float:
-    """Return the mean size of a change over channels and weighted pixels, or 0 without weight."""
-    total = float(weight.sum())
-    if total == 0:
-        return 0.0
-    size = cv2.transform(np.abs(change), np.ones((1, 3)))
-    return float((size * weight).sum()) / (3 * total)
-
-
-def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
-    """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
-    if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_RANGE:
-        return None
-    return rank_correlation(strength, np.array(changes))
-
-
-def rank_correlation(a: np.ndarray, b: np.ndarray) -> float:
-    """Compute Spearman's rho, with mean ranks for ties, or 0 if either never changes.
-
-    Shape:
-        ``a``, ``b``: ``[N]``.
-    """
-    x = _ranks(a)
-    y = _ranks(b)
-    spread = x.std() * y.std()
-    return float(((x - x.mean()) * (y - y.mean())).mean() / spread) if spread > 0 else 0.0
-
-
-def _ranks(values: np.ndarray) -> np.ndarray:
-    _, inverse, counts = np.unique(values, return_inverse=True, return_counts=True)
-    last = np.cumsum(counts)
-    return (last - (counts - 1) / 2)[inverse]

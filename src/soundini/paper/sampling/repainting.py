@@ -1,4 +1,4 @@
-"""A sampler that takes no steps, because its material is known. This needs torch."""
+"""A sampler that takes no steps, because its material is known."""
 
 from __future__ import annotations
 

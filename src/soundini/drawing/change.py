@@ -1,0 +1,63 @@
+"""Measure how much an edit changes each frame, and how closely that follows the sound."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+PIXEL_STEP = 4
+"""Every fourth row and column is measured."""
+MIN_FRAMES = 12
+"""Frames that a correlation needs."""
+MIN_RANGE = 0.15
+"""Range of the strength that a correlation needs. A steadier sound gives nothing to follow."""
+
+
+def change_in(source: np.ndarray, edited: np.ndarray, mask: np.ndarray) -> float:
+    """Return the mean absolute change of a frame inside a mask, in grey levels."""
+    return mean_size(change_of(source, edited), measured(mask))
+
+
+def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
+    """Return what an edit adds at the measured pixels, ``int16 [h, w, 3]``."""
+    return measured(edited).astype(np.int16) - measured(source)
+
+
+def measured(picture: np.ndarray) -> np.ndarray:
+    return picture[::PIXEL_STEP].take(range(0, picture.shape[1], PIXEL_STEP), 1)
+
+
+def mean_size(change: np.ndarray, weight: np.ndarray) -> float:
+    """Return the mean size of a change over channels and weighted pixels, or 0 without weight."""
+    total = float(weight.sum())
+    if total == 0:
+        return 0.0
+    size = cv2.transform(np.abs(change), np.ones((1, 3)))
+    return float((size * weight).sum()) / (3 * total)
+
+
+def loudness_correlation(strength: np.ndarray, changes: Sequence[float]) -> float | None:
+    """Return how closely the change of the frames follows the sound; None if it cannot be measured."""
+    if len(changes) < MIN_FRAMES or np.ptp(strength) < MIN_RANGE:
+        return None
+    return rank_correlation(strength, np.array(changes))
+
+
+def rank_correlation(a: np.ndarray, b: np.ndarray) -> float:
+    """Compute Spearman's rho, with mean ranks for ties, or 0 if either never changes.
+
+    Shape:
+        ``a``, ``b``: ``[N]``.
+    """
+    x = _ranks(a)
+    y = _ranks(b)
+    spread = x.std() * y.std()
+    return float(((x - x.mean()) * (y - y.mean())).mean() / spread) if spread > 0 else 0.0
+
+
+def _ranks(values: np.ndarray) -> np.ndarray:
+    _, inverse, counts = np.unique(values, return_inverse=True, return_counts=True)
+    last = np.cumsum(counts)
+    return (last - (counts - 1) / 2)[inverse]

@@ -1,0 +1,55 @@
+"""Choose the precision and the memory layout of sampling on a device."""
+
+import re
+
+import torch
+import torch.nn.functional as F
+
+from soundini.errors import ConfigError
+from soundini.models.compute import multiplies_bfloat16
+
+_WITHOUT_FLOAT16 = re.compile(r"\b(GTX 16\d\d|T\d{3,4}|MX ?[45]50|CMP 30HX)\b")
+"""Names of NVIDIA's Turing cards without tensor cores, on which diffusion models give NaN in float16."""
+
+
+def check_sampling(device: torch.device) -> None:
+    """Refuse Apple's GPU if torch lacks the operation there that guidance warps pictures with."""
+    if device.type != "mps":
+        return
+    grid = torch.zeros(1, 2, 2, 2).to(device)
+    picture = grid.clone().requires_grad_()
+    try:
+        with torch.enable_grad():
+            F.grid_sample(
+                picture, grid, padding_mode="border", align_corners=False
+            ).sum().backward()
+    except RuntimeError:
+        raise ConfigError(
+            "torch {version} cannot sample on mps; install torch 2.13 or newer, or use compute.device=cpu",
+            version=torch.__version__,
+        ) from None
+
+
+def pick_dtype(name: str, device: torch.device) -> torch.dtype | None:
+    """Return the denoiser's arithmetic; None is float32.
+
+    ``auto`` is float16 on GPUs that compute it rightly: it is fast, and eight times finer than bfloat16. At the noisiest
+    steps an error of the predicted noise is a hundred times larger in the clean frame. On CPUs it is bfloat16 where
+    :func:`multiplies_bfloat16`.
+    """
+    if name != "auto":
+        return {"float16": torch.float16, "bfloat16": torch.bfloat16}.get(name)
+    if device.type == "cuda":
+        card = torch.cuda.get_device_name(device) if torch.cuda.is_available() else ""
+        return None if _WITHOUT_FLOAT16.search(card) else torch.float16
+    return torch.bfloat16 if multiplies_bfloat16(device) else None
+
+
+def pick_memory_format(device: torch.device) -> torch.memory_format:
+    """Choose the memory layout that a convolutional network runs fastest with.
+
+    It is channels last, except on CPUs without AVX-512: there oneDNN's float32 convolutions of plain tensors take about
+    three quarters of the time, forward and backward.
+    """
+    plain = device.type == "cpu" and torch.backends.cpu.get_cpu_capability() in ("DEFAULT", "AVX2")
+    return torch.contiguous_format if plain else torch.channels_last

@@ -1,0 +1,149 @@
+"""Read the source once: its times, shots and camera. Files, arrays and the web app's player all go through here."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from itertools import groupby, islice
+
+import numpy as np
+
+from soundini.media.video import VideoFrame
+from soundini.scene.camera import CameraPath
+from soundini.scene.figures import FigureTracker
+from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.stage import Stage
+
+
+@dataclass(frozen=True, eq=False)
+class Footage:
+    """What is known of a part of a video. It holds no frames, only small copies of a few.
+
+    Args:
+        frames: their numbers in the video.
+        times: second of the video at which each begins, and the end of the last.
+        mattes: finds parts and figures in them.
+    """
+
+    frames: range
+    times: Sequence[Fraction | float]
+    camera: CameraPath
+    mattes: MatteSource
+
+
+def moments_of(
+    times: Sequence[Fraction | float] | np.ndarray,
+) -> tuple[np.ndarray, tuple[float, float]]:
+    """Return the second in the middle of each frame, and the seconds at which they begin and end, from :attr:`Footage.times`."""
+    edges = np.array(times, float)
+    return (edges[:-1] + edges[1:]) / 2, (float(edges[0]), float(edges[-1]))
+
+
+class FootageReader:
+    """Decodes a part as often as it is asked to, and measures it the first time.
+
+    Args:
+        decode: yields the frames, at least one, with at most so many pixels a side.
+        pixel_aspect: width of a pixel divided by its height.
+        is_still: whether all frames show the same picture.
+        footage: what an earlier reading found.
+    """
+
+    def __init__(
+        self,
+        decode: Callable[[int | None], Iterable[VideoFrame]],
+        mattes: MatteSource,
+        *,
+        pixel_aspect: float = 1.0,
+        is_still: bool = False,
+        footage: Footage | None = None,
+    ) -> None:
+        self._decode = decode
+        self._pixel_aspect = pixel_aspect
+        self._is_still = is_still
+        self.mattes = mattes
+        self.footage = footage
+
+    def frames(self, side: int | None) -> Iterator[VideoFrame]:
+        if self.footage is not None:
+            yield from self._decode(side)
+            return
+        camera = CameraPath(self._pixel_aspect)
+        times: list[Fraction] = []
+        stop, end = 0, Fraction(0)
+        for frame in self._decode(side):
+            if times and self._is_still:
+                camera.repeat()
+            else:
+                camera.add(frame.rgb)
+            times.append(frame.time)
+            stop, end = frame.index + 1, frame.time + frame.duration
+            yield frame
+        numbers = range(stop - len(times), stop)
+        self.footage = Footage(numbers, [*times, end], camera, self.mattes)
+
+    def read(self, side: int | None) -> Footage:
+        """Return the footage, and decode it first unless that was done."""
+        if self.footage is None:
+            deque(self.frames(side), 0)
+        assert self.footage is not None
+        return self.footage
+
+
+@dataclass(frozen=True)
+class Slate:
+    """What is known of a frame before it is looked at.
+
+    Args:
+        number: in the video.
+        is_hidden: whether a flash or something else spoils it.
+        is_wanted: whether anything needs its mattes.
+    """
+
+    number: int
+    shot: int
+    stage: Stage
+    is_hidden: bool
+    is_wanted: bool
+
+
+@dataclass(frozen=True, eq=False)
+class Seen:
+    """A frame of the source, which no effect has touched, and the mattes of the picture between its bars."""
+
+    picture: np.ndarray
+    mattes: Mattes | None = None
+
+
+def seen_along(
+    footage: Footage, pictures: Iterable[np.ndarray], slates: Sequence[Slate]
+) -> Iterator[Seen]:
+    """Find the mattes of some frames of the footage, once for all that is done to them. A few frames are read ahead."""
+    stream = iter(pictures)
+    trackers: dict[int, FigureTracker] = {}
+    runs = groupby(enumerate(slates), lambda t: (t[1].shot, t[1].is_wanted, t[1].number - t[0]))
+    for (shot, is_wanted, _), run in runs:
+        rows, own = zip(*run, strict=True)
+        frames = islice(stream, len(own))
+        if not is_wanted:
+            yield from map(Seen, frames)
+            continue
+        trackers = {shot: trackers.get(shot) or FigureTracker()}
+        waiting: deque[np.ndarray] = deque()
+        shown = _shown(frames, own, waiting)
+        for mattes in footage.mattes.follow(shown, rows[0], trackers[shot]):
+            yield Seen(waiting.popleft(), mattes)
+
+
+def _shown(
+    frames: Iterable[np.ndarray], slates: Sequence[Slate], waiting: deque[np.ndarray]
+) -> Iterator[np.ndarray]:
+    """Yield the scene in each frame, without bars and fades. Behind a flash, things are where they were."""
+    scene = None
+    for frame, slate in zip(frames, slates, strict=False):
+        waiting.append(frame)
+        if scene is None or not slate.is_hidden:
+            scene = slate.stage.unfaded(slate.stage.inside(frame))
+        yield scene

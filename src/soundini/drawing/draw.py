@@ -61,6 +61,7 @@ class Drawing:
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
         is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
+        is_object: whether the mask is the matte of one thing.
     """
 
     recipe: Recipe
@@ -68,6 +69,7 @@ class Drawing:
     frame_size: tuple[int, int]
     region_size: tuple[int, int]
     is_cut_out: bool = False
+    is_object: bool = False
 
     @property
     def size(self) -> tuple[int, int]:

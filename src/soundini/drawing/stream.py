@@ -29,6 +29,10 @@ class Frame:
     edited: np.ndarray
     seen: Seen
 
+    def passed_on(self, mask: np.ndarray) -> "Frame":
+        """Return the frame that the next pass begins with."""
+        return Frame(self.edited, mask, self.edited, self.seen)
+
 
 Stream = Iterator[Frame | EditEvent]
 

@@ -62,12 +62,14 @@ class Region:
         bounds: what each covers, None where it is empty.
         frame_size: their height and width.
         chosen: the parts of the scene that were chosen for the sound, if the user named no region.
+        is_object: whether the masks are the matte of one thing.
     """
 
     masks: Indexed[np.ndarray]
     bounds: Sequence[Box | None]
     frame_size: tuple[int, int]
     chosen: str = ""
+    is_object: bool = False
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -260,7 +262,7 @@ class Pass:
             if isinstance(item, Seen):
                 yield Frame(item.picture, next(masks), item.picture, item)
             elif isinstance(item, Frame):
-                yield Frame(item.edited, next(masks), item.edited, item.seen)
+                yield item.passed_on(next(masks))
             else:
                 yield item
 
@@ -359,7 +361,8 @@ def plan_pass(
     if method != "sampled":
         size = region_size(region.bounds, region.frame_size, recipe.region)
         is_cut_out = only_leaves_out(region.masks[0], recipe.region)
-        drawing = Drawing(recipe, _settings(cues, recipe), region.frame_size, size, is_cut_out)
+        settings = _settings(cues, recipe)
+        drawing = Drawing(recipe, settings, region.frame_size, size, is_cut_out, region.is_object)
     return Pass(
         method=method,
         recipe=recipe,

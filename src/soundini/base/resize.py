@@ -1,5 +1,7 @@
 """Shrink pictures quickly."""
 
+from collections.abc import Sequence
+
 import cv2
 import numpy as np
 
@@ -16,8 +18,11 @@ def shrink(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     return image if image.shape[1::-1] == size else cv2.resize(image, size)
 
 
+def size_within(size: Sequence[int], side: float) -> tuple[int, int]:
+    """Return a height and width, made smaller until the longer has at most ``side`` pixels."""
+    scale = min(1.0, side / max(size[:2]))
+    return max(1, round(scale * size[0])), max(1, round(scale * size[1]))
+
+
 def fit_within(image: np.ndarray, side: int) -> np.ndarray:
-    """Shrink an image until its longer side has at most ``side`` pixels."""
-    height, width = image.shape[:2]
-    scale = min(1.0, side / max(height, width))
-    return shrink(image, (max(1, round(scale * width)), max(1, round(scale * height))))
+    return shrink(image, size_within(image.shape, side)[::-1])

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.resize import size_within
 from soundini.config.recipe import Recipe
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
@@ -170,8 +171,7 @@ class _Part:
     @property
     def frame_size(self) -> tuple[int, int]:
         info = self.reader.info
-        scale = min(1.0, (self.reading.side or math.inf) / max(info.width, info.height))
-        return max(1, round(scale * info.height)), max(1, round(scale * info.width))
+        return size_within((info.height, info.width), self.reading.side or math.inf)
 
 
 def _read_pass(

@@ -39,9 +39,8 @@ def with_models(request: EditRequest, offer: Callable[[], object] | None = None)
         SoundiniError: an input cannot be used, or CLIP is missing.
     """
     recipes = request.recipes
-    if request.models != EMBEDDED or any(is_sampled(recipe, EMBEDDED) for recipe in recipes):
-        return request
-    if not any(map(_is_open, request.each)):
+    is_asked = any(is_sampled(recipe, request.models) for recipe in recipes)
+    if is_asked or request.models != EMBEDDED or not any(map(_is_open, request.each)):
         return request
     overview = Overview.of(request)
     tracks = [

@@ -112,9 +112,8 @@ def refine_masks(
 
 
 def _check_one_way(request: MaskRequest) -> None:
-    shapes = _shapes(request)
-    ways = len(shapes) + bool(request.paths) + request.whole_frame + (request.region is not None)
-    if ways > 1:
+    ways = bool(request.paths) + request.whole_frame + (request.region is not None)
+    if ways + len(_shapes(request)) > 1:
         raise MaskError(
             "say what to edit in exactly one way: {mask}, {region}, {box}, {ellipse}, {polygon} or {whole}",
             mask=Option("mask"),

@@ -11,7 +11,7 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from soundini.base.resize import shrink
+from soundini.base.resize import fit_within
 from soundini.base.threads import one_thread
 from soundini.scene.matching import Background, Glimpse, Match, Motion
 from soundini.scene.picture import runs
@@ -43,7 +43,7 @@ VIEW_STEP = 8
 """Every so many frames of a shot, a small copy is kept."""
 VIEW_SIDE = 480
 """Longer side in pixels of the copies that are kept."""
-JPEG_QUALITY = 95
+JPEG = cv2.IMWRITE_JPEG_QUALITY, 95
 
 
 @dataclass
@@ -118,7 +118,8 @@ class CameraPath:
         self._shots = []
         may_begin = self._steps[-1].is_break and not glimpse.is_blank
         if not number or may_begin or number - next(reversed(self._copies)) >= VIEW_STEP:
-            self._copies[number] = _small_copy(frame)
+            small = cv2.cvtColor(fit_within(frame, VIEW_SIDE), cv2.COLOR_RGB2BGR)
+            self._copies[number] = cv2.imencode(".jpg", small, JPEG)[1]
 
     def repeat(self) -> None:
         """Add the last frame once more, without comparing it."""
@@ -220,11 +221,3 @@ def _cuts(steps: Sequence[_Step]) -> list[int]:
             if changes[number] > LEAST_CHANGE and (is_sudden or left < LOST):
                 cuts.append(number)
     return cuts
-
-
-def _small_copy(frame: np.ndarray) -> np.ndarray:
-    height, width = frame.shape[:2]
-    scale = min(1.0, VIEW_SIDE / max(height, width))
-    size = max(1, round(scale * width)), max(1, round(scale * height))
-    small = cv2.cvtColor(shrink(frame, size), cv2.COLOR_RGB2BGR)
-    return cv2.imencode(".jpg", small, (cv2.IMWRITE_JPEG_QUALITY, JPEG_QUALITY))[1]

@@ -94,13 +94,7 @@ class FootageReader:
 
 @dataclass(frozen=True)
 class Slate:
-    """What is known of a frame before it is looked at.
-
-    Args:
-        number: in the video.
-        is_hidden: whether a flash or something else spoils it.
-        is_wanted: whether anything needs its mattes.
-    """
+    """A frame of the video before it is looked at. It is hidden if a flash spoils it, and wanted if its mattes are."""
 
     number: int
     shot: int

@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields, replace
 from typing import Generic, TypeVar
 
 from soundini.base.generators import finish
+from soundini.base.resize import size_within
 from soundini.config.recipe import SoundConfig
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
@@ -22,7 +23,7 @@ from soundini.scene.footage import Footage
 from soundini.scene.mattes import matte_source
 from soundini.web.footage import still_footage
 from soundini.web.form import EditForm
-from soundini.web.small_frames import SmallFrames, size_within
+from soundini.web.small_frames import SmallFrames
 
 _KEPT = 4
 """Number of parts of videos, of their masks and of plans that are kept."""
@@ -80,8 +81,8 @@ class PlayedEdit(FileEdit):
 
     def within(self, side: int) -> PlayedEdit:
         """Return the same edit of frames with at most so many pixels a side."""
-        passes = ReadEdit.shrunk(self.passes, size_within(self.info, side))
-        return replace(self, passes=passes, side=side)
+        size = size_within((self.info.height, self.info.width), side)
+        return replace(self, passes=ReadEdit.shrunk(self.passes, size), side=side)
 
 
 class KeptEdits:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import cv2
 
+from soundini.base.resize import size_within
 from soundini.media.photograph import Photograph
 from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import write_wav
@@ -14,7 +15,6 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter
 from soundini.web.playing import MAX_SIDE
-from soundini.web.small_frames import size_within
 from soundini.web.uploads import StoredFile
 
 _CRF = 23
@@ -48,7 +48,7 @@ def _write_still(source: Path, seconds: float, copy: Path) -> None:
 
 
 def _small(info: VideoInfo) -> VideoInfo:
-    height, width = (side + side % 2 for side in size_within(info, MAX_SIDE))
+    height, width = (side + side % 2 for side in size_within((info.height, info.width), MAX_SIDE))
     return replace(info, width=width, height=height)
 
 

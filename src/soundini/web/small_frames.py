@@ -10,7 +10,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.resize import shrink
+from soundini.base.resize import shrink, size_within
 from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
 from soundini.scene.tracking import FLOW_SIDE
@@ -20,12 +20,6 @@ _LARGE = 500_000
 """Pixels of a frame from which it is worth keeping."""
 _MOST_BYTES = 256 * MIB
 _JPEG_QUALITY = 90
-
-
-def size_within(info: VideoInfo, side: int) -> tuple[int, int]:
-    """Return the height and width of a video's frames if they have at most so many pixels a side."""
-    scale = min(1.0, side / max(info.width, info.height))
-    return max(1, round(scale * info.height)), max(1, round(scale * info.width))
 
 
 class SmallFrames:
@@ -54,7 +48,7 @@ class SmallFrames:
     ) -> Generator[np.ndarray, None, None]:
         """Yield some frames, in rising order. From the first one that is not kept, they are decoded."""
         kept_side = max(side, FLOW_SIDE) if _is_large(info) else side
-        height, width = size_within(info, side)
+        height, width = size_within((info.height, info.width), side)
         done = 0
         for number in numbers:
             picture = self._pictures.get((info.path, number, kept_side))

@@ -4,24 +4,45 @@ from __future__ import annotations
 
 import math
 import statistics
+import textwrap
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import numpy as np
+from soundini_lab.claim_edits import VARIANTS, Case
+from soundini_lab.report import PictureSheet, write_page
+from soundini_lab.runs import Figures, shown_pictures
 
-from soundini.base.resize import shrink
-from soundini_lab.claim_edits import VARIANTS, Case, Examined
+Results = Mapping[tuple[Case, str], Figures]
+STUDENT = (
+    12.71,
+    4.3,
+    3.18,
+    2.78,
+    2.57,
+    2.45,
+    2.36,
+    2.31,
+    2.26,
+    2.23,
+    2.2,
+    2.18,
+    2.16,
+    2.14,
+    2.13,
+    2.12,
+)
+"""The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom. For even more, the last is a little too large."""
+HEADER = ["claim", "measured", "with", "without", "difference", "holds"]
+LEGEND = """Means over the cases, and the 95 % interval of their paired differences. "Without" is the edit without the loss, by a
+steady sound, or by the other method. A claim is unclear if the interval includes 0.
 
-Results = Mapping[tuple[Case, str], Examined]
-STUDENT = (12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26)
-"""The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom."""
-PICTURE_SIZE = (320, 136)
-HEADING = "| claim | measured | with | without | difference | holds |"
+The first, middle and last frame of two cases:"""
 METRICS = {
-    "shown": "probability of what is heard, by SigLIP",
+    "probability": "probability of what is heard, by SigLIP",
     "growth": "rank correlation of loudness and likeness to what is heard",
     "turn": "share of the probability that moves to the second sound",
+    "course": "rank correlation of time and the second sound's lead in likeness",
     "warp": "warp error, grey levels",
     "motion": "own motion, pixels a frame",
     "outside": "change outside the region, grey levels",
@@ -42,11 +63,20 @@ class Claim:
 
 
 CLAIMS = (
-    Claim("L_SG: the region shows what is heard", "shown", "soundini", "without L_SG"),
-    Claim("L_SG: a whole frame can be edited", "shown", "whole frame", "whole frame without L_SG"),
+    Claim("L_SG: the region shows what is heard", "probability", "soundini", "without L_SG"),
+    Claim(
+        "L_SG: a whole frame can be edited",
+        "probability",
+        "whole frame",
+        "whole frame without L_SG",
+    ),
     Claim("a louder sound gives more", "growth", "swelling", "soundini"),
     Claim("the picture follows a sound that turns", "turn", "turning", "soundini"),
     Claim("L_DSG helps it to follow", "turn", "turning", "turning without L_DSG"),
+    *(
+        Claim("L_DSG helps within a window", metric, "gliding", "gliding without L_DSG")
+        for metric in ("turn", "course")
+    ),
     Claim("L_flow lowers the warp error", "warp", "soundini", "without L_flow", -1),
     Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
     Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),
@@ -69,48 +99,44 @@ def paired_difference(ours: Sequence[float], others: Sequence[float]) -> tuple[f
 def verdict(difference: float, uncertainty: float) -> str:
     """Say whether a difference that should be positive is."""
     if abs(difference) <= uncertainty:
-        return "**no**: within the uncertainty"
-    return "yes" if difference > 0 else "**no**: the opposite"
+        return "unclear"
+    return "yes" if difference > 0 else "**no**"
 
 
-def page(results: Results) -> str:
-    """Write the table of the claims in Markdown."""
+def table(results: Results) -> list[list[str]]:
     cases = list(dict.fromkeys(case for case, _ in results))
-    lines = [HEADING, "|---|---|---:|---:|---:|---|"]
+    rows = [HEADER]
     for claim in CLAIMS:
         ours, others = (
-            [results[case, name].figures[claim.metric] for case in cases]
+            [results[case, name][claim.metric] for case in cases]
             for name in (claim.ours, claim.other)
         )
         difference, uncertainty = paired_difference(ours, others)
         digits = 3 if claim.metric in ("clip", "consistency") else 2
-        cells = (
+        cells = [
             claim.words,
             METRICS[claim.metric],
             f"{statistics.fmean(ours):.{digits}f}",
             f"{statistics.fmean(others):.{digits}f}",
             f"{difference:+.{digits}f} ± {uncertainty:.{digits}f}",
             verdict(claim.sign * difference, uncertainty),
-        )
-        lines.append(f"| {' | '.join(cells)} |")
-    notes = (
-        f"Means of {len(cases)} edits, and the 95 % interval of their paired differences. "
-        '"Without" is the edit without the loss, by a steady sound, or by the other method.',
-        "Each row of claims.png has the first, middle and last frame of two edits, in this order: "
-        f"{', '.join(VARIANTS)}.",
-    )
-    return "\n\n".join(["\n".join(lines), *notes]) + "\n"
+        ]
+        rows.append(cells)
+    return rows
 
 
-def is_own_page(path: Path) -> bool:
-    """Return whether a file is a table that :func:`page` wrote."""
-    return path.is_file() and path.read_bytes().startswith(HEADING.encode())
+def write_claims(results: Results, folder: Path, command: str, page: Path) -> None:
+    """Write the table, and a sheet with the pictures that are stored in a folder."""
+    cases = list(dict.fromkeys(case for case, _ in results))
+    rows = []
+    for name in VARIANTS:
+        stored = [shown_pictures(folder, results[case, name]) for case in cases[:2]]
+        rows.append((textwrap.fill(name, 18), [frame for one in stored for frame in one["edited"]]))
+    about = f"{len(cases)} cases, each edited in {len(VARIANTS)} ways"
+    parts = [table(results), LEGEND, PictureSheet(page.stem, rows)]
+    write_page(page, "The paper's claims", command, about, parts)
 
 
-def pictures(results: Results) -> list[list[np.ndarray]]:
-    """Return a row of frames for each variant, from the first two cases."""
-    cases = list(dict.fromkeys(case for case, _ in results))[:2]
-    return [
-        [shrink(frame, PICTURE_SIZE) for case in cases for frame in results[case, name].frames]
-        for name in VARIANTS
-    ]
+def is_earlier_page(path: Path) -> bool:
+    """Return whether a file is a table of a release up to 0.6, which did not name its command."""
+    return path.is_file() and path.read_bytes().startswith(b"| claim | measured |")

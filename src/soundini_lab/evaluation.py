@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 import numpy as np
 import torch
@@ -21,7 +21,7 @@ from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, MediaError, Option
-from soundini.events import EditDone, ItemMeasured
+from soundini.events import EditDone
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.loudness import HOP, MOMENT, HopStatistics
 from soundini.media.sound import Sound, fit_sound, load_sound
@@ -33,18 +33,14 @@ from soundini.soundtrack.hearing import listen
 from soundini_lab.composites import CompositeCrops
 from soundini_lab.data import CLASSES, IMAGE_CLASS, Side
 from soundini_lab.judge import Judge
-from soundini_lab.loop import write_tensors
 from soundini_lab.metrics import Confusion, detail_kept
 from soundini_lab.photographs import SHORT_SIDE, LabelledImages, centre_squares, pixels_of
 from soundini_lab.prior import HeldOutComposites, draw_samples
 from soundini_lab.probe import class_directions
 from soundini_lab.recordings import load_recordings, sound_features
 from soundini_lab.report import few_frames, spread_frames
-from soundini_lab.suite import EvaluationClip, check_shown, read_clip, short_hash
-
-Part = Literal["judge", "spaces", "edits", "loudness", "coherence", "prior"]
-Item = tuple[dict[str, Any], Callable[[], dict[str, Any]]]
-"""A measurement: everything that its figures depend on, and the function that computes them. Both are JSON values."""
+from soundini_lab.runs import Figures, Task, short_hash, stored_task, write_figures
+from soundini_lab.suite import EvaluationClip, check_shown, read_clip
 
 QUIET = 0.1
 LOUD = 1.0
@@ -100,42 +96,6 @@ class EvaluationSettings(Section):
         )
 
 
-class Results:
-    """The figures of finished items, in ``results.jsonl``.
-
-    They are stored by the hash of everything that they depend on, so figures of other models or settings are kept but not used.
-    An incomplete last line is dropped.
-    """
-
-    def __init__(self, folder: Path) -> None:
-        folder.mkdir(parents=True, exist_ok=True)
-        self.folder = folder
-        self._path = folder / "results.jsonl"
-        text = self._path.read_text("utf-8") if self._path.exists() else ""
-        complete = text[: text.rfind("\n") + 1]
-        if complete != text:
-            self._path.write_text(complete)
-        try:
-            self._stored: dict[str, Any] = dict(json.loads(line) for line in complete.splitlines())
-        except (TypeError, ValueError):
-            raise ConfigError(
-                "{file} has no results of an evaluation; choose another folder with {option}",
-                file=self._path,
-                option=Option("run"),
-            ) from None
-
-    def figures(
-        self, depends_on: Mapping[str, Any], measure: Callable[[], dict[str, Any]]
-    ) -> dict[str, Any]:
-        """Return the stored figures of an item, or measure them."""
-        key = short_hash(depends_on)
-        if key not in self._stored:
-            self._stored[key] = {"of": dict(depends_on), "figures": measure()}
-            with self._path.open("a") as file:
-                file.write(json.dumps([key, self._stored[key]]) + "\n")
-        return self._stored[key]["figures"]
-
-
 @dataclass(frozen=True)
 class Subject:
     """A model pack, and the material on which it is measured.
@@ -150,30 +110,25 @@ class Subject:
     judge: Judge | None
     """Judge of the edits' content, or None to leave this out."""
     settings: EvaluationSettings
-    results: Results
+    folder: Path
+    """Folder of the run."""
     baseline: ModelPack | None = None
     """A pack with a prior to compare with."""
 
     def __post_init__(self) -> None:
         check_shown(self.settings.shown, [clip.name for clip in self.clips])
+        adopt_results(self.folder)
 
-    def measure(self, part: Part) -> Iterator[ItemMeasured]:
-        """Yield the figures of a part. Only missing ones are measured."""
-        items = list(self._items(part))
-        for done, (item, measure) in enumerate(items, 1):
-            figures = self.results.figures(self._depends_on(item), measure)
-            yield ItemMeasured(part, done, len(items), figures)
-
-    def _items(self, part: Part) -> Iterator[Item]:
+    def tasks(self, part: str) -> Iterator[Task]:
         settings = self.settings
         if part == "judge":
             if self.judge is not None:
                 inputs = {"part": part, "judge": self.judge.name, "count": JUDGED_PHOTOGRAPHS}
-                yield inputs, partial(_test_judge, self.data, self.judge)
+                yield self._task(inputs, partial(_test_judge, self.data, self.judge))
         elif part == "spaces":
             for kind in ("sounds", "pictures"):
                 inputs = {"part": part, "told": f"tell_{kind}"}
-                yield inputs, partial(_classify, self.data, self.joint, kind)
+                yield self._task(inputs, partial(_classify, self.data, self.joint, kind))
         elif part == "edits":
             yield from self._edits(_edit, part, self.clips, settings.sounds, frames=settings.frames)
         elif part == "loudness":
@@ -191,7 +146,7 @@ class Subject:
                     for seen in (False, True) if pack.denoiser.sees_source else (False,):
                         prior = {"name": name, "seen": seen, "measured": pack_digest(pack)}
                         inputs = {"part": part, **common, **prior}
-                        yield inputs, partial(_prior, self, inputs, pack)
+                        yield self._task(inputs, partial(_prior, self, inputs, pack))
 
     @cached_property
     def digest(self) -> str:
@@ -205,20 +160,14 @@ class Subject:
     def editor(self) -> SoundEditor:
         return SoundEditor(self.pack)
 
-    def keep(self, inputs: Mapping[str, Any], pictures: Mapping[str, Any]) -> str:
-        """Save pictures of an item, and return the name of the file."""
-        name = f"{short_hash(self._depends_on(inputs))}.safetensors"
-        stacks = {key: torch.from_numpy(np.stack(values)) for key, values in pictures.items()}
-        write_tensors(stacks, self.results.folder / name)
-        return name
-
-    def _depends_on(self, inputs: Mapping[str, Any]) -> dict[str, Any]:
-        return {
+    def _task(self, inputs: Mapping[str, Any], measure: Callable[[], Figures]) -> Task:
+        made_by = {
             **inputs,
             "models": self.digest,
             "dtype": str(self.pack.denoiser.autocast),
             "data": str(self.data.resolve()),
         }
+        return stored_task(self.folder, made_by, measure)
 
     def recipe(self, clip: EvaluationClip, sound: str, *more: str) -> Recipe:
         """Return the settings of an edit with a sound of a class.
@@ -232,12 +181,12 @@ class Subject:
 
     def _edits(
         self,
-        measure: Callable[[Subject, dict[str, Any], EvaluationClip], dict[str, Any]],
-        part: Part,
+        measure: Callable[[Subject, dict[str, Any], EvaluationClip], Figures],
+        part: str,
         clips: Sequence[EvaluationClip],
         sounds: Sequence[str],
         **more: Any,
-    ) -> Iterator[Item]:
+    ) -> Iterator[Task]:
         """Combine every clip with a held-out recording of every sound."""
         by = {
             "recipe": self.settings.recipe().model_dump(mode="json"),
@@ -255,11 +204,28 @@ class Subject:
                 path = paths[number % len(paths)] if part == "edits" else paths[0]
                 item = {"clip": clip.model_dump(), "sound": sound, "recording": path}
                 inputs = {"part": part, **more, **by, **item}
-                yield inputs, partial(measure, self, inputs, clip)
+                yield self._task(inputs, partial(measure, self, inputs, clip))
 
     def _spread_clips(self, count: int) -> Sequence[EvaluationClip]:
         """Choose at most ``count`` clips, spread over the list."""
         return self.clips[:: max(1, len(self.clips) // count)][:count]
+
+
+def adopt_results(folder: Path) -> None:
+    """Give each result in ``results.jsonl``, which releases up to 0.6 wrote, a file of its own."""
+    path = folder / "results.jsonl"
+    try:
+        # the last line may be incomplete
+        lines = path.read_text("utf-8").split("\n")[:-1] if path.exists() else []
+        for key, item in map(json.loads, lines):
+            if short_hash(item["of"]) == key and not (folder / f"{key}.json").exists():
+                write_figures(folder / f"{key}.json", item["of"], item["figures"])
+    except (KeyError, TypeError, ValueError):
+        raise ConfigError(
+            "{file} has no results of an evaluation; choose another folder with {option}",
+            file=path,
+            option=Option("run"),
+        ) from None
 
 
 def joint_of(pack: Encoders, option: str = "models") -> EmbeddedJointSpace:
@@ -300,7 +266,7 @@ def loudest_stretch(path: Path, seconds: float) -> tuple[Sound, float]:
     return sound, float(best / sound.sample_rate)
 
 
-def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dict[str, Any]:
+def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> Figures:
     """Edit a clip with a held-out recording, and judge the result.
 
     The edit uses the beginning of the clip, and the loudest part of the recording.
@@ -310,7 +276,7 @@ def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dic
         taken_for: the class whose likeness increases most.
         kept: see :func:`.metrics.detail_kept`.
         heard_as: the class that the joint space detects. The edit does not use it.
-        shown: name of the file with some frames.
+        shown: some frames.
     """
     sound = inputs["sound"]
     frames, masks, rate = read_clip(clip, subject.data / "clips", subject.settings.frames)
@@ -340,11 +306,11 @@ def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dic
         "after": after,
         "taken_for": taken_for,
         "kept": detail_kept(frames, edited, masks),
-        "shown": subject.keep(inputs, few_frames(frames, edited, masks)),
+        "shown": few_frames(frames, edited, masks),
     }
 
 
-def _ramp(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dict[str, Any]:
+def _ramp(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> Figures:
     """Edit a clip with a recording whose gain rises and falls.
 
     The recording's loudest second is brought to a constant level and repeated. The ramp is stretched over a few neighbouring
@@ -400,7 +366,7 @@ def steady(sound: Sound, start: float, seconds: float = _STEADY_SECONDS) -> Soun
     return Sound(levelled / max(float(np.abs(levelled).max()), 1e-9), sound.sample_rate)
 
 
-def _windows(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> dict[str, Any]:
+def _windows(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> Figures:
     """Edit a clip over several windows, with constant loudness.
 
     Returns:
@@ -427,7 +393,7 @@ def _windows(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> 
     }
 
 
-def _test_judge(data: Path, judge: Judge) -> dict[str, Any]:
+def _test_judge(data: Path, judge: Judge) -> Figures:
     """Test the judge on held-out photographs of effects.
 
     Counts its answers by label.
@@ -445,7 +411,7 @@ def _test_judge(data: Path, judge: Judge) -> dict[str, Any]:
 
 
 @torch.no_grad()
-def _classify(data: Path, joint: EmbeddedJointSpace, kind: str) -> dict[str, Any]:
+def _classify(data: Path, joint: EmbeddedJointSpace, kind: str) -> Figures:
     """Classify held-out sounds by pictures, or pictures by sounds.
 
     The prototype of a class, including "none", is the normalised mean embedding of its training material.
@@ -514,7 +480,7 @@ def nearest(embeds: Tensor, prototypes: Tensor) -> Tensor:
     return (embeds @ prototypes.T).masked_fill(is_missing, -torch.inf).argmax(1)
 
 
-def _prior(subject: Subject, inputs: dict[str, Any], pack: ModelPack) -> dict[str, Any]:
+def _prior(subject: Subject, inputs: dict[str, Any], pack: ModelPack) -> Figures:
     """Measure a prior on composites of held-out photographs.
 
     The noise is the same for all priors.
@@ -524,7 +490,7 @@ def _prior(subject: Subject, inputs: dict[str, Any], pack: ModelPack) -> dict[st
         seen: whether the prior sees the source and the mask.
         losses: mean squared error of v by class and timestep.
         kinds: classes of the saved pictures.
-        shown: name of the file with the pictures.
+        shown: the pictures.
     """
     seen = inputs["seen"]
     settings = subject.settings
@@ -546,5 +512,5 @@ def _prior(subject: Subject, inputs: dict[str, Any], pack: ModelPack) -> dict[st
         "seen": seen,
         "losses": {kind: {str(t): v for t, v in row.items()} for kind, row in losses.items()},
         "kinds": composed.kinds,
-        "shown": subject.keep(inputs, {key: pixels_of(value) for key, value in pictures.items()}),
+        "shown": {key: pixels_of(value) for key, value in pictures.items()},
     }

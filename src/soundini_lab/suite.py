@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 import glob
-import hashlib
-import json
-import os
-import platform
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -20,7 +16,7 @@ import torch
 from pydantic import Field, field_validator, model_validator
 
 from soundini import __version__
-from soundini.base.files import file_hash, is_of_system, write_whole
+from soundini.base.files import file_hash, is_of_system
 from soundini.base.memory import return_memory
 from soundini.base.settings_files import read_json
 from soundini.config.presets import load_preset, override
@@ -28,7 +24,7 @@ from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.models import ModelCache, weight_hashes
-from soundini.errors import ConfigError, MediaError, Option, SoundiniError
+from soundini.errors import ConfigError, MediaError, Option
 from soundini.events import EditDone, SeamFigures
 from soundini.masks.requested import make_masks
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
@@ -47,6 +43,7 @@ from soundini_lab.judge import TURNS, Judge, class_columns
 from soundini_lab.measure import EditMeasures, find_clip, measure_edit
 from soundini_lab.peak_memory import high_water, reset_high_water
 from soundini_lab.recipes import read_settings
+from soundini_lab.runs import Figures, Task, machine, read_figures, short_hash, write_figures
 
 _NAME = re.compile(r"[\w][\w.-]{0,60}")
 _TURNING_FILE = "turning.wav"
@@ -262,15 +259,6 @@ def check_shown(shown: Sequence[str], names: Sequence[str]) -> None:
             )
 
 
-def short_hash(depends_on: Mapping[str, Any]) -> str:
-    """Hash JSON values to 24 hexadecimal digits."""
-    return hashlib.sha256(json.dumps(depends_on, sort_keys=True).encode()).hexdigest()[:24]
-
-
-def machine() -> str:
-    return f"{os.cpu_count()} cores ({platform.machine()}), torch {torch.__version__}"
-
-
 @dataclass(frozen=True)
 class BenchmarkJob:
     """An edit of one clip with one sound and one variant."""
@@ -373,7 +361,7 @@ def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[Benchm
     """Plan all jobs, each with its own folder in ``run``.
 
     The name of the folder has a hash of the media, the masks, the settings and the models' name. It does not depend on the
-    weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`run_jobs` only
+    weights, the device or the machine, so that ``soundini study`` finds the edits on another machine. But :func:`job_tasks` only
     reuses figures from the same machine and weights.
     """
     jobs = []
@@ -421,44 +409,29 @@ def plan_jobs(suite: Suite, folder: Path, run: Path, models: str) -> list[Benchm
     return jobs
 
 
-def run_jobs(
-    jobs: list[BenchmarkJob], judge: Judge | None
-) -> Iterator[tuple[BenchmarkJob, SoundiniError | None]]:
-    """Run the jobs that are not finished yet.
-
-    If one fails, the others still run. Edits from an earlier run without this judge, or without CLIP, are measured again.
-
-    Yields:
-        Each job, with its figures and None, or with the error that stopped it.
-    """
+def job_tasks(jobs: Sequence[BenchmarkJob], judge: Judge | None) -> list[Task]:
     models = ModelCache(only_last=True)
     models.open(jobs[0].request)  # if models cannot be loaded, the whole run fails
-    for job in jobs:
-        try:
-            maker = made_by(job.request, models)
-            path = job.request.output.with_name(_FIGURES_FILE)
-            done = _finished_before(job, path, maker)
-            pack = models.open(job.request)
-            if (
-                done is None
-                or (judge and done.figures.get("judge") != judge.name)
-                or (
-                    done.measures.sound
-                    and done.measures.clip_score[1] is None
-                    and find_clip(pack) is not None
-                )
-            ):
-                figures = dict(done.figures) if done else _edit(job, pack)
-                figures |= {
-                    "measures": _measure(job, pack, judge).record(),
-                    "judge": judge.name if judge else None,
-                    "made_by": maker,
-                }
-                write_whole(path, json.dumps(figures, indent=1) + "\n")
-                done = replace(job, figures=figures)
-            yield done, None
-        except SoundiniError as error:
-            yield job, error
+    return [Task(job.name, partial(_finish, job, models, judge)) for job in jobs]
+
+
+def _finish(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Figures:
+    """Make an edit unless it exists. One that was measured without this judge, or without CLIP, is measured again."""
+    maker = made_by(job.request, models)
+    pack = models.open(job.request)
+    path = job.request.output.with_name(_FIGURES_FILE)
+    figures = read_figures(path, maker) or {}
+    done = replace(job, figures=figures)
+    if _is_whole(done):
+        is_judged = judge is None or figures.get("judge") == judge.name
+        lacks_clip = done.measures.sound and done.measures.clip_score[1] is None
+        if is_judged and not (lacks_clip and find_clip(pack) is not None):
+            return figures
+    else:
+        figures = _edit(job, pack)
+    figures["measures"] = _measure(job, pack, judge).record()
+    figures["judge"] = judge.name if judge else None
+    return write_figures(path, maker, figures)
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
@@ -471,15 +444,12 @@ def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:
     return {"weights": weights, "machine": machine(), "device": device_name, "dtype": dtype}
 
 
-def _finished_before(job: BenchmarkJob, path: Path, maker: object) -> BenchmarkJob | None:
-    """Return the job with current figures, or None."""
+def _is_whole(job: BenchmarkJob) -> bool:
+    """Return whether a job has its edit, and every figure of its row."""
     try:
-        done = replace(job, figures=read_json(path))
-        # the row raises an error if a figure is missing
-        is_current = done.figures["made_by"] == maker and done.row
-        return done if is_current and job.request.output.exists() else None
-    except (OSError, ValueError, AttributeError, KeyError, TypeError):
-        return None
+        return bool(job.row) and job.request.output.exists()
+    except (ValueError, AttributeError, KeyError, TypeError):
+        return False
 
 
 def _edit(job: BenchmarkJob, pack: Pack) -> dict[str, Any]:

@@ -1,4 +1,5 @@
 import json
+from collections import Counter
 
 import numpy as np
 import pytest
@@ -11,8 +12,9 @@ from soundini.cli import main
 from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, ModelError
 from soundini.media.sound import Sound
-from soundini_lab.evaluation import Results, class_means, loudest_stretch, nearest, steady
+from soundini_lab.evaluation import adopt_results, class_means, loudest_stretch, nearest, steady
 from soundini_lab.report import HEIGHT
+from soundini_lab.runs import short_hash, stored_task
 
 SETTINGS = (
     'sounds=["fire", "sea"]',
@@ -70,10 +72,7 @@ def evaluate(data, tmp_path, capsys):
 
 
 def results(tmp_path):
-    return [
-        json.loads(line)[1]
-        for line in (tmp_path / "run" / "results.jsonl").read_text().splitlines()
-    ]
+    return [json.loads(path.read_text()) for path in (tmp_path / "run").glob("*.json")]
 
 
 def test_the_page_has_the_results(evaluate, tmp_path):
@@ -81,15 +80,15 @@ def test_the_page_has_the_results(evaluate, tmp_path):
     assert code == 0, errors
     page = (tmp_path / "docs" / "page.md").read_text()
     found = results(tmp_path)
-    parts = [item["of"]["part"] for item in found]
+    parts = [item["made_by"]["part"] for item in found]
     counts = {"judge": 1, "spaces": 2, "edits": 4, "loudness": 2, "coherence": 2, "prior": 2}
-    assert parts == [part for part, count in counts.items() for _ in range(count)]
+    assert Counter(parts) == counts
     assert page.count("| yes |") + page.count("| **no** |") == 7
     assert "Warp error of the edit as a multiple of the source's" in page
-    for figures in (item["figures"] for item in found if item["of"]["part"] == "prior"):
+    for figures in (item for item in found if item["made_by"]["part"] == "prior"):
         assert not figures["seen"]
         assert all(0 < v < 10 for row in figures["losses"].values() for v in row.values())
-    for figures in (item["figures"] for item in found if item["of"]["part"] == "edits"):
+    for figures in (item for item in found if item["made_by"]["part"] == "edits"):
         assert len(figures["before"]) == len(figures["after"]) == 3
         assert 0 <= min(figures["after"]) <= max(figures["after"]) <= 1
     images = tmp_path / "docs" / "images" / "evaluation"
@@ -164,24 +163,19 @@ def test_wrong_settings_are_refused_before_any_work(evaluate, tmp_path, more, se
     assert not (tmp_path / "docs").exists()
 
 
-def test_results_resume_after_an_incomplete_line(tmp_path):
-    results = Results(tmp_path)
-    assert results.figures({"part": "a", "n": 1}, lambda: {"x": 0.5}) == {"x": 0.5}
-    results.figures({"part": "a", "n": 2}, lambda: {"x": 1})
-    path = tmp_path / "results.jsonl"
-    path.write_text(path.read_text()[:-5])
-    asked = []
-    again = Results(tmp_path)
-    for n in (1, 2):
-        again.figures({"n": n, "part": "a"}, lambda n=n: asked.append(n) or {"x": n})
-    assert asked == [2]
-    assert [json.loads(line)[1]["of"]["n"] for line in path.read_text().splitlines()] == [1, 2]
+def test_results_of_earlier_releases_are_used_up_to_an_incomplete_line(tmp_path):
+    items = [{"of": {"part": "a", "n": n}, "figures": {"x": "earlier"}} for n in (1, 2)]
+    lines = "".join(json.dumps([short_hash(item["of"]), item]) + "\n" for item in items)
+    (tmp_path / "results.jsonl").write_text(lines[:-5])
+    adopt_results(tmp_path)
+    tasks = [stored_task(tmp_path, {"n": n, "part": "a"}, lambda: {"x": "new"}) for n in (1, 2)]
+    assert [task.finish()["x"] for task in tasks] == ["earlier", "new"]
 
 
 def test_another_kind_of_file_is_refused(tmp_path):
     (tmp_path / "results.jsonl").write_text("hello\n")
     with pytest.raises(ConfigError, match="another folder"):
-        Results(tmp_path)
+        adopt_results(tmp_path)
 
 
 def test_classes_without_a_prototype_are_never_the_nearest():

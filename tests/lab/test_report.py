@@ -6,8 +6,9 @@ import pytest
 
 from soundini.events import TemporalFigures
 from soundini_lab.measure import EditMeasures
-from soundini_lab.report import markdown_table, summarise, write_csv
+from soundini_lab.report import markdown_table
 from soundini_lab.suite import BenchmarkJob, EvaluationClip
+from soundini_lab.suite_page import summarise, write_csv
 
 
 def result(variant, *, perceptual="lpips-vgg16", turn=(), seams=None):

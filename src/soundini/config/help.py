@@ -19,7 +19,7 @@ def grouped_settings() -> dict[str, dict[str, FieldInfo]]:
         section = name.partition(".")[0]
         if section in _OF_BASELINES:
             baselines[name] = field
-        elif section in _OF_NETWORKS or is_of_sampling(name):
+        elif is_of_sampling(name) or (section in _OF_NETWORKS and name != "compute.memory"):
             sampling[name] = field
         else:
             common[name] = field

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -12,7 +12,7 @@ from tyro.conf import Positional, arg
 from soundini.cli.options import Force
 from soundini.errors import ConfigError
 from soundini.request.own_files import keep_other_files
-from soundini_lab.commands.measure import open_judge
+from soundini_lab.commands.shared import check_page, open_judge, with_progress
 
 if TYPE_CHECKING:
     from soundini_lab.metrics import I3D
@@ -36,7 +36,8 @@ class Benchmark:
     run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")] = Path("benchmark")
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
-    """Folder of the suite's videos and sounds. Default: the folder of the suite."""
+    """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
+    whose clips are edited in their masks."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
@@ -56,15 +57,13 @@ class Benchmark:
         """
         if self.suite == PAPER:
             return self._check_claims()
-        from soundini.cli.progress import counter
-        from soundini_lab import report
+        from soundini_lab import suite_page
         from soundini_lab.builtin import make_builtin
-        from soundini_lab.suite import load_suite, plan_jobs, run_jobs
+        from soundini_lab.runs import run_tasks
+        from soundini_lab.suite import job_tasks, load_suite, plan_jobs
 
-        if self.page is not None and self.page.suffix.lower() != ".md":
-            raise ConfigError(
-                "{page}: the page is Markdown; choose a name that ends in .md", page=self.page
-            )
+        if self.page is not None:
+            check_page(self.page)
         if not self.force:
             reports = [self.run_folder / "jobs.csv", self.run_folder / "report.html"]
             keep_other_files([*reports, *([] if self.page is None else [self.page])])
@@ -78,21 +77,17 @@ class Benchmark:
         jobs = plan_jobs(suite, folder, self.run_folder, self.models)
         done: list[BenchmarkJob] = []
         failed: list[str] = []
-        with counter() as progress:
-            task = progress.add_task("edits", total=len(jobs))
-            for job, error in run_jobs(jobs, judge):
-                if error is None:
-                    done.append(job)
-                    report.write_csv(self.run_folder / "jobs.csv", done)
-                else:
-                    failed.append(f"{job.name}: {error}")
-                progress.advance(task)
-        distances: list[report.Table] = []
+        events = run_tasks("edits", job_tasks(jobs, judge), failed)
+        for job, figures in zip(jobs, with_progress(events), strict=True):
+            if figures:
+                done.append(replace(job, figures=figures))
+                suite_page.write_csv(self.run_folder / "jobs.csv", done)
+        distances: list[suite_page.Table] = []
         if self.photographs is not None and done:
-            distances += report.photograph_distances(done, self.photographs)
+            distances += suite_page.photograph_distances(done, self.photographs)
         if network is not None and done:
-            distances.append(report.clip_distances(done, network))
-        written = report.write_reports(
+            distances.append(suite_page.clip_distances(done, network))
+        written = suite_page.write_reports(
             suite, done, failed, self._command(), self.run_folder, self.page, distances
         )
         for line in failed:
@@ -102,36 +97,32 @@ class Benchmark:
 
     def _check_claims(self) -> int:
         """Make the edits that the paper's claims need, and print and write the table."""
-        if self.data or self.photographs or self.i3d or self.page or self.models != "embedded":
-            raise ConfigError("the benchmark paper has its own clips and models; give only --run")
-        from soundini.base.files import write_error, write_whole
-        from soundini.cli.files import check_picture, strip, write_png
-        from soundini.cli.progress import counter
+        if self.photographs or self.i3d or self.page or self.models != "embedded":
+            raise ConfigError(
+                "the benchmark paper has its own models and page; give only --run and --data"
+            )
+        from soundini.base.files import make_folder_of
+        from soundini.cli.files import check_picture
         from soundini.editing.editor import SoundEditor
         from soundini.models.store import LIGHT_PACK
         from soundini_lab import claims
-        from soundini_lab.claim_edits import CASES, VARIANTS, Examiner
+        from soundini_lab.claim_edits import CASES, VARIANTS, Examiner, davis_cases
         from soundini_lab.judge import Judge
+        from soundini_lab.runs import run_tasks
 
+        cases = CASES if self.data is None else davis_cases(self.data)
         editor = SoundEditor.from_pretrained(LIGHT_PACK)
-        try:
-            self.run_folder.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise write_error(self.run_folder, error) from None
         page = self.run_folder / "claims.md"
+        make_folder_of(page)
         picture = check_picture(self.run_folder / "claims.png", force=self.force)
-        if not self.force and not claims.is_own_page(page):
+        if not self.force and not claims.is_earlier_page(page):
             keep_other_files([page])
         examiner = Examiner(editor, Judge.from_pretrained(), self.run_folder / "edits")
-        with counter() as progress:
-            edits = [(case, name) for case in CASES for name in VARIANTS]
-            results = {
-                edit: examiner.result(*edit) for edit in progress.track(edits, description="edits")
-            }
-        table = claims.page(results)
-        write_whole(page, table)
-        write_png(picture, strip(claims.pictures(results)))
-        print(f"{table}\n{page}\n{picture}")
+        edits = [(case, name) for case in cases for name in VARIANTS]
+        events = run_tasks("edits", [examiner.task(*edit) for edit in edits])
+        results = dict(zip(edits, with_progress(events), strict=True))
+        claims.write_claims(results, examiner.folder, self._command(), page)
+        print(f"{page.read_text('utf-8')}\n{page}\n{picture}")
         return 0
 
     def _video_network(self, suite: Suite) -> I3D | None:

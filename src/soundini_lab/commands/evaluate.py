@@ -5,14 +5,13 @@ from __future__ import annotations
 import shlex
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, Any, Literal, get_args
+from typing import Annotated, Literal, get_args
 
 from tyro.conf import Positional, UseAppendAction, arg
 
 from soundini.cli.options import Force
-from soundini.errors import ConfigError
 from soundini.request.own_files import keep_other_files
-from soundini_lab.commands.measure import open_judge
+from soundini_lab.commands.shared import check_page, open_judge, with_progress
 
 Part = Literal["judge", "spaces", "edits", "loudness", "coherence", "prior"]
 
@@ -46,19 +45,16 @@ class Evaluate:
 
     def run(self) -> int:
         """Measure the requested parts and write the page."""
-        from soundini.cli.progress import counter
         from soundini.config.presets import override
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack
-        from soundini_lab.evaluation import EvaluationSettings, Results, Subject
-        from soundini_lab.evaluation_page import write_page
+        from soundini_lab.evaluation import EvaluationSettings, Subject
+        from soundini_lab.evaluation_page import write_evaluation
+        from soundini_lab.runs import run_tasks
         from soundini_lab.suite import load_clips
 
-        if self.output.suffix.lower() != ".md":
-            raise ConfigError(
-                "{output}: the page is Markdown; choose a name that ends in .md", output=self.output
-            )
+        check_page(self.output)
         if not self.force:
             keep_other_files([self.output])
         settings = override(EvaluationSettings(), self.set)
@@ -70,18 +66,14 @@ class Evaluate:
             pack=load_pack(self.models, dtype=dtype),
             judge=open_judge(),
             settings=settings,
-            results=Results(self.run_folder),
+            folder=self.run_folder,
             baseline=load_pack(self.baseline, dtype=dtype) if self.baseline else None,
         )
-        results: dict[str, list[Any]] = {}
-        with counter() as progress:
-            for part in dict.fromkeys(self.part or get_args(Part)):
-                task = progress.add_task(part, total=None)
-                for event in subject.measure(part):
-                    results.setdefault(part, []).append(event.figures)
-                    progress.update(task, completed=event.done, total=event.total)
-        self.output.parent.mkdir(parents=True, exist_ok=True)
-        for target in write_page(subject, results, self._command(), self.output):
+        results = {}
+        for part in dict.fromkeys(self.part or get_args(Part)):
+            if tasks := list(subject.tasks(part)):
+                results[part] = list(with_progress(run_tasks(part, tasks)))
+        for target in write_evaluation(subject, results, self._command(), self.output):
             print(
                 f"{'met    ' if target.met else 'not met'} {target.result:.3f}  {target.description}"
             )

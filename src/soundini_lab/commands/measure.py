@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import Positional, arg
 
 from soundini.cli.options import Force, print_warning
-from soundini.errors import ConfigError, ModelError
+from soundini.errors import ConfigError
 from soundini.request.own_files import keep_other_files
+from soundini_lab.commands.shared import open_judge
 
 if TYPE_CHECKING:
     from soundini.events import TemporalFigures
@@ -117,17 +118,6 @@ def _sound_classes(text: str) -> list[str]:
         for item in text.split(",")
         if item.strip()
     ]
-
-
-def open_judge(*, download: bool = True) -> Judge | None:
-    """Load the judge, or print a warning and return None if it is not available."""
-    from soundini_lab.judge import Judge
-
-    try:
-        return Judge.from_pretrained(download=download)
-    except ModelError as error:
-        print_warning(error.message)
-        return None
 
 
 def _table(measures: EditMeasures, seams: Mapping[str, float] | None) -> str:

@@ -10,8 +10,8 @@ import tyro
 from tyro.conf import Positional, arg
 
 from soundini.cli.options import Force, print_warning
-from soundini.errors import ConfigError
 from soundini.request.own_files import keep_other_files
+from soundini_lab.commands.shared import check_page
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,10 +38,7 @@ class Make:
         from soundini_lab.study import key_path, write_study
         from soundini_lab.suite import load_suite, plan_jobs
 
-        if self.output.suffix.lower() != ".html":
-            raise ConfigError(
-                "{output}: the page is HTML; choose a name that ends in .html", output=self.output
-            )
+        check_page(self.output, "HTML", ".html")
         if not self.force:
             keep_other_files([self.output, key_path(self.output)])
         folder = self.data or self.suite.parent

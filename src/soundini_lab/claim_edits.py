@@ -157,7 +157,7 @@ _GLIDING = {
     "guidance__augment__views": 1,
     "guidance__min_change": 1e-5,
 }
-"""What L_DSG was made for: many keyframes in one window, and every pair of them counts."""
+"""What L_DSG was made for: many keyframes in one window, and the smallest change between them counts."""
 VARIANTS = {
     "soundini": Variant(),
     "without L_SG": Variant(_UNGUIDED),
@@ -298,7 +298,9 @@ def _sound(case: Case, variant: Variant) -> Sound:
         samples = samples * 10 ** (SWELL * (progress - 1) / 20)
     elif variant.sound != "steady":
         then = SOUNDS[case.then](SECONDS, seed=case.seed).samples
-        share = progress if variant.sound == "gliding" else np.clip(3 * progress - 1, 0, 1)
-        angle = np.pi / 2 * share
+        angle = np.pi / 2 * np.clip(3 * progress - 1, 0, 1)
+        if variant.sound == "gliding":
+            angle = np.pi / 2 * progress
+            then = then * samples.std() / then.std()  # or the louder one is heard all along
         samples = np.cos(angle) * samples + np.sin(angle) * then
     return Sound((samples / np.abs(samples).max()).astype(np.float32), sound.sample_rate)

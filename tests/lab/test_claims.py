@@ -51,6 +51,13 @@ def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
     assert examiner.task(CASES[0], "turning").finish() == first
 
 
+def test_neither_end_of_a_gliding_sound_drowns_the_other():
+    for case in CASES:
+        samples = claim_edits._sound(case, VARIANTS["gliding"]).samples[0]
+        first, last = (half.std() for half in np.array_split(samples, 2))
+        assert 0.5 < first / last < 2
+
+
 @pytest.fixture
 def davis(tmp_path):
     """Two clips whose object moves to the right, and one without masks."""

@@ -6,7 +6,7 @@ import cmath
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -24,6 +24,7 @@ from soundini.kit.compose import Take, draw_effects, find_spot
 from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
 from soundini.kit.scene import Moment
+from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.picture import Edges
@@ -47,6 +48,8 @@ PIXEL_BYTES = 150
 """Bytes that a pixel takes while it is drawn."""
 SMALL_HOLE = 0.2
 """Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
+STRIDE = 0.2
+"""Deviation of the time over which the velocity of a thing is measured, seconds. Swinging limbs average out."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,6 +65,7 @@ class Drawing:
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
         is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
         is_object: whether the mask is the matte of one thing.
+        velocities: of that thing, see :func:`velocities_of`.
     """
 
     recipe: Recipe
@@ -70,6 +74,7 @@ class Drawing:
     region_size: tuple[int, int]
     is_cut_out: bool = False
     is_object: bool = False
+    velocities: Mapping[int, tuple[float, float]] = field(default_factory=dict)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -174,16 +179,19 @@ class Drawing:
         fitted = stage.fitted(frame.source, size)
         staged = stage.unfaded(stage.levelled(fitted))
         mask = stage.fitted(frame.mask, size)
+        mask = mask if mask.min() >= 1 else stage.levelled(mask)
+        velocity = self.velocities.get(int(cue.frames[0]), (0.0, 0.0))
         drawn = draw_effects(
             staged,
             self._staged(frame.seen, stage, staged if frame.source is frame.seen.picture else None),
-            mask if mask.min() >= 1 else stage.levelled(mask),
+            mask,
             takes,
             seed=recipe.seed,
             spread=recipe.region.spread,
             layout=layout,
             is_cut_out=self.is_cut_out,
             is_legacy=recipe.effect.is_legacy,
+            thing=Thing(mask, velocity) if self.is_object and not recipe.effect.is_legacy else None,
         )
         drawn = stage.put_back(drawn, staged, fitted)
         if keeps_tones(cue, recipe):
@@ -250,6 +258,25 @@ def region_size(
     largest = Box(0, 0, max(box.width for box in boxes), max(box.height for box in boxes))
     padded = roi_box(largest, frame_size, pad=config.pad, min_size=SHORTEST_SIDE)
     return padded.height, padded.width
+
+
+def velocities_of(
+    bounds: Sequence[Box | None], frame_size: tuple[int, int], cues: Cues
+) -> dict[int, tuple[float, float]]:
+    """Return how fast a region moves through the scene (right, down), in frame heights a second, by each frame's number."""
+    boxes = {row: box for row, box in enumerate(bounds) if box is not None}
+    rows = list(boxes)
+    middles = np.array([(box.x + box.right, box.y + box.bottom) for box in boxes.values()]) / 2
+    places = middles.reshape(-1, 2) / frame_size[0] - cues.camera[rows]
+    times, shots = cues.times[rows], cues.shots[rows]
+    velocities = {}
+    for frame, now, shot in zip(cues.frames[rows].tolist(), times, shots, strict=True):
+        near = slice(*times.searchsorted((now - 3 * STRIDE, now + 3 * STRIDE)))
+        delays = times[near] - now
+        weights = np.exp(-0.5 * (delays / STRIDE) ** 2) * (shots[near] == shot)
+        delays -= np.average(delays, weights=weights)
+        velocities[frame] = _pair(weights * delays @ places[near] / (weights @ delays**2 + 1e-6))
+    return velocities
 
 
 def opacity(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:

@@ -53,6 +53,7 @@ def _spot(scene: Scene[ImpactSettings]) -> Spot:
     strikes=True,
     strike_gap=0.9,  # a wave follows the flash
     spreads=True,
+    takes_things=True,
     moves_picture=True,
     edge="narrow",
     settings=ImpactSettings,

@@ -39,6 +39,7 @@ class NightSettings(Settings):
     labels={"ko": "밤"},
     color="#6366f1",
     lingers=4.0,
+    takes_things=True,
     settings=NightSettings,
     place=place_moon,
 )

@@ -45,6 +45,7 @@ class SirenSettings(Settings):
     color="#ef4444",
     needs={"layout"},
     lingers=0.5,
+    takes_things=True,
     settings=SirenSettings,
 )
 def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:

@@ -34,6 +34,9 @@ DRIFT = 90.0  # units per second, of a bank of size 1 in a wind of 1
 RISE = 105.0  # units per second
 SWIRL = 45.0  # points by which billows push a plume aside
 SOURCE = 0.3  # width of the source at the user's point, frame heights
+TRAIL = 1.8  # steps that smoke stays behind the fastest thing for each that it rises
+SHADE = 0.4  # fraction of its light that it lacks in front of what is bright
+FROM_THING = 4.5  # thickness of the smoke of a chosen thing
 KEPT = 0.995  # fraction of a plume that rises from one row of its grid to the next
 
 
@@ -64,6 +67,7 @@ def _spot(scene: Scene[SmokeSettings]) -> Spot:
     labels={"ko": "연기"},
     color="#9ca3af",
     spreads=True,
+    takes_things=True,
     edge="none",
     needs={"layout"},
     lingers=0.5,
@@ -75,7 +79,14 @@ def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
     height = scene.size[0]
     canvas.amount = steady(scene.amount)
     color = rgb(scene.settings.color) * min(1.0, 0.5 + 0.47 * scene.brightness)
-    if scene.has_region:
+    if thing := scene.thing:
+        source = shrink(thing.matte, scene.grid_size(SPACING))
+        visible = scene.at_thing * (1 - (1 - VEIL) * scene.enlarged(blur(source, 2)))
+        # White smoke would vanish in front of a white wall.
+        wall = np.average(scene.coarse(scene.base_light), weights=scene.coarse(thing.surroundings))
+        shaded = color * (1 - SHADE * smoothstep(float(wall), 0.5, 0.75))
+        _plume(scene, canvas, shaded, source, visible, thing.lean)
+    elif scene.has_region:
         source = shrink(scene.soft_matte, scene.grid_size(SPACING))
         visible = np.maximum(scene.behind(scene.box[0].stop + STEP_BACK * height), scene.matte)
         _plume(scene, canvas, color, source, visible)
@@ -123,15 +134,22 @@ def _plume(
     color: np.ndarray,
     source: np.ndarray,
     visible: np.ndarray,
+    lean: float = 0.0,
 ) -> None:
-    """Draw smoke that leaves a source on the grid, widens, and is torn into wisps as it rises."""
+    """Draw smoke that leaves a source on the grid, widens, and is torn into wisps as it rises.
+
+    Args:
+        lean: see :attr:`Thing.lean`.
+    """
     settings = scene.settings
     wind = float(np.clip(settings.wind, -1.5, 1.5))
     columns = np.arange(source.shape[1], dtype=np.float32)
     rising = np.zeros_like(source)
     row = np.zeros_like(columns)
     for number in range(len(source) - 1, -1, -1):
-        row = KEPT * np.interp(columns - wind, columns, cv2.blur(row[None], (5, 1))[0])
+        row = KEPT * np.interp(
+            columns - wind - TRAIL * lean, columns, cv2.blur(row[None], (5, 1))[0]
+        )
         row += 0.14 * source[number] * (1 - row)
         rising[number] = row
     puffs, light = _billows(scene, "plume", (1.1, 0.6), (RISE * wind, -RISE))
@@ -139,7 +157,8 @@ def _plume(
     swirl = SWIRL * (puffs - 0.5)
     thick = read(0.7 * rising + 0.3 * source, y + 0.5 * swirl, x + swirl)
     thick = smoothstep(puffs + 0.4 * thick, 0.4, 1.3) * smoothstep(thick, 0, 0.45)
-    thick *= 1.1 + 1.2 * source  # thinner towards the rim, where the region may cut it off
+    # It is thinner towards the rim, where a region may cut it off.
+    thick *= FROM_THING if scene.thing else 1.1 + 1.2 * source
     alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thick)))
     alpha *= visible
     canvas.air(color).cover(alpha, scene.enlarged(light**1.6))

@@ -67,6 +67,7 @@ class UnderwaterSettings(Settings):
     velocity=DriftConfig().underwater,
     needs={"layout"},
     edge="wide",
+    takes_things=True,
     settings=UnderwaterSettings,
 )
 def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> None:

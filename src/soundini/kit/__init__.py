@@ -9,6 +9,7 @@ from soundini.kit.particles import Particles, dots
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.settings import Color, Factor, Size, Wind, recolor, rgb
+from soundini.kit.thing import Thing
 
 __all__ = [
     "Canvas",
@@ -22,6 +23,7 @@ __all__ = [
     "Shot",
     "Size",
     "Spot",
+    "Thing",
     "Wind",
     "blend",
     "blur",

@@ -14,6 +14,7 @@ from soundini.scene.layers import FOREGROUND, LIVING
 
 SPOT = 4.0  # deviation of the place over which movement is summed, cells of the grid
 STILL = 0.01  # change of light that counts as noise
+AROUND = 2.5  # side of the region of a hit on a thing, relative to its size
 SCENERY = 0.15  # weight of movement in what is no figure
 
 
@@ -29,12 +30,14 @@ def eager(amount: float) -> float:
 
 def region_side(scene: Scene) -> float:
     """Return the side of a square as large as the region, pixels. Unlike the region's box, it does not jump."""
+    if scene.thing:
+        return AROUND * scene.thing.size
     return float(np.sqrt(np.minimum(4 * scene.matte[::4, ::4], 1).mean() * scene.matte.size)) + 1
 
 
 def origin(scene: Scene, site: Sequence[float]) -> tuple[float, float]:
-    """Return the row and column of a hit in pixels: the user's point, the region's centre, or the figure nearest to a site."""
-    if point := pointed(scene):
+    """Return row and column of a hit: the user's thing or point, the region's centre, or the figure nearest to a site."""
+    if point := scene.thing.centre if scene.thing else pointed(scene):
         return point[0], point[1]
     if scene.has_region:
         row, column = scene.centre.tolist()

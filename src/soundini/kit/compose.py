@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -13,7 +13,9 @@ from soundini.base.seeds import stable_seed
 from soundini.config.section import Section
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout, Spot
+from soundini.kit.region import with_ground, with_thing
 from soundini.kit.scene import Moment, Scene, matte_of
+from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
 from soundini.scene.layers import Layers
 from soundini.scene.stock import Stock
@@ -65,6 +67,7 @@ def draw_effects(
     layout: ShotLayout | None,
     is_cut_out: bool = False,
     is_legacy: bool = False,
+    thing: Thing | None = None,
 ) -> np.ndarray:
     """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
 
@@ -75,10 +78,11 @@ def draw_effects(
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
         is_legacy: draw as release 0.4 did, with soft figures and without matching the picture's :class:`Stock`.
+        thing: the object whose matte the mask is.
     """
     source = np.multiply(picture, np.float32(1 / 255))
     is_masked = FULL_MASK * mask.min() < 1
-    whole = is_cut_out or not is_masked
+    whole = is_cut_out or not is_masked or thing is not None
     matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
     if not whole:
         matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
@@ -86,19 +90,30 @@ def draw_effects(
     filmed = source if seen.picture is picture else np.multiply(seen.picture, np.float32(1 / 255))
     figures = None if is_legacy else seen.mattes.figures
     layers = Layers(seen.mattes.parts, filmed, not is_legacy, figures)
+    if thing is not None:
+        layers = with_thing(layers, thing.matte)
     drawn = source
     for take in takes:
-        own_seed = take.own_seed(seed)
-        scenes = (
-            Scene(drawn, layers, matte, take.amount, own_seed, moment, layout, take.settings)
-            for moment in take.moments
+        effect = take.effect
+        region = thing.surroundings if thing and not effect.takes_things else matte
+        is_flooded = "ground" in effect.needs and not whole and not is_legacy
+        scene = Scene(
+            drawn,
+            with_ground(layers, mask) if is_flooded else layers,
+            region,
+            take.amount,
+            take.own_seed(seed),
+            shot_layout=layout,
+            settings=take.settings,
+            thing=thing,
         )
-        exposures = (np.clip(each, 0, 1, out=each) for each in map(take.effect, scenes))
+        scenes = (replace(scene, moment=moment) for moment in take.moments)
+        exposures = (np.clip(each, 0, 1, out=each) for each in map(effect, scenes))
         result = next(exposures)
         for count, exposure in enumerate(exposures, 2):
             cv2.accumulateWeighted(exposure, result, 1 / count)
-        unbounded = (spread and take.effect.spreads) or whole
-        drawn = result if unbounded else blend(drawn, result, matte)
+        unbounded = (spread and effect.spreads and not thing) or (whole and region is matte)
+        drawn = result if unbounded else blend(drawn, result, region)
     drawn = cv2.convertScaleAbs(drawn, alpha=255)
     if not takes or is_legacy:
         return drawn

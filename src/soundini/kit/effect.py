@@ -48,6 +48,7 @@ class Effect:
     strikes: bool
     strike_gap: float = 0.0
     spreads: bool
+    takes_things: bool = False
     flows_along: bool
     moves_picture: bool = False
     edge: Edge
@@ -115,6 +116,7 @@ def effect(
     strikes: bool = False,
     strike_gap: float = 0.0,
     spreads: bool = False,
+    takes_things: bool = False,
     flows_along: bool = False,
     moves_picture: bool = False,
     edge: Edge = "parts",
@@ -137,6 +139,8 @@ def effect(
         strikes: whether it starts again with every onset of the sound.
         strike_gap: seconds between two strikes at least, if each flashes more than once. Flashes are limited in any case.
         spreads: whether ``region.spread`` lets it rise above its region.
+        takes_things: whether it gets the whole frame when the user chooses an object, and finds that in ``scene.thing``.
+            Otherwise its region is the object's surroundings.
         flows_along: whether it moves along the longer side of its region.
         moves_picture: whether it shakes, zooms or displaces much of the picture. A transparent layer cannot hold that as a
             movement, only as a copy of the moved picture.
@@ -176,6 +180,7 @@ def effect(
             strikes=strikes,
             strike_gap=strike_gap,
             spreads=spreads,
+            takes_things=takes_things,
             flows_along=flows_along,
             moves_picture=moves_picture,
             edge=edge,

@@ -1,16 +1,53 @@
-"""How an effect fades out towards the edge of a chosen region."""
+"""A chosen region: what it says of the scene, and how an effect fades out towards its edge."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass, replace
 from typing import Literal
 
 import numpy as np
 
 from soundini.base.pixels import distance_inside, smoothstep
+from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
+from soundini.scene.layers import PARTS, Layers, bystanders
 
 Edge = Literal["parts", "wide", "narrow", "none"]
+
+ENOUGH_GROUND = (0.1, 0.25)  # fraction of a mask between which the rest of it becomes ground too
+
+
+@dataclass(frozen=True, kw_only=True)
+class _WithThing(Layers):
+    """Layers in which a thing has the edge of its own matte."""
+
+    matte: np.ndarray
+
+    def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
+        fitted = super()._fit(coarse, names)
+        return np.maximum(fitted, self.matte) if "animal" in names else fitted * (1 - self.matte)
+
+
+def with_thing(layers: Layers, matte: np.ndarray) -> Layers:
+    """Make a figure of a chosen thing, whatever the parser took it for."""
+    inside = shrink(matte, layers.shares.shape[:0:-1])
+    shares = layers.shares * (1 - inside)
+    shares[PARTS.index("animal")] += inside
+    return _WithThing(shares, layers.picture, layers.has_solid_figures, layers.figures, matte=matte)
+
+
+def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
+    """Take all for ground that a mask on the ground covers, except bystanders. The parser takes a car's shadow for the car."""
+    inside = shrink(mask, layers.shares.shape[:0:-1])
+    is_level = np.isin(PARTS, ("ground", "water"))
+    level = float((layers.shares[is_level] * inside).sum() / (inside.sum() + 1e-3))
+    is_taken = ~is_level & ~np.isin(PARTS, ("sky", *bystanders(layers.shares, mask)))
+    taken = layers.shares[is_taken] * (inside * smoothstep(level, *ENOUGH_GROUND))
+    shares = layers.shares.astype(np.float32)
+    shares[is_taken] -= taken
+    shares[PARTS.index("ground")] += taken.sum(0)
+    return replace(layers, shares=shares, _fitted={})
 
 
 def _by_parts(scene: Scene) -> np.ndarray:

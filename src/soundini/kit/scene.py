@@ -14,8 +14,9 @@ from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
+from soundini.kit.thing import Thing
 from soundini.scene.figures import FIGURE_SHARE
-from soundini.scene.layers import FOREGROUND, LIVING, PARTS, Layers, bystanders
+from soundini.scene.layers import BESIDE, FOREGROUND, LIVING, PARTS, Layers, bystanders
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
 FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
@@ -101,6 +102,7 @@ class Scene(Generic[SettingsT]):
         settings: an instance of the effect's settings. None stands for its defaults until it is drawn.
         variety: of sizes and numbers, see :class:`Draws`.
         effect: the effect that is being drawn.
+        thing: the object that the user has chosen, if any. Among the parts it counts as an animal.
     """
 
     picture: np.ndarray
@@ -113,6 +115,7 @@ class Scene(Generic[SettingsT]):
     settings: SettingsT = None  # pyright: ignore[reportAssignmentType]
     variety: float = 0.4
     effect: Declared | None = None
+    thing: Thing | None = None
     _behind: dict[float, np.ndarray] = field(default_factory=dict, init=False, repr=False)
     _coarse_parts: dict[str, np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
@@ -268,6 +271,20 @@ class Scene(Generic[SettingsT]):
         if row not in self._behind:
             self._behind[row] = 1 - self.layers.hiding(row, self.bystanders)
         return self._behind[row]
+
+    @property
+    def subject(self) -> np.ndarray:
+        """The chosen :attr:`thing`, or else all figures: ``[H, W]``."""
+        return self.thing.matte if self.thing else self.layers.front
+
+    @cached_property
+    def at_thing(self) -> np.ndarray:
+        """Where something that comes from the :attr:`thing` is seen: in front of it and of whoever holds it."""
+        assert self.thing is not None
+        figures = self.layers.foreground
+        own = figures.labels[(self.thing.matte[:, :: self.layers.step] > 0.5)]
+        foot = figures.bottom[np.bincount(own, minlength=1).argmax()]
+        return self.behind(float(foot - BESIDE[0] * self.size[0]))
 
     @cached_property
     def close_up(self) -> float:

@@ -86,6 +86,7 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     spot=_spot,
     strike_gap=0.9,  # a fireball follows the flash
     spreads=True,
+    takes_things=True,
     edge="wide",
     settings=ExplosionSettings,
 )
@@ -98,7 +99,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     canvas.amount = scene.amount**0.5
     burst = burst_of(scene)
     row = burst.row if burst.row < scene.size[0] else 0
-    behind = scene.behind(row)
+    behind = scene.at_thing if scene.thing else scene.behind(row)
     burns = float(np.exp(-((age / BURNS) ** 1.5)))
     flash = float(np.exp(-age / FLASH))
     color = recolor(LIGHT, FIRE, settings.color)
@@ -184,6 +185,10 @@ def burst_of(scene: Scene) -> Burst:
     # A cloud does not shrink when the sound gets quieter.
     loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
     growth = 0.1 + 0.95 * loudest
+    if thing := scene.thing:
+        row, column = thing.centre
+        size = min(0.15 * height + thing.size, 0.8 * height) * growth
+        return Burst(row + thing.reach[0], column, max(scene.settings.size * size, 2.0))
     if point := pointed(scene):
         row, column, _ = point
         size = height * (0.35 + 0.65 * min(max(row / height, 0), 1)) * growth

@@ -18,6 +18,7 @@ from soundini.kit import (
     Settings,
     Shot,
     Size,
+    Thing,
     blur,
     effect,
     lerp,
@@ -27,7 +28,7 @@ from soundini.kit import (
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, sparks_of
 from soundini.kit.layout import Spot
-from soundini.kit.scene import LATTICE, lattice
+from soundini.kit.scene import COARSE_STEP, LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
 from soundini.scene.layers import FOREGROUND, LIVING
 
@@ -57,6 +58,11 @@ COVER = 0.02  # fraction of a region that flames cover at a small amount
 REGION_COVER = 1.2  # the same at 1
 CROWDED = 1.3  # the same at 1 where flames rise behind people
 VEHICLE_ASPECT = 2.8
+THING_FLAMES = (0.16, 0.9, 0.55)  # least height in picture heights, more by its size, and the most
+TRAIL = 1.0  # see Flames.lean, of the fastest thing
+SPARED = 0.4  # fraction of the glow that is missing in front of it
+SINGED = 0.5  # how black it gets
+RIM = 0.07  # width of its rim, relative to its size
 PLACED = (
     0.3,
     0.65,
@@ -115,6 +121,7 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
     color="#fb923c",
     velocity=DriftConfig().fire,
     spreads=True,
+    takes_things=True,
     place=_place,
     spot=_spot,
     edge="narrow",
@@ -127,12 +134,21 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
     blaze = blaze_of(scene, flames)
     if blaze is None:
         return
-    others = LIVING if is_on_vehicle(scene) else scene.bystanders
-    hidden = scene.layers.hiding(float(flames.feet[:, 0].min()), others)
+    if scene.thing:
+        hidden = np.maximum(1 - scene.at_thing, _spared(scene, scene.thing))
+    else:
+        others = LIVING if is_on_vehicle(scene) else scene.bystanders
+        hidden = scene.layers.hiding(float(flames.feet[:, 0].min()), others)
     _light_scene(scene, canvas, flames, scene.coarse(blaze.glow))
     _char(scene, canvas.picture, flames, blaze)
     draw_flames(canvas.picture, scene, blaze, hidden, settings.color)
     canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
+
+
+def _spared(scene: Scene, thing: Thing) -> np.ndarray:
+    """Return how much thinner flames are in front of a thing, so that it can be recognised. They close around its rim."""
+    inside = blur(scene.coarse(thing.matte), RIM * thing.size / COARSE_STEP)
+    return SPARED * thing.matte * scene.enlarged(smoothstep(inside, 0.45, 0.95))
 
 
 def _light_scene(
@@ -144,6 +160,8 @@ def _light_scene(
     small = scene.coarse(scene.picture)
     mean = float(small.mean())
     living = scene.coarse_parts(*LIVING) * (not is_on_people(scene))
+    if scene.thing:
+        living = 1 - scene.coarse(scene.at_thing)
     near = blur(glow, NEAR_GLOW * len(glow))
     far = blur(glow, FAR_GLOW * len(glow))
     flicker = 0.85 + 0.3 * scene.noise("flicker", 1e6, period=0.12, octaves=1)
@@ -206,10 +224,15 @@ def _around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.
 
 def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> None:
     """Blacken what burns, and add its embers to the blaze. Both change in place."""
-    black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
-    if is_on_vehicle(scene):
-        black *= scene.coarse_parts("vehicle")
-    black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
+    if scene.thing:
+        black = scene.thing.matte * scene.enlarged(
+            np.minimum(2 * blur(scene.coarse(blaze.glow), 1.5), SINGED)
+        )
+    else:
+        black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
+        if is_on_vehicle(scene):
+            black *= scene.coarse_parts("vehicle")
+        black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
     left, top, wide, high = cv2.boundingRect((black > 0.02).view(np.uint8))
     if not wide:
         return
@@ -240,11 +263,13 @@ def mirrored_heat(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
 
 def is_on_vehicle(scene: Scene) -> bool:
     """Return whether a vehicle burns."""
-    return not scene.has_region and scene.sites["vehicle"] is not None
+    return not (scene.has_region or scene.thing) and scene.sites["vehicle"] is not None
 
 
 def flames_of(scene: Scene, count: int) -> Flames:
     """Choose the flames: in the region if there is one, otherwise a number of them at each site of the shot."""
+    if scene.thing:
+        return _on_thing(scene, scene.thing, 3 * count // 2)
     if is_on_vehicle(scene):
         flames = _on_vehicle(scene, scene.sites["vehicle"], count)
     elif ground_sites(scene):
@@ -308,6 +333,22 @@ def _on_vehicle(scene: Scene, point: tuple[float, float], count: int) -> Flames:
     heights = np.minimum(heights * (0.7 + 0.6 * random[:, 2]), 0.7 * height)
     feet = np.stack([row + high * feet, column + wide * aside], 1)
     return Flames(feet, heights * _growth(scene, random), random)
+
+
+def _on_thing(scene: Scene, thing: Thing, count: int) -> Flames:
+    """Return tall flames along the top of a thing, and lower ones that lick up its body."""
+    random, along = _row_of_flames(scene, "thing", count)
+    is_low = np.arange(count) % 3 == 1
+    down = np.where(
+        is_low, 0.45 + 0.55 * random[:, 1], (0.1 + 0.6 * along**4) * (0.4 + random[:, 1])
+    )
+    feet = thing.points(0.5 + 0.5 * np.sin(np.pi / 2 * along), down)
+    least, more, most = THING_FLAMES
+    high = min(least * scene.size[0] + more * thing.size, most * scene.size[0])
+    heights = high * np.where(is_low, 0.36, 1.05 - 0.4 * along**2) * (0.5 + 0.6 * random[:, 2])
+    heights *= scene.settings.size * _growth(scene, random)
+    burning = heights > 1
+    return Flames(feet[burning], heights[burning], random[burning], TRAIL * thing.lean)
 
 
 def _row_of_flames(scene: Scene, name: str, count: int) -> tuple[np.ndarray, np.ndarray]:

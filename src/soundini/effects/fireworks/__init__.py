@@ -72,6 +72,7 @@ def _spot(scene: Scene[FireworksSettings]) -> Spot:
     strikes=True,
     needs={"layout"},
     lingers=3.0,
+    takes_things=True,
     settings=FireworksSettings,
     spot=_spot,
 )

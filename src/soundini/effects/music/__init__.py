@@ -38,7 +38,7 @@ class MusicSettings(Settings):
     """Settings of the effect for music."""
 
     style: Literal["auto", "lights", "neon", "pulse", "glitch"] = "auto"
-    """Stage lights, a neon outline, a pulse of zoom and exposure, or a glitch; ``auto`` chooses by the drums and the bass."""
+    """Stage lights, a neon outline, a pulse or a glitch; ``auto`` chooses by drums and bass, or neon for an object."""
     palette: Literal["auto", "club", "violet", "sunset", "gold", "aurora", "ice"] = "auto"
     """Pair of colours; ``auto`` follows the harmony."""
     shake: Factor = 1.0
@@ -53,12 +53,14 @@ class MusicSettings(Settings):
     color="#e879f9",
     edge="none",
     needs={"music", "layout"},
+    takes_things=True,
     settings=MusicSettings,
 )
 def music(scene: Scene[MusicSettings], canvas: Canvas) -> None:
     """Light the scene like a stage, outline it in neon, or let it pulse or glitch, on the beat."""
     chosen = scene.settings.style
-    style = style_of(scene.moment.music) if chosen == "auto" else chosen
+    suited = "neon" if scene.thing else style_of(scene.moment.music)
+    style = suited if chosen == "auto" else chosen
     amount = 1 - (1 - scene.amount) ** 2  # the house lights stay down through a softer bar
     colors = _colors(scene)
     if style == "glitch":
@@ -137,7 +139,7 @@ def _glitched(scene: Scene, colors: np.ndarray, amount: float) -> np.ndarray:
     picture = cv2.transform(scene.picture, np.column_stack([np.diag(gain), lift]))
     rng = scene.draws("glitch", music.hit if music.clarity else music.bar).rng
     way = scene.unit * complex(rng.choice([-1, 1]), rng.uniform(-0.2, 0.2))
-    picture = distortion.haunted(picture, scene.layers.front, 55 * force * way, colors)
+    picture = distortion.haunted(picture, scene.subject, 55 * force * way, colors)
     picture = distortion.split(picture, (1.5 * amount + 8 * force) * way)
     distortion.tear(picture, rng, force, colors)
     picture *= distortion.scan_lines(scene, 0.06 * amount + 0.06 * force)

@@ -43,6 +43,7 @@ def in_neon(scene: Scene, colors: np.ndarray) -> np.ndarray:
     for line, level in outlines:
         _draw_outline(tubes, scene, line, colors, level)
     alone = 1 - 0.7 * float(smoothstep(shown.mean(), 0.002, 0.02))
+    alone *= not scene.thing
     edges = alone * _edges(scene) * (1 - cv2.dilate(shown, np.ones((7, 7), np.uint8)))
     light = np.divide(tubes, 255, dtype=np.float32)
     light += scene.enlarged(_colored(scene, edges, colors))
@@ -69,13 +70,14 @@ def _outlines(scene: Scene, figures: np.ndarray) -> list[tuple[np.ndarray, float
     inner = np.s_[MARGIN:-MARGIN, MARGIN:-MARGIN]
     found = []
     for contour in contours:
-        if cv2.contourArea(contour) > FIGURE_SIZES[0] * figures.size:
+        if scene.thing or cv2.contourArea(contour) > FIGURE_SIZES[0] * figures.size:
             inside = cv2.fillPoly(np.zeros_like(solid), [contour], 1)[inner]
             found.append((contour, float(inside.mean()), cv2.mean(grown, inside)[0]))
     largest = max((size for _, size, _ in found), default=0) + 1e-6
     outlines = []
     for contour, size, certainty in found:
         level = smoothstep(size, *FIGURE_SIZES) * smoothstep(certainty, *CERTAINTY)
+        level = 1.0 if scene.thing else level
         level *= smoothstep(size / largest, *LESSER)
         points = (contour[:, 0] - MARGIN + 0.5) * (scene.size[0] / len(figures))
         shifts = range(-(ROUNDING // 2), ROUNDING // 2 + 1)

@@ -65,7 +65,7 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
 
 def performers(scene: Scene) -> np.ndarray:
     """Return the figures that stand in front of the lights, ``[H, W]``. In a region that is a figure, the lights play on it."""
-    front = scene.layers.front
+    front = scene.subject
     if not scene.has_region:
         return front
     matte = scene.coarse(scene.matte)

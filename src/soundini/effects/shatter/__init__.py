@@ -15,8 +15,7 @@ CRACK_SPEED = 14.0  # sizes of the pane a second
 HOLDS = (0.1, 0.55)  # seconds until the innermost and the outermost shards come loose
 GRAVITY = 3.4  # sizes of the pane a second squared
 BEND = 16.0  # of the picture in a shard, units
-DARK = 0.6  # fraction of the light that is missing behind the shards at first
-CLEARS = (0.5, 1.25)  # seconds between which that light comes back
+CLEARS = (0.5, 1.25)  # seconds between which what the shards have left comes back
 OVER = 2.5  # seconds after which all shards have fallen
 
 
@@ -36,6 +35,8 @@ class ShatterSettings(Settings):
 def _hit(scene: Scene, draws: Draws) -> complex:
     """Return where the pane is hit: column + i row, pixels."""
     aside = region_side(scene) * complex(draws.normal(0.12), draws.normal(0.1))
+    if scene.thing:
+        return complex(*scene.thing.centre[::-1]) + 0.3 * aside
     if point := pointed(scene):
         return complex(point[1], point[0])
     row, column = scene.centre if scene.has_region else scene.size[0] * np.array(scene.sites)
@@ -56,6 +57,7 @@ def _spot(scene: Scene[ShatterSettings]) -> Spot:
     strikes=True,
     moves_picture=True,
     edge="none",
+    takes_things=True,
     settings=ShatterSettings,
     place=beside_people,
     spot=_spot,
@@ -96,8 +98,8 @@ def shatter(scene: Scene[ShatterSettings], canvas: Canvas) -> None:
         edge=0.95 * fading,
     )
     if len(pane):
-        dark = DARK * force**0.5 * (1 - float(smoothstep(age, *CLEARS)))
-        canvas.picture = shards.over(scene, scene.picture, dark)
+        gone = force**0.5 * (1 - float(smoothstep(age, *CLEARS)))
+        canvas.picture = shards.over(scene, scene.picture, gone)
     rows, columns = scene.coarse_grid
     far = np.hypot(columns - hit.real, rows - hit.imag) / size
     if age < 0.3:

@@ -23,6 +23,7 @@ CURL = 0.04  # angle by which cracks leave their direction
 SHEEN = (0.86, 0.95, 1.0)
 SHEEN_PERIOD = 520.0  # units from one reflection in the glass to the next
 THICKNESS = 1.6  # units
+DARK = 0.6  # fraction of the light that is missing behind the shards at first
 GLINTS = 4  # directions in which an edge catches the light
 
 
@@ -75,12 +76,21 @@ class Shards:
     shine: np.ndarray
     edge: np.ndarray
 
-    def over(self, scene: Scene, picture: np.ndarray, dark: float) -> np.ndarray:
-        """Return the picture in shards. Where they have left, it shows again without a fraction of its light."""
+    def over(self, scene: Scene, picture: np.ndarray, gone: float) -> np.ndarray:
+        """Return the picture in shards, or the chosen thing in it.
+
+        Args:
+            gone: how dark it is where shards have left, or how much of the thing is missing there, in [0, 1].
+        """
         gaps = np.zeros(scene.size, np.uint8)
         for corners in fixed_point(self.corners[self.moved != 0]):
             cv2.fillPoly(gaps, [corners], 1, cv2.LINE_8, SUBPIXEL_BITS)
-        behind = scale(picture, 1 - np.float32(dark) * gaps)
+        if scene.thing:
+            behind = blend(
+                picture, _without(scene, picture, scene.thing.matte), np.float32(gone) * gaps
+            )
+        else:
+            behind = scale(picture, 1 - np.float32(DARK * gone) * gaps)
         centres = self.corners.mean(1)
         places = centres + self.moved
         narrow = np.maximum(np.abs(np.cos(self.tilt)), 0.12)
@@ -110,6 +120,9 @@ class Shards:
         glass = blend(warp(picture, y, x), rgb(SHEEN), sheen)
         # What was beyond the border carries no picture, and is clear glass.
         carried = (labels > 0) & (x > 0) & (x < scene.size[1]) & (y > 0) & (y < scene.size[0])
+        if scene.thing:
+            solid = warp(scene.thing.matte, y, x) * carried
+            return blend(behind, self._with_edges(scene, glass, outlines), solid)
         drawn = cv2.copyTo(glass, carried.view(np.uint8), behind)
         return self._with_edges(scene, drawn, outlines)
 
@@ -128,3 +141,12 @@ class Shards:
         flat[np.minimum(pixels + aside, len(flat) - 1)] *= 1 - 0.6 * alpha
         flat[pixels] += alpha * (1 - flat[pixels])
         return picture
+
+
+def _without(scene: Scene, picture: np.ndarray, matte: np.ndarray) -> np.ndarray:
+    """Return a picture in which the colours around a matte fill it."""
+    hole = cv2.dilate(scene.coarse(matte), np.ones((3, 3), np.uint8))
+    small = cv2.convertScaleAbs(scene.coarse(picture), alpha=255)
+    filled = cv2.inpaint(small, (hole > 0.1).view(np.uint8), 2, cv2.INPAINT_TELEA)
+    wider = cv2.dilate(matte, np.ones((5, 5), np.uint8))
+    return blend(picture, scene.enlarged(filled * np.float32(1 / 255)), wider)

@@ -47,6 +47,7 @@ def _spot(scene: Scene[SparksSettings]) -> Spot:
     labels={"ko": "불똥"},
     color="#fcd34d",
     spreads=True,
+    takes_things=True,
     edge="none",
     needs={"layout"},
     settings=SparksSettings,
@@ -56,7 +57,7 @@ def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
     """Shower the scene with sparks that bounce off the ground, and let electric arcs creep along outlines."""
     settings = scene.settings
     height, width = scene.size
-    point = pointed(scene)
+    point = scene.thing.centre if scene.thing else pointed(scene)
     if point or scene.has_region:
         row, column = point[:2] if point else scene.centre
         sources = np.array([complex(column, row)] * 2)
@@ -65,7 +66,7 @@ def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
     canvas.amount = eager(scene.amount)  # so that the exposure does not flicker with each crackle
     rows, columns = scene.coarse_grid
     far = np.abs((columns + 1j * rows)[..., None] - sources).min(-1) / height
-    dim = DIM * min(scene.brightness, 1.0) * (1 - 0.5 * scene.coarse(scene.layers.front))
+    dim = DIM * min(scene.brightness, 1.0) * (1 - 0.5 * scene.coarse(scene.subject))
     canvas.paint(dim * scene.coarse(scene.soft_matte), DARK)
     glow = 0.55 * np.exp(-far / 0.14) + 0.25 * scene.coarse_parts("ground") * np.exp(-far)
     canvas.light(min(settings.density, 1.0) * glow, rgb(settings.color) ** 1.5)
@@ -83,10 +84,10 @@ def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
             draw_strokes(field, lines, light * heat[chosen], thick * thing_unit(scene))
     # Few cross a face.
     before = cv2.multiply(before, 1 - 0.7 * scene.close_up * scene.layers.front, dtype=cv2.CV_8U)
-    seen = (behind * scene.behind(0)).astype(np.uint8)
+    seen = (behind * (scene.at_thing if scene.thing else scene.behind(0))).astype(np.uint8)
     shine(canvas.picture, scene, np.maximum(seen, before), settings.color)
 
-    shape = scene.matte > 0.6 * scene.matte.max() if scene.has_region else scene.layers.front > 0.5
+    shape = scene.matte > 0.6 * scene.matte.max() if scene.has_region else scene.subject > 0.5
     field = np.zeros(scene.size, np.uint8)
     draw_arcs(field, scene, shape, ARCS * settings.arcs * scene.amount)
     shine(canvas.picture, scene, field, settings.arc_color)

@@ -91,6 +91,7 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
     place=_place,
     spot=_spot,
     needs={"layout", "sky"},
+    takes_things=True,
     settings=StormSettings,
 )
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
@@ -163,6 +164,9 @@ def _storm_clouds(
 
 def _foot(scene: Scene) -> complex:
     """Return the column + i row that the current bolt strikes."""
+    if scene.thing:
+        row, column = scene.thing.points(np.array([0.5]), np.zeros(1))[0]
+        return complex(column, row)
     if point := pointed(scene):
         return complex(point[1], point[0])
     column = strike_column(scene, scene.draws("strike", scene.moment.strike).rng)
@@ -186,6 +190,8 @@ def _glow(scene: Scene, foot: complex) -> np.ndarray:
 
 def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray | None:
     """Return where a bolt can be seen: in the sky, or behind figures if the user wants it elsewhere. None is nowhere."""
+    if scene.thing:
+        return scene.at_thing
     if pointed(scene):
         return scene.behind(foot.imag)
     behind = sky * scene.matte

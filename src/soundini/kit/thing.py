@@ -1,0 +1,83 @@
+"""The one thing that the user has chosen for an effect."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import smoothstep
+
+TRAILING = (
+    0.5  # speed at which what rises from a thing trails far behind it, frame heights a second
+)
+NEAR = 0.3  # how far its surroundings reach beyond it, frame heights
+
+
+@dataclass(frozen=True, eq=False)
+class Thing:
+    """A chosen object in one frame. Lengths are pixels. They come from all of its matte, so a ragged edge does not shake them.
+
+    Args:
+        matte: ``[H, W]`` in [0, 1], with its own soft edge.
+        velocity: through the scene (right, down), frame heights a second.
+    """
+
+    matte: np.ndarray
+    velocity: tuple[float, float] = (0.0, 0.0)
+
+    @cached_property
+    def _moments(self) -> dict[str, float]:
+        moments = cv2.moments(self.matte)
+        return {**moments, "m00": max(moments["m00"], 1e-6)}
+
+    @property
+    def size(self) -> float:
+        """The side of a square that is as large."""
+        return max(1.0, self._moments["m00"] ** 0.5)
+
+    @property
+    def centre(self) -> tuple[float, float]:
+        """Row and column."""
+        moments = self._moments
+        return moments["m01"] / moments["m00"], moments["m10"] / moments["m00"]
+
+    @property
+    def reach(self) -> tuple[float, float]:
+        """Half of its height and of its width."""
+        high, wide = (self._moments[name] / self._moments["m00"] for name in ("mu02", "mu20"))
+        return max(1.0, 3 * high) ** 0.5, max(1.0, 3 * wide) ** 0.5
+
+    @property
+    def lean(self) -> float:
+        """How far what rises from it trails to the right, from -1 to 1."""
+        return -float(np.tanh(self.velocity[0] / TRAILING))
+
+    def points(self, across: np.ndarray, down: np.ndarray) -> np.ndarray:
+        """Return rows and columns that stay on the thing while it moves and changes its shape, ``[N, 2]``.
+
+        Args:
+            across: fraction of the thing that is left of each point, ``[N]``.
+            down: fraction of it that is above the point, in the columns around it.
+        """
+        columns = _quantile(self.matte.sum(0), across)
+        offsets = np.arange(self.matte.shape[1])[:, None] - columns
+        strips = self.matte @ (1 / (1 + (16 * offsets / self.size) ** 2) ** 2).astype(np.float32)
+        rows = [_quantile(strip, share) for strip, share in zip(strips.T, down, strict=True)]
+        return np.stack([rows, columns], 1)
+
+    @cached_property
+    def surroundings(self) -> np.ndarray:
+        """A soft region around the thing, which is open above: ``[H, W]``."""
+        height, width = self.matte.shape
+        (row, column), (high, wide) = self.centre, self.reach
+        below = np.maximum(np.arange(height, dtype=np.float32) - row, 0) / (high + NEAR * height)
+        aside = (np.arange(width, dtype=np.float32) - column) / (wide + NEAR * height)
+        return smoothstep(np.hypot(below[:, None], aside), 1.5, 0.9)
+
+
+def _quantile(weights: np.ndarray, shares: np.ndarray) -> np.ndarray:
+    total = np.cumsum(weights, dtype=float)
+    return np.interp(np.clip(shares, 0.01, 0.99) * total[-1], total, np.arange(len(total)))

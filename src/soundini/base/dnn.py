@@ -209,9 +209,8 @@ def _attribute(name: str, value: _Attribute) -> bytes:
 
 
 def _value_info(value: Value) -> bytes:
-    """Serialise a ``ValueInfoProto`` whose height and width are variables."""
-    sides = [(1, 1), (1, value.channels), (2, f"{value.name}_height"), (2, f"{value.name}_width")]
-    shape = _message(*((1, _message(side)) for side in sides))
+    """Serialise a ``ValueInfoProto``. OpenCV 4 cannot load variable sides, and every version runs other sides than the stated."""
+    shape = _message(*((1, _message((1, side))) for side in (1, value.channels, 96, 96)))
     tensor_type = _message((1, _FLOAT32), (2, shape))
     return _message((1, value.name), (2, _message((1, tensor_type))))
 

@@ -65,7 +65,6 @@ lowest:
 
 # Write the newest versions that work together on every system and Python, without torch's CUDA libraries.
 versions: $(VENV)/.installed-test
-	$(BIN)/python -m pip install $(PIP_FLAGS) uv
 	echo 'ray[default]' | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --fork-strategy fewest --all-extras \
 		--no-annotate --no-header pyproject.toml - | grep -vE '^(nvidia-|cuda-|triton|httpx2-jsfetch)' > $(VENV)/versions
 	{ sed -n '/^#/p' constraints.txt; cat $(VENV)/versions; } > $(VENV)/constraints && mv $(VENV)/constraints constraints.txt

@@ -4,6 +4,7 @@ import itertools
 import math
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
@@ -18,15 +19,17 @@ from soundini.masks.pictures import (
     is_json,
     is_picture,
     of_rgb,
+    picture_size,
     read_picture,
     read_pictures,
 )
 from soundini.masks.values import Meaning, Picture
+from soundini.media.photograph import Photograph
 from soundini.media.video import Video
 
 _IMAGES = {
     *(".png", ".jpg", ".jpeg", ".jfif", ".bmp", ".tif", ".tiff", ".webp", ".gif"),
-    *(".tga", ".pgm", ".ppm", ".pbm", ".pnm", ".jp2", ".j2k", ".avif", ".npy"),
+    *(".tga", ".pgm", ".ppm", ".pbm", ".pnm", ".jp2", ".j2k", ".avif", ".heic", ".npy"),
 }
 """Suffixes of files that must be images. Other files in a folder are examined, and ignored if they are not images."""
 _PHOTOGRAPHS = {".jpg", ".jpeg"}
@@ -90,7 +93,7 @@ class Masks:
             count, form = count_pictures(path)
             timed = form not in (ARRAY, "TIFF")
             if count == 1 or (form == "TIFF" and self._are_layers(count, stop)):
-                picture = read_picture(path, size)
+                picture = read_picture(path, _fitting_size(path, size, video))
                 self._meaning.see(picture)
                 self.still = self._meaning.mask(picture)
         else:
@@ -240,6 +243,16 @@ def read_mask_image(path: Path, size: tuple[int, int]) -> np.ndarray:
     meaning = Meaning(path)
     meaning.see(picture)
     return meaning.mask(picture)
+
+
+def _fitting_size(path: Path, size: tuple[int, int], video: Video | None) -> tuple[int, int]:
+    """Return the size that a still mask must have. That of a photograph may also be as small as the film."""
+    if video is not None and video.info.is_photograph:
+        film = Photograph(video.info.path).info
+        with suppress(MediaError):
+            if picture_size(path) == (film.width, film.height):
+                return film.height, film.width
+    return size
 
 
 def _images_in(folder: Path, video: Video | None) -> dict[int, Path]:

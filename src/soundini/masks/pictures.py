@@ -1,17 +1,16 @@
-"""Reads mask pictures from files. The content decides the format, not the name."""
+"""Reads mask pictures from files."""
 
 import io
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from av.video.frame import VideoFrame as AvFrame
-from PIL import ExifTags, Image, ImageOps
+from PIL import Image, ImageOps
 
 from soundini.base.settings_files import read_text
 from soundini.errors import MaskError, MediaError, Message
@@ -20,15 +19,12 @@ from soundini.masks.values import Picture
 from soundini.media.containers import read_at
 from soundini.media.foreign import unsupported_kind
 from soundini.media.limits import MAX_PIXELS, check_frame_number
-from soundini.media.opening import check_readable, is_still_image, read_still_image, reason
+from soundini.media.opening import check_readable, reason
+from soundini.media.pictures import decode_still, is_still_image, open_picture, pages, upright_size
 from soundini.media.rare import duration_ms
 from soundini.media.video import alpha_of
+from soundini.media.video_info import Orientation
 
-_FORMATS = ("PNG", "JPEG", "BMP", "TIFF", "WEBP", "GIF", "PPM", "JPEG2000", "AVIF")
-"""Formats that Pillow may try. Some of its others, such as PostScript, start programs."""
-_UNMARKED = {".tga", ".vda", ".icb", ".vst", ".png"}
-"""Suffixes of Targa pictures, which have no mark at their beginning, so all other formats are tried first."""
-_ANIMATED = {"GIF", "WEBP", "AVIF", "PNG", "TIFF"}
 ARRAY = "NPY"
 """Name for arrays of NumPy. Their pictures have no times, like those of a TIFF."""
 _NUMPY = b"\x93NUMPY"
@@ -45,7 +41,7 @@ def is_picture(path: Path) -> bool:
     if _is_array(path) or is_json(path):
         return True
     try:
-        with _opened(path):
+        with open_picture(path):
             return True
     except Exception:  # reading the file reports what is wrong
         return is_still_image(path)
@@ -63,17 +59,14 @@ def is_json(path: Path) -> bool:
 
 
 def count_pictures(path: Path) -> tuple[int, str | None]:
-    """Return the number of pictures in a file, or 1 if it is unknown, and its format: :data:`ARRAY` or Pillow's name.
-
-    In a TIFF, pictures that are smaller than others are previews and do not count.
-    """
+    """Return the number of pictures in a file, or 1 if it is unknown, and its format: :data:`ARRAY` or Pillow's name."""
     if _is_array(path):
         array = _array(path)
         has_frames = array.ndim == 4 or (array.ndim == 3 and array.shape[-1] > 4)
         return len(array) if has_frames else 1, ARRAY
     try:
-        with _opened(path) as image:
-            return len(_pages(image)) if image.format in _ANIMATED else 1, image.format
+        with open_picture(path) as image:
+            return len(pages(image)), image.format
     except Exception:  # reading the file reports what is wrong
         return 1, None
 
@@ -81,9 +74,8 @@ def count_pictures(path: Path) -> tuple[int, str | None]:
 def picture_size(path: Path) -> tuple[int, int]:
     """Read width and height of an image from its header. They are those of the upright picture."""
     check_readable(path)
-    with _readable_errors(path), _opened(path) as image:
-        turned = image.getexif().get(ExifTags.Base.Orientation, 1) >= 5
-        return (image.height, image.width) if turned else (image.width, image.height)
+    with _readable_errors(path), open_picture(path) as image:
+        return upright_size(image)
 
 
 def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
@@ -92,15 +84,15 @@ def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
         return _of_array(path, _array(path), frame_size)
     if is_json(path):
         return Picture(_coco_mask(path, frame_size), "grey")
-    if (still := _still_frame(path)) is not None:
-        check_size(path, (still.height, still.width), frame_size)
-        return of_rgb(still.to_ndarray(format="rgb24"), alpha_of(still))
-    with _readable_errors(path), _opened(path) as opened:
-        if opened.width * opened.height > MAX_PIXELS:
-            check_size(path, (opened.height, opened.width), frame_size)
-        image = ImageOps.exif_transpose(opened)
-        check_size(path, (image.height, image.width), frame_size)
-        return _of_image(image)
+    with _readable_errors(path):
+        if (still := decode_still(path)) is not None:
+            turned = Orientation.of_frame(still).apply
+            rgb, alpha = turned(still.to_ndarray(format="rgb24")), alpha_of(still)
+            check_size(path, rgb.shape[:2], frame_size)
+            return of_rgb(rgb, None if alpha is None else turned(alpha))
+        with open_picture(path) as image:
+            check_size(path, upright_size(image)[::-1], frame_size)
+            return _of_image(ImageOps.exif_transpose(image))
 
 
 def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fraction, Picture]]:
@@ -110,9 +102,9 @@ def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fra
             yield Fraction(number), _of_array(path, values, frame_size)
         return
     time = Fraction(0)
-    with _readable_errors(path), _opened(path) as opened:
+    with _readable_errors(path), open_picture(path) as opened:
         check_size(path, (opened.height, opened.width), frame_size)
-        for number, page in enumerate(_pages(opened)):
+        for number, page in enumerate(pages(opened)):
             check_frame_number(path, number)
             opened.seek(page)
             yield time, _of_image(opened)
@@ -121,7 +113,7 @@ def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fra
 
 def check_size(path: Path, size: tuple[int, int], frame_size: tuple[int, int]) -> None:
     """Refuse a mask that has another size than the video. Sizes are height and width."""
-    if size[0] * size[1] > MAX_PIXELS:
+    if size != frame_size and size[0] * size[1] > MAX_PIXELS:
         raise MaskError(
             "the mask {file} is {width}x{height}, too large; make it as large as the video",
             file=path,
@@ -138,41 +130,6 @@ def check_size(path: Path, size: tuple[int, int], frame_size: tuple[int, int]) -
             across=frame_size[1],
             down=frame_size[0],
         )
-
-
-def _pages(image: Image.Image) -> Sequence[int]:
-    """Return the numbers of the pictures in a file, without previews."""
-    pages = range(getattr(image, "n_frames", 1))
-    if image.format != "TIFF" or len(pages) == 1:
-        return pages
-    sizes = []
-    for page in pages:
-        image.seek(page)
-        sizes.append((image.width * image.height, image.width))
-    return [page for page, size in enumerate(sizes) if size == max(sizes)]
-
-
-def _still_frame(path: Path) -> AvFrame | None:
-    """Decode a picture of a kind that FFmpeg knows and Pillow does not. Return None for other files."""
-    try:
-        with _opened(path):
-            return None
-    except Exception:
-        return read_still_image(path)
-
-
-def _opened(path: Path) -> Image.Image:
-    Image.init()
-    known = [name for name in _FORMATS if name in Image.OPEN]  # an old Pillow has no AVIF
-    try:
-        image = Image.open(path, formats=known)
-        if image.format == "TIFF":
-            image.seek(_pages(image)[0])
-        return image
-    except Image.UnidentifiedImageError:
-        if path.suffix.lower() not in _UNMARKED:
-            raise
-        return Image.open(path, formats=("TGA",))
 
 
 @contextmanager

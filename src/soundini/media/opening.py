@@ -1,9 +1,8 @@
-"""Opens media files and still pictures. Errors say in one line what is wrong and what to do."""
+"""Opens media files. Errors say in one line what is wrong and what to do."""
 
 import io
 import stat
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, cast
@@ -20,7 +19,7 @@ from soundini.errors import MediaError, Message
 from soundini.media.containers import ISO_BOXES, is_cut_off, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.foreign import unsupported_kind
-from soundini.media.limits import IDLE_SECONDS, MAX_PIXELS
+from soundini.media.limits import IDLE_SECONDS
 from soundini.media.rare import repaired
 
 _TEXT = "tty"
@@ -214,27 +213,3 @@ def _incomplete(path: Path) -> MediaError:
         "copy or record it again",
         file=path,
     )
-
-
-def is_still_image(path: Path) -> bool:
-    """Return whether FFmpeg recognises a file as a single picture, even if it cannot decode it."""
-    try:
-        with open_input(path) as container:
-            stream = find_video(container)
-            name = container.format.name
-            known = name.endswith("_pipe") or name in ("image2", "ico")
-            return known or (stream is not None and is_still(container, stream))
-    except MediaError:
-        return False
-
-
-def read_still_image(path: Path) -> VideoFrame | None:
-    """Decode the picture of a file, or return None if it is not a still picture that FFmpeg can decode."""
-    if not is_still_image(path):
-        return None
-    with suppress(MediaError, av.error.FFmpegError), open_input(path) as container:
-        stream = find_video(container)
-        context = None if stream is None else stream.codec_context
-        if stream is not None and context and context.width * context.height <= MAX_PIXELS:
-            return next(container.decode(stream), None)
-    return None

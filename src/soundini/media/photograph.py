@@ -3,57 +3,61 @@
 from __future__ import annotations
 
 import io
-import warnings
+import re
 from collections.abc import Generator, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
+from av.video.frame import VideoFrame as AvFrame
 from PIL import ExifTags, Image, ImageCms, ImageOps
 
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR
-from soundini.media.containers import read_at
+from soundini.media.containers import BLOCK, read_at
 from soundini.media.file_cache import once_per_file
+from soundini.media.hdr import sdr_from_hdr
 from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS
 from soundini.media.opening import reason
+from soundini.media.pictures import decode_still, is_still_image, open_picture, pages, upright_size
 from soundini.media.video import Video, VideoFrame
-from soundini.media.video_info import VideoInfo, check_size, read_info
+from soundini.media.video_info import Orientation, VideoInfo, check_size
 
 FRAME_RATE = Fraction(25)
 LONGEST_SIDE = 1920
 """Pixels of the film. A larger photograph is scaled down."""
-_FORMATS = ("JPEG", "PNG", "WEBP", "TIFF", "BMP")
-_SIGNATURES = (b"\xff\xd8", b"\x89PNG", b"RIFF", b"II", b"MM", b"BM")
-"""How their files begin. To ask Pillow about another file would load all of its plug-ins."""
-_SIDEWAYS = (5, 6, 7, 8)
-"""Orientations of EXIF that swap width and height."""
-_DAMAGE = (OSError, ValueError, SyntaxError, EOFError, TypeError)
-"""What Pillow raises for a damaged file."""
+_FILM = re.compile(rb"....ftyp(isom|mp4|qt  )|\x1aE\xdf\xa3", re.DOTALL)
+"""How most videos begin. To ask Pillow about them would load all of its plug-ins."""
+_WHITES = (1, 255, 4095, 65535)
+"""Usual values of white in deep pictures."""
+_NCLX = re.compile(rb"colrnclx\0([\x09\x0c])\0(.)", re.DOTALL)
+"""The primaries and the transfer of a HEIC or AVIF in BT.2020 or Display P3 (ISO/IEC 14496-12, 12.1.5)."""
+_LINEAR = 8
+"""Transfer of H.273 that OpenEXR has."""
 
 
 @once_per_file()
 def is_photograph(path: Path) -> bool:
     """Return whether a file holds one picture. Animations are videos."""
     try:
-        if not path.is_file() or not read_at(path, 0, 4).startswith(_SIGNATURES):
+        if not path.is_file() or _FILM.match(read_at(path, 0, 12)):
             return False
-        with _opened(path) as image:
-            if image.format in ("PNG", "WEBP") and getattr(image, "is_animated", False):
+        with open_picture(path) as image:
+            if image.format != "TIFF" and len(pages(image)) > 1:
                 return False
             if image.width * image.height > MAX_PIXELS:
                 return True
     except Image.DecompressionBombError:
         return True
-    except _DAMAGE:
-        return False
+    except Exception:  # reading the file reports what is wrong
+        if not is_still_image(path):
+            return False
     try:
-        read_info(path)  # some cameras write a film as one JPEG after another
+        return len(Video(path)) == 1  # some cameras write a film as one JPEG after another
     except MediaError:
         return True
-    return False
 
 
 class Photograph(Video):
@@ -148,47 +152,40 @@ class _Picture:
     is_transparent: bool
 
 
-@contextmanager
-def _opened(path: Path) -> Iterator[Image.Image]:
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # of large pictures, and of damaged metadata
-        with Image.open(path, formats=_FORMATS) as image:
-            yield image
-
-
 @once_per_file(4)
 def _read(path: Path) -> _Picture:
     try:
-        with _opened(path) as image:
+        if (frame := decode_still(path)) is not None:
+            return _decoded(path, _of_frame(path, frame))
+        with open_picture(path) as image:
             return _decoded(path, image)
+    except (MediaError, MemoryError):
+        raise
     except Image.DecompressionBombError:
         raise MediaError(
             "{file}: has more than {most} million pixels; scale it down first",
             file=path,
             most=2 * (Image.MAX_IMAGE_PIXELS or 0) // 10**6,
         ) from None
-    except _DAMAGE as error:
+    except Exception as error:  # a damaged picture makes the decoder fail with any kind of error
         raise MediaError(
             "{file}: its picture cannot be decoded ({why}); copy or export it again",
             file=path,
-            why=reason(error),
+            why=reason(error).removesuffix(f" {str(path)!r}"),
         ) from None
 
 
 def _decoded(path: Path, image: Image.Image) -> _Picture:
-    kind = (image.format or "").lower()
+    kind = (image.format or "picture").lower()
     profile = image.info.get("icc_profile")
-    width, height = image.size
+    width, height = upright_size(image)
     scale = min(1.0, LONGEST_SIDE / max(width, height))
-    image.draft(None, (round(scale * width) or 1, round(scale * height) or 1))
-    # Pillow turns a TIFF while it opens it.
-    if kind != "tiff" and image.getexif().get(ExifTags.Base.Orientation) in _SIDEWAYS:
-        width, height = height, width
+    image.draft(None, (round(scale * image.width) or 1, round(scale * image.height) or 1))
     if min(width, height) < MIN_SIDE:
         check_size(path, width, height)
     ImageOps.exif_transpose(image, in_place=True)
-    if image.mode.startswith("I"):  # Pillow would clip 16 bits
-        image = Image.fromarray((np.asarray(image) >> 8).astype(np.uint8))
+    if image.mode.startswith(("I", "F")):  # Pillow would clip them
+        image = Image.fromarray(_levels(path, np.asarray(image)))
     if image.has_transparency_data or image.mode not in ("RGB", "CMYK", "L"):
         image = image.convert("RGBA" if image.has_transparency_data else "RGB")
     # Only even sides play everywhere.
@@ -199,10 +196,47 @@ def _decoded(path: Path, image: Image.Image) -> _Picture:
         image = image.resize((size[0], size[1]), Image.Resampling.LANCZOS, reducing_gap=3)
     alpha = image.getchannel("A") if image.mode == "RGBA" else None
     image = _in_srgb(image, profile)
+    if kind in ("heif", "avif") and not profile and (wide := _NCLX.search(read_at(path, 0, BLOCK))):
+        shown = sdr_from_hdr(np.asarray(image) / 255, ord(wide[2]), ord(wide[1]))
+        image = Image.fromarray(np.rint(255 * shown).astype(np.uint8))
     if alpha is not None:
         image = Image.composite(image, Image.new("RGB", image.size), alpha)
     is_transparent = alpha is not None and np.asarray(alpha).min() < 255
     return _Picture(np.asarray(image), (width, height), kind, bool(is_transparent))
+
+
+def _of_frame(path: Path, frame: AvFrame) -> Image.Image:
+    """Return what FFmpeg decoded as an upright picture of 8 bits."""
+    is_deep = frame.format.components[0].bits > 8
+    if is_deep and _is_tiff(path):
+        levels = _levels(path, frame.to_ndarray())
+    else:
+        curve = np.linspace(0, 1, 2**16) ** (
+            1 / 2.2 if is_deep and frame.color_trc == _LINEAR else 1
+        )
+        levels = np.rint(255 * curve).astype(np.uint8)[frame.to_ndarray(format="rgba64le")]
+    image = Image.fromarray(Orientation.of_frame(frame).apply(levels))
+    image.info["icc_profile"] = bytes(frame.side_data.get("ICC_PROFILE") or b"")
+    return image
+
+
+def _is_tiff(path: Path) -> bool:
+    return read_at(path, 0, 2) in (b"II", b"MM")
+
+
+def _levels(path: Path, samples: np.ndarray) -> np.ndarray:
+    """Scale deep samples to 8 bits. White is the usual one that fits the brightest of them, or else these themselves."""
+    if _is_tiff(path):  # both decoders guess the kind of number from its size
+        tags = Image.Exif()
+        with path.open("rb") as file:
+            tags.load_from_fp(file)
+            kind = "uif"[np.max(tags.get(ExifTags.Base.SampleFormat, 1)) - 1]
+        samples = samples.view(f"{samples.dtype.byteorder}{kind}{samples.itemsize}")
+    values = np.nan_to_num(samples.astype(np.float32), copy=False, posinf=0, neginf=0)
+    brightest = float(np.quantile(values[::4, ::4], 0.999))
+    white = next((w for w in _WHITES if w / 16 < brightest < 1.1 * w), max(brightest, 1))
+    values *= 255 / white
+    return np.rint(values.clip(0, 255, values), out=values).astype(np.uint8)
 
 
 def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:

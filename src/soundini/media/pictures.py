@@ -1,0 +1,96 @@
+"""Opens still pictures, for photographs and masks alike. The content decides the format, not the name."""
+
+import warnings
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from av.stream import Disposition
+from av.video.frame import VideoFrame
+from PIL import ExifTags, Image
+
+from soundini.errors import MediaError
+from soundini.media.containers import boxes, read_at
+from soundini.media.limits import check_largest_size
+from soundini.media.opening import find_video, frames_of, is_still, open_input
+
+_FORMATS = ("PNG", "JPEG", "BMP", "TIFF", "WEBP", "GIF", "PPM", "JPEG2000", "AVIF")
+"""Formats that Pillow may try. Some of its others, such as PostScript, start programs."""
+_UNMARKED = {".tga", ".vda", ".icb", ".vst", ".png", ".upload"}
+"""Suffixes of Targa pictures, which have no mark at their beginning, so all other formats are tried first."""
+_ANIMATED = {"GIF", "WEBP", "AVIF", "PNG", "TIFF"}
+
+if Image.MAX_IMAGE_PIXELS:  # Pillow refuses twice as many, and phones take 201 million
+    Image.MAX_IMAGE_PIXELS = max(Image.MAX_IMAGE_PIXELS, 105_000_000)
+
+
+@contextmanager
+def open_picture(path: Path) -> Iterator[Image.Image]:
+    """Open a picture with Pillow, whose errors are raised. For formats that it does not know, see :func:`decode_still`."""
+    formats = [*_FORMATS, *["TGA"] * (path.suffix.lower() in _UNMARKED)]
+    if read_at(path, 4, 4) == b"ftyp":
+        from pillow_heif import register_heif_opener
+
+        register_heif_opener()
+        formats.append("HEIF")
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # of large pictures, and of damaged metadata
+        with Image.open(path, formats=formats) as image:
+            if image.format == "TIFF":
+                image.seek(pages(image)[0])
+                image.filename = ""  # or Pillow maps the file, which scrambles a turned picture
+            if image.format == "HEIF" and _lacks_data(path):  # libheif leaves such tiles empty
+                raise OSError("image file is truncated")
+            yield image
+
+
+def _lacks_data(path: Path) -> bool:
+    size = path.stat().st_size
+    return any(kind == b"mdat" and at + length > size for kind, at, length in boxes(path))
+
+
+def pages(image: Image.Image) -> Sequence[int]:
+    """Return the numbers of the pictures in a file. In a TIFF, smaller ones are previews and do not count."""
+    numbers = range(getattr(image, "n_frames", 1) if image.format in _ANIMATED else 1)
+    if image.format != "TIFF" or len(numbers) == 1:
+        return numbers
+    sizes = []
+    for page in numbers:
+        image.seek(page)
+        sizes.append((image.width * image.height, image.width))
+    return [page for page, size in enumerate(sizes) if size == max(sizes)]
+
+
+def upright_size(image: Image.Image) -> tuple[int, int]:
+    """Return the width and height that an open picture has when it is turned as its EXIF data says."""
+    is_sideways = image.getexif().get(ExifTags.Base.Orientation) in (5, 6, 7, 8)
+    # Pillow turns a TIFF while it opens it.
+    return (image.height, image.width) if is_sideways and image.format != "TIFF" else image.size
+
+
+def is_still_image(path: Path) -> bool:
+    """Return whether FFmpeg recognises a file as a single picture, even if it cannot decode it."""
+    try:
+        with open_input(path) as container:
+            stream = find_video(container)
+            name = container.format.name
+            known = name.endswith("_pipe") or name in ("image2", "ico")
+            return known or (stream is not None and is_still(container, stream))
+    except MediaError:
+        return False
+
+
+def decode_still(path: Path) -> VideoFrame | None:
+    """Decode a picture that FFmpeg knows and Pillow does not, or return None for other files. FFmpeg's errors are raised."""
+    try:
+        with open_picture(path):
+            return None
+    except Image.UnidentifiedImageError:
+        if not is_still_image(path):
+            return None
+    with open_input(path) as container:
+        stream = find_video(container)
+        if not stream or not stream.codec_context or stream.disposition & Disposition.dependent:
+            return None  # at best one tile of a damaged HEIC
+        check_largest_size(path, stream.width, stream.height)
+        return next(frames_of(container, stream), None)

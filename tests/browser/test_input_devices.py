@@ -125,14 +125,27 @@ def test_a_phone_has_room_for_fingers_and_any_film(visit, media, axe, scheme, tm
     assert visitor.page.evaluate(BEYOND) == []
 
 
-def test_a_sound_is_recorded(visit, media):
+KEEP_FILTERS = """() => {
+  const ask = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
+  navigator.mediaDevices.getUserMedia = async (wishes) => {
+    const stream = await ask(wishes);
+    const used = stream.getAudioTracks()[0].getSettings();
+    window.filters = [used.echoCancellation, used.noiseSuppression, used.autoGainControl];
+    return stream;
+  };
+}"""
+
+
+def test_a_sound_is_recorded_without_the_filters_for_speech(visit, media):
     visitor = visit()
+    visitor.page.evaluate(KEEP_FILTERS)
     visitor.choose("video", media[0])
     visitor.click("Record")
     visitor.page.get_by_role("button", name="Stop recording").wait_for()
     visitor.page.wait_for_timeout(1500)
     visitor.click("Stop recording")
     visitor.page.get_by_text("recording.webm").wait_for()
+    assert visitor.page.evaluate("filters") == [False] * 3
     visitor.heard()
     assert visitor.trouble == []
 

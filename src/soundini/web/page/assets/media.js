@@ -24,7 +24,7 @@ import { allowSounds } from "./rows.js";
 import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
-const ACCEPT = { video: "video/*,image/*,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
+const ACCEPT = { video: "video/*,image/*,.heic,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {
@@ -148,7 +148,9 @@ record.addEventListener("click", async () => {
   if (recorder) return recorder.stop();
   let stream;
   try {
-    stream = await navigator.mediaDevices.getUserMedia({ audio: true });
+    // Browsers filter for speech, and rain and wind are the noise that they remove.
+    const audio = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
+    stream = await navigator.mediaDevices.getUserMedia({ audio });
   } catch {
     return pills.sound.complain(text("sound.no_microphone"));
   }
@@ -275,7 +277,8 @@ const send = async (kind, file) => {
 const MASK_SIDE = 64;
 const isMask = async (file) => {
   const picture = await createImageBitmap(file).catch(() => null);
-  if (!picture) return true; // the server says what is wrong with it
+  // Few browsers read HEIC and TIFF. Of other files, the server says what is wrong.
+  if (!picture) return !/hei[cf]|tiff/.test(file.type);
   const canvas = make("canvas", {});
   [canvas.width, canvas.height] = [MASK_SIDE, MASK_SIDE];
   const pen = canvas.getContext("2d", { willReadFrequently: true });

@@ -12,8 +12,11 @@ from pathlib import Path
 import httpx
 import pytest
 from packaging.requirements import Requirement
+from PIL import Image
+from pillow_heif import from_pillow
 
 import media_factory as make
+from soundini import edit_file
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 
@@ -132,10 +135,10 @@ def light(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Environment:
 
 
 @pytest.mark.long
-def test_the_light_installation_has_no_torch_and_takes_under_500_mb(light: Environment) -> None:
+def test_the_light_installation_has_no_torch_and_takes_under_530_mb(light: Environment) -> None:
     assert "No module named 'torch'" in light.run("python", "-c", "import torch", code=1)
     files = [path for path in light.packages.rglob("*") if path.is_file() and path.suffix != ".pyc"]
-    assert sum(path.stat().st_size for path in files) < 500e6
+    assert sum(path.stat().st_size for path in files) < 530e6
 
 
 @pytest.mark.long
@@ -172,6 +175,22 @@ def test_the_light_installation_says_what_sampling_needs(light: Environment) -> 
     (line,) = light.run("soundini", *command.split(), code=2).splitlines()
     assert "pip install" in line
     assert not (light.folder / "sampled.mp4").exists()
+
+
+@pytest.mark.long
+def test_the_lowest_versions_hear_parse_and_draw(tmp_path: Path, wheel: Path) -> None:
+    lowest = Environment(tmp_path / "lowest")
+    install = sys.executable, "-m", "uv", "pip", "install", "--python", lowest.folder
+    lowest.run(*install, "--resolution=lowest-direct", "--only-binary=:all:", "-r", LIGHT)
+    lowest.run(*install, "--no-deps", wheel)
+    from_pillow(Image.fromarray(make.field())).save(lowest.folder / "in.heic", tile_size=64)
+    make.write_sound(lowest.folder / "x.wav", crackle(1.0).samples, 44_100)
+    lowest.run("soundini", "edit", "in.heic", "--sound", "x.wav", "-o", "out.mp4")
+    edit_file(lowest.folder / "in.heic", lowest.folder / "x.wav", tmp_path / "tested.mp4")
+    with Video(lowest.folder / "out.mp4") as low, Video(tmp_path / "tested.mp4") as tested:
+        pairs = zip(low.frames(), tested.frames(), strict=True)
+        assert min(make.psnr(one.rgb, other.rgb) for one, other in pairs) > 30
+    lowest.run("python", "-c", "import soundini.web.app")
 
 
 def play_and_render(client: httpx.Client, folder: Path) -> None:

@@ -5,6 +5,7 @@ from functools import cache
 import cv2
 import numpy as np
 import pytest
+from pydantic import Field
 
 from cue_factory import RATE, footage, frame_of, steady
 from soundini.config.recipe import Recipe
@@ -14,7 +15,7 @@ from soundini.cues.strikes import without_flicker
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.effects import registry
-from soundini.kit import effect
+from soundini.kit import Settings, effect
 from soundini.kit.testing import TINY, check_effect, flashes_a_second, sample_scene
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import PlacedSound
@@ -84,11 +85,17 @@ def test_a_plug_in_is_limited_until_the_limit_is_lifted(monkeypatch):
     assert flashes("whiteout", drums(), sound__envelope="onset", effect__limit_flashes=False) >= 5
 
 
-def test_the_contract_refuses_a_strobe():
-    @effect("strobe")
+class Pace(Settings):
+    speed: float = Field(default=1.2, le=4)
+    """Flashes a second."""
+
+
+def test_the_contract_refuses_a_strobe_at_the_maximum_of_a_setting():
+    @effect("strobe", settings=Pace)
     def strobe(scene, canvas):
-        """Flash four times a second."""
-        canvas.paint(float(4 * scene.moment.time % 1 < 0.5), "white")
+        """Flash."""
+        is_lit = scene.settings.speed * scene.moment.time % 1 < 0.5
+        canvas.paint(is_lit * (0.8 + scene.settings.speed / 20), "white")
 
     with pytest.raises(AssertionError, match="three times a second"):
         check_effect(strobe)
@@ -96,7 +103,14 @@ def test_the_contract_refuses_a_strobe():
 
 @pytest.mark.parametrize(
     ("dark", "bright", "count"),
-    [(0.2, 0.6, 6), (0.2, 0.3, 0), (0.93, 1.0, 0), ((0, 0, 0), (0.5, 0, 0), 6)],
+    [
+        (0.2, 0.6, 6),
+        (0.2, 0.3, 0),
+        (0.93, 1.0, 0),
+        ((0, 0, 0), (0.5, 0, 0), 6),
+        ((0.27, 0.27, 0.27), (0.3, 0, 0), 6),
+        ((0.5, 0, 0), (0.7, 0, 0), 0),
+    ],
 )
 def test_flashes_are_large_changes_of_luminance_or_of_red(dark, bright, count):
     pictures = [np.full((*TINY, 3), bright if i // 2 % 2 else dark, float) for i in range(48)]

@@ -25,7 +25,8 @@ LUMINANCE = np.array([0.2126, 0.7152, 0.0722])
 FLASH_STEP = 0.1
 BRIGHTEST_DARK = 0.8  # luminance above which changes are no flashes
 SATURATED = 0.8  # share of red in a saturated red
-RED_STEP = 20 / 320
+RED_STEP = 0.2  # in the chromaticity diagram of CIE 1976
+VEIL = 0.002  # light of a black screen, without which black has no chromaticity
 
 SCENES = {
     "street": (
@@ -72,7 +73,8 @@ def check_effect(effect: Effect) -> None:
 
     It has a description, and draws frames of any shape and content, with and without a region. A frame depends on its scene
     alone, which it leaves as it was. A larger amount changes more, and a tiny one hardly anything. Each setting has a help
-    text, and changes the picture. It does not flash more than three times a second by itself.
+    text, and changes the picture. It does not flash more than three times a second by itself, even with all settings at their
+    maximum.
     """
 
     def require(condition: object, wish: str) -> None:
@@ -115,11 +117,13 @@ def check_effect(effect: Effect) -> None:
         # A choice that is made automatically equals one of the others.
         for value in same_as_default[schema["default"] == "auto" :]:
             require(False, f"the setting {name}={value} must change the picture")
-    require(_own_flashes(effect) <= MOST_FLASHES, "must not flash more than three times a second")
+    for values in ({}, _largest_settings(effect)):
+        is_safe = _own_flashes(effect, values) <= MOST_FLASHES
+        require(is_safe, f"must not flash more than three times a second with settings {values}")
 
 
 def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> int:
-    """Return the most flashes that any large area shows within a second, as WCAG 2.3.1 defines them.
+    """Return the most flashes that any large area shows within a second, as criterion 2.3.1 of WCAG 2.2 defines them.
 
     A flash is two opposite changes of the relative luminance by a tenth, or of saturated red. An area is large from a sixth of
     the picture's height and width, which is a quarter of the field of view that counts. Its mean is measured.
@@ -136,12 +140,20 @@ def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> int:
         )
         cells.append(cv2.blur(halves, (2, 2))[1:, 1:].reshape(-1, 3))
     colors = np.array(cells)
-    red, green, blue = np.moveaxis(colors, -1, 0)
-    redness = np.maximum(red - green - blue, 0) * (red >= SATURATED * colors.sum(-1)).any(0)
     luminance = np.minimum(colors @ LUMINANCE, BRIGHTEST_DARK + FLASH_STEP)
-    changes = np.hstack([_reversals(luminance, FLASH_STEP), _reversals(redness, RED_STEP)])
+    from_red = _distance_from_red(colors + VEIL)
+    changes = np.hstack([_reversals(luminance, FLASH_STEP), _reversals(from_red, RED_STEP)])
     seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
     return int(seconds.sum(-1).max()) // 2
+
+
+def _distance_from_red(colors: np.ndarray) -> np.ndarray:
+    """Return how far each area of ``[T, areas, 3]`` is from its reddest chromaticity, or 0 if that is not saturated."""
+    xyz = cv2.cvtColor(colors.astype(np.float32), cv2.COLOR_RGB2XYZ)
+    places = (xyz @ (4, 9j, 0)) / (xyz @ (1, 15, 3))  # u' + i v'
+    red = colors[..., 0] / colors.sum(-1)
+    reddest = np.take_along_axis(places, red.argmax(0)[None], 0)
+    return np.abs(places - reddest) * (red.max(0) >= SATURATED)
 
 
 def _reversals(values: np.ndarray, step: float) -> np.ndarray:
@@ -159,14 +171,27 @@ def _reversals(values: np.ndarray, step: float) -> np.ndarray:
     return np.array(turns)
 
 
-def _own_flashes(effect: Effect) -> int:
+def detailed_picture() -> np.ndarray:
+    """Return the street at the size ``TINY``, with light and dark patches that flash if they move fast."""
+    picture = cv2.resize(sample_scene().picture, TINY[::-1], interpolation=cv2.INTER_AREA)
+    patches = np.random.default_rng(0).uniform(-0.4, 0.4, (TINY[0] // 4, TINY[1] // 4, 1))
+    return np.clip(picture + patches.repeat(4, 0).repeat(4, 1), 0, 1).astype(np.float32)
+
+
+def _largest_settings(effect: Effect) -> dict[str, Any]:
+    """Return the maximum of each setting that has one."""
+    schemas = effect.settings.model_json_schema()["properties"]
+    return {name: schema["maximum"] for name, schema in schemas.items() if "maximum" in schema}
+
+
+def _own_flashes(effect: Effect, values: dict[str, Any]) -> int:
     """Return how often an effect flashes by its own clock, while the sound stays the same. No cue sheet can limit that."""
-    street = sample_scene()
-    picture = cv2.resize(street.picture, TINY[::-1], interpolation=cv2.INTER_AREA)
-    layers = Layers(street.layers.shares, picture)
+    picture = detailed_picture()
+    layers = Layers(sample_scene().layers.shares[:, ::3, ::3], picture)
+    settings = effect.settings.model_validate(values)
+    scene = Scene(picture, layers, np.ones(TINY, np.float32), 1.0, 3, settings=settings)
     moments = (Moment(time, age=time) for time in (np.arange(FLASH_RATE + 1) / FLASH_RATE).tolist())
-    scenes = (Scene(picture, layers, np.ones(TINY, np.float32), 1.0, 3, each) for each in moments)
-    return flashes_a_second([effect(scene) for scene in scenes], FLASH_RATE)
+    return flashes_a_second([effect(replace(scene, moment=each)) for each in moments], FLASH_RATE)
 
 
 def _odd_scenes() -> Iterator[Scene]:

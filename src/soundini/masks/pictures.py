@@ -88,10 +88,11 @@ def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
         if (still := decode_still(path)) is not None:
             turned = Orientation.of_frame(still).apply
             rgb, alpha = turned(still.to_ndarray(format="rgb24")), alpha_of(still)
-            check_size(path, rgb.shape[:2], frame_size)
+            check_size(path, (rgb.shape[0], rgb.shape[1]), frame_size)
             return of_rgb(rgb, None if alpha is None else turned(alpha))
         with open_picture(path) as image:
-            check_size(path, upright_size(image)[::-1], frame_size)
+            width, height = upright_size(image)
+            check_size(path, (height, width), frame_size)
             return _of_image(ImageOps.exif_transpose(image))
 
 

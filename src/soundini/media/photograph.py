@@ -214,7 +214,8 @@ def _of_frame(path: Path, frame: AvFrame) -> Image.Image:
         curve = np.linspace(0, 1, 2**16) ** (
             1 / 2.2 if is_deep and frame.color_trc == _LINEAR else 1
         )
-        levels = np.rint(255 * curve).astype(np.uint8)[frame.to_ndarray(format="rgba64le")]
+        samples = np.asarray(frame.to_ndarray(format="rgba64le"), np.uint16)
+        levels = np.rint(255 * curve).astype(np.uint8)[samples]
     image = Image.fromarray(Orientation.of_frame(frame).apply(levels))
     image.info["icc_profile"] = bytes(frame.side_data.get("ICC_PROFILE") or b"")
     return image

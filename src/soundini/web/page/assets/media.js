@@ -24,7 +24,11 @@ import { allowSounds } from "./rows.js";
 import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
-const ACCEPT = { video: "video/*,image/*,.heic,.mkv,.mov,.avi,.webm", sound: "audio/*,video/*", recipe: ".json,video/mp4" };
+const ACCEPT = {
+  video: "video/*,image/*,.heic,.mkv,.mov,.avi,.webm",
+  sound: "audio/*,video/*",
+  recipe: ".json,video/mp4",
+};
 
 const choosers = {};
 for (const kind of Object.keys(ACCEPT)) {

@@ -12,7 +12,7 @@ import pytest
 
 from soundini.effects.legacy import in_legacy_look
 from soundini.effects.registry import FIRST, builtin_effects
-from soundini.kit.compose import Take, draw_effects
+from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment
 from soundini.kit.testing import sample_scene
 from soundini.scene.footage import Seen
@@ -45,8 +45,7 @@ def draw(name, case, is_legacy=False):
     takes = [
         Take(in_legacy_look(effect) if is_legacy else effect, effect.settings(), amount, [moment])
     ]
-    return draw_effects(
-        picture,
+    return Composition(
         Seen(picture, Mattes(parts)),
         mask,
         takes,
@@ -54,7 +53,7 @@ def draw(name, case, is_legacy=False):
         spread=False,
         layout=None,
         is_legacy=is_legacy,
-    )
+    ).draw(picture)
 
 
 def fingerprint(picture):

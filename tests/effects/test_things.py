@@ -8,7 +8,7 @@ from soundini.base.boxes import Box
 from soundini.drawing.draw import velocities_of
 from soundini.effects.registry import builtin_effects
 from soundini.kit import Thing, effect
-from soundini.kit.compose import Take, draw_effects
+from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment
 from soundini.kit.testing import SIZE, sample_scene
 from soundini.scene.footage import Seen
@@ -33,8 +33,8 @@ def change(chosen, box=CUP, velocity=(0.0, 0.0), place="street", is_thing=True):
     takes = [Take(chosen, chosen.settings(), 1.0, [Moment(1.0, (0.0, -90.0), age=0.2)])]
     seen = Seen(picture, Mattes(scene.layers.shares))
     thing = Thing(mask, velocity) if is_thing else None
-    drawn = draw_effects(
-        picture, seen, mask, takes, seed=1, spread=is_thing, layout=None, thing=thing
+    drawn = Composition(seen, mask, takes, seed=1, spread=is_thing, layout=None, thing=thing).draw(
+        picture
     )
     return drawn.astype(int) - picture
 

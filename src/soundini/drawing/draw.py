@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 import cv2
 import numpy as np
@@ -18,11 +19,12 @@ from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
 from soundini.drawing.film import in_tones, keeps_tones
-from soundini.drawing.stream import Frame, Stream, take
+from soundini.drawing.stream import Drawn, Frame, Stream, take
 from soundini.effects.legacy import in_legacy_look
-from soundini.kit.compose import Take, draw_effects, find_spot
+from soundini.kit.compose import Composition, Take, find_spot
 from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
+from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
@@ -132,13 +134,10 @@ class Drawing:
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
         return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.any())
 
-    def _staged(self, seen: Seen, stage: Stage, picture: np.ndarray | None = None) -> Seen:
-        """Return the source as effects see it. ``picture`` is its picture, if that is staged already."""
-        assert seen.mattes is not None
-        if picture is None:
-            fitted = stage.fitted(seen.picture, self._sizes(stage)[0])
-            picture = stage.unfaded(stage.levelled(fitted))
-        return Seen(picture, seen.mattes.levelled(stage))
+    def _staged(self, picture: np.ndarray, stage: Stage) -> tuple[np.ndarray, np.ndarray]:
+        """Return a frame at the size at which effects are drawn, and as they see it."""
+        fitted = stage.fitted(picture, self._sizes(stage)[0])
+        return fitted, stage.unfaded(stage.levelled(fitted))
 
     def spot(self, seen: Seen, cue: Cues) -> tuple[str, tuple[float, float], Edges] | None:
         """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
@@ -150,7 +149,8 @@ class Drawing:
         strongest = max(columns, key=lambda column: cue.shares[0, column])
         effect = cue.effects[strongest]
         stage = cue.stage(0)
-        seen = self._staged(seen, stage)
+        assert seen.mattes is not None
+        seen = Seen(self._staged(seen.picture, stage)[1], seen.mattes.levelled(stage))
         moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
         take = Take(effect, self.settings[effect.name], 1.0, [moment])
         layout = cue.layouts[0] if cue.layouts else None
@@ -174,35 +174,15 @@ class Drawing:
         ]
         if not takes:
             return frame
-        stage = cue.stage(0)
-        size, _ = self._sizes(stage)
-        fitted = stage.fitted(frame.source, size)
-        staged = stage.unfaded(stage.levelled(fitted))
-        mask = stage.fitted(frame.mask, size)
-        mask = mask if mask.min() >= 1 else stage.levelled(mask)
-        velocity = self.velocities.get(int(cue.frames[0]), (0.0, 0.0))
-        drawn = draw_effects(
-            staged,
-            self._staged(frame.seen, stage, staged if frame.source is frame.seen.picture else None),
-            mask,
-            takes,
-            seed=recipe.seed,
-            spread=recipe.region.spread,
-            layout=layout,
-            is_cut_out=self.is_cut_out,
-            is_legacy=recipe.effect.is_legacy,
-            thing=Thing(mask, velocity) if self.is_object and not recipe.effect.is_legacy else None,
-        )
-        drawn = stage.put_back(drawn, staged, fitted)
-        if keeps_tones(cue, recipe):
-            drawn = in_tones(fitted, drawn, cue.tones[0])
-        source = stage.inside(frame.source)
-        if drawn.shape != source.shape:
-            moves = any(each.effect.moves_picture for each in takes)
-            kept = _without_moved_detail(source, fitted, drawn) if moves else source
-            drawn = _add_enlarged_change(kept, fitted, drawn)
-        drawn = blend(source, drawn, opacity(strength, stage.inside(frame.mask), recipe))
-        return replace(frame, edited=stage.framed(drawn, frame.source))
+        begin = partial(_Pass, self, frame.seen, frame.mask, cue, takes, layout)
+        own = begin()
+        before = frame.drawn or Drawn(frame.source, (), 0, frame.source)
+        if before.top <= own.layer:
+            edited = own.draw(frame.source, HIGHEST)
+        else:
+            edited = in_order([*(each() for each in before.passes), own], before.base, HIGHEST)
+        drawn = Drawn(before.base, (*before.passes, begin), max(before.top, own.top), edited)
+        return replace(frame, edited=edited, drawn=None if recipe.effect.is_legacy else drawn)
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
@@ -241,6 +221,67 @@ class Drawing:
             if strike[0] >= 0
         )
         return replace(moment, earlier=tuple(earlier))
+
+
+class _Pass:
+    """The effects of one sound in one whole frame: a :class:`~soundini.kit.order.Work`."""
+
+    def __init__(
+        self,
+        drawing: Drawing,
+        seen: Seen,
+        mask: np.ndarray,
+        cue: Cues,
+        takes: Sequence[Take],
+        layout: ShotLayout | None,
+    ) -> None:
+        assert seen.mattes is not None
+        recipe = drawing.recipe
+        stage = cue.stage(0)
+        self._drawing = drawing
+        self._cue = cue
+        self._seen = seen.picture
+        self._staged = drawing._staged(seen.picture, stage)
+        self._opacity = opacity(float(cue.strength[0]), stage.inside(mask), recipe)
+        self._moves = any(each.effect.moves_picture for each in takes)
+        mask = stage.fitted(mask, self._staged[0].shape[:2])
+        mask = mask if mask.min() >= 1 else stage.levelled(mask)
+        velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
+        is_legacy = recipe.effect.is_legacy
+        self._effects = Composition(
+            Seen(self._staged[1], seen.mattes.levelled(stage)),
+            mask,
+            takes,
+            seed=recipe.seed,
+            spread=recipe.region.spread,
+            layout=layout,
+            is_cut_out=drawing.is_cut_out,
+            is_legacy=is_legacy,
+            thing=Thing(mask, velocity) if drawing.is_object and not is_legacy else None,
+        )
+
+    @property
+    def layer(self) -> int:
+        return self._effects.layer
+
+    @property
+    def top(self) -> int:
+        return self._effects.top
+
+    def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
+        cue = self._cue
+        stage = cue.stage(0)
+        fitted, staged = (
+            self._staged if frame is self._seen else self._drawing._staged(frame, stage)
+        )
+        drawn = stage.put_back(self._effects.draw(staged, until), staged, fitted)
+        if keeps_tones(cue, self._drawing.recipe):
+            drawn = in_tones(fitted, drawn, cue.tones[0])
+        source = stage.inside(frame)
+        if drawn.shape != source.shape:
+            kept = _without_moved_detail(source, fitted, drawn) if self._moves else source
+            drawn = _add_enlarged_change(kept, fitted, drawn)
+        return stage.framed(blend(source, drawn, self._opacity), frame)
 
 
 def only_leaves_out(mask: np.ndarray, config: RegionConfig) -> bool:

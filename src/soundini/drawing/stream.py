@@ -1,15 +1,32 @@
 """The stream of frames that passes through an edit, with the events of earlier stages between them."""
 
-from collections.abc import Generator, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Generator, Iterator
+from dataclasses import dataclass, field
 
 import numpy as np
 
 from soundini.events import EditEvent
+from soundini.kit.order import Work
 from soundini.scene.footage import Seen
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
+
+
+@dataclass(frozen=True, eq=False)
+class Drawn:
+    """How passes have drawn a picture, so that a later one can draw below their light.
+
+    Args:
+        base: what they drew into.
+        passes: each begins its work again.
+        top: the highest layer that they drew.
+    """
+
+    base: np.ndarray
+    passes: tuple[Callable[[], Work], ...]
+    top: int
+    result: np.ndarray
 
 
 @dataclass(frozen=True, eq=False)
@@ -28,10 +45,12 @@ class Frame:
     mask: np.ndarray
     edited: np.ndarray
     seen: Seen
+    drawn: Drawn | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> "Frame":
-        """Return the frame that the next pass begins with."""
-        return Frame(self.edited, mask, self.edited, self.seen)
+        """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
+        drawn = self.drawn if self.drawn and self.drawn.result is self.edited else None
+        return Frame(self.edited, mask, self.edited, self.seen, drawn=drawn)
 
 
 Stream = Iterator[Frame | EditEvent]

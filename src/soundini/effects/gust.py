@@ -47,6 +47,7 @@ class GustSettings(Settings):
     color="#bef264",
     velocity=(SPEED, 0.0),
     edge="narrow",
+    layer="cover",
     settings=GustSettings,
 )
 def gust(scene: Scene[GustSettings], canvas: Canvas) -> None:

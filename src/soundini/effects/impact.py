@@ -2,10 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, Size, Spot, effect, rgb, smoothstep
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Layer,
+    Scene,
+    Settings,
+    Size,
+    Spot,
+    effect,
+    rgb,
+    smoothstep,
+)
 from soundini.kit.action import busiest, eager, loudest, origin, region_side
 from soundini.kit.fragments import ambient
 from soundini.kit.strokes import draw_strokes, shine
@@ -60,7 +74,7 @@ def _spot(scene: Scene[ImpactSettings]) -> Spot:
     place=busiest,
     spot=_spot,
 )
-def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
+def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
     """Send out a flash and a shock wave at every hit, from where the picture moves most, and jolt the camera."""
     settings = scene.settings
     age = scene.moment.age
@@ -84,6 +98,7 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> None:
     push *= 1 - 0.8 * shrink(scene.layers.front, far.shape[::-1])  # faces keep their shape
     canvas.refract(push * down, push * right)
 
+    yield "light"
     angle = np.arctan2(down, right)
     levels = scene.draws("rays", scene.moment.strike).rng.random(RAYS)
     rays = np.interp(angle, np.linspace(-np.pi, np.pi, RAYS + 1), [*levels, levels[0]])

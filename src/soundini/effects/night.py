@@ -2,10 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import numpy as np
 
 from soundini.base.pixels import tint
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, dots, effect, rgb, smoothstep
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Layer,
+    Scene,
+    Settings,
+    dots,
+    effect,
+    rgb,
+    smoothstep,
+)
 from soundini.kit.dusk import dark_sky, darken, darkness, moon, place_moon, stars
 from soundini.kit.lamps import glow, illuminate
 from soundini.kit.particles import scatter
@@ -43,12 +56,13 @@ class NightSettings(Settings):
     settings=NightSettings,
     place=place_moon,
 )
-def night(scene: Scene[NightSettings], canvas: Canvas) -> None:
+def night(scene: Scene[NightSettings], canvas: Canvas) -> Iterator[Layer]:
     """Turn day into night, with stars, moonlight and fireflies."""
     settings = scene.settings
     canvas.amount = darkness(scene.amount)
     darken(scene, canvas, MOONLIGHT, saturation=0.45)
     dark_sky(scene, canvas, ZENITH, HORIZON)
+    yield "light"
     if scene.layout.sky > 0.01:
         canvas.light(stars(scene, settings.stars) * canvas.sky**2, amount=canvas.amount**3)
     if scene.sites and settings.moon:

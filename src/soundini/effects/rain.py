@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from soundini.config.recipe import DriftConfig
-from soundini.kit import Canvas, Factor, Particles, Scene, Settings, Size, Wind, effect
+from soundini.kit import Canvas, Factor, Layer, Particles, Scene, Settings, Size, Wind, effect
 
 AIR = (0.95, 1.0, 1.04)
 DROPS = (
@@ -32,9 +34,10 @@ class RainSettings(Settings):
     labels={"ko": "비"},
     color="#60a5fa",
     velocity=DriftConfig().rain,
+    layer="cover",
     settings=RainSettings,
 )
-def rain(scene: Scene[RainSettings], canvas: Canvas) -> None:
+def rain(scene: Scene[RainSettings], canvas: Canvas) -> Iterator[Layer]:
     """Let it rain, from a drizzle to a downpour on wet ground."""
     settings = scene.settings
     day = scene.brightness
@@ -42,10 +45,11 @@ def rain(scene: Scene[RainSettings], canvas: Canvas) -> None:
     canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
     canvas.wet_ground(settings.wetness, rings=True)
     canvas.fog(AIR, 0.22, brightness=0.6 * day)
+    yield "light"  # drops glint in the dark
     canvas.particles(
         DROPS,
         AIR,
-        brightness=0.84 * day,
+        brightness=0.84 * day * canvas.dimmed**0.3,
         density=settings.density,
         size=settings.size,
         wind=settings.wind,

@@ -119,6 +119,7 @@ class Course:
     velocity=DriftConfig().river,
     needs={"layout", "water", "ground"},
     edge="none",
+    layer="cover",
     settings=RiverSettings,
 )
 def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:

@@ -84,6 +84,7 @@ class SeaSettings(Settings):
     flows_along=True,
     needs={"layout", "water", "ground"},
     edge="none",
+    layer="cover",
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:

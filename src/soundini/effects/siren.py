@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Annotated
 
 import cv2
@@ -10,7 +11,7 @@ from pydantic import Field
 
 from soundini.base.pixels import read, tint
 from soundini.base.resize import shrink
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, blur, effect, rgb
+from soundini.kit import Canvas, Color, Factor, Layer, Scene, Settings, blur, effect, rgb
 from soundini.kit.dusk import dark_sky, darken, darkness
 from soundini.kit.ground import nearness
 from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illuminate
@@ -48,12 +49,13 @@ class SirenSettings(Settings):
     takes_things=True,
     settings=SirenSettings,
 )
-def siren(scene: Scene[SirenSettings], canvas: Canvas) -> None:
+def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
     """Sweep red and blue light over walls, faces and the ground."""
     settings = scene.settings
     canvas.amount = darkness(scene.amount)
     darken(scene, canvas, TWILIGHT, saturation=0.6)
     dark_sky(scene, canvas, ZENITH, HORIZON)
+    yield "light"
     rows, columns = scene.grid(SPACING)
     size = rows.shape[::-1]
     height, width = scene.size

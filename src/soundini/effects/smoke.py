@@ -71,6 +71,7 @@ def _spot(scene: Scene[SmokeSettings]) -> Spot:
     edge="none",
     needs={"layout"},
     lingers=0.5,
+    layer="cover",
     settings=SmokeSettings,
     spot=_spot,
 )

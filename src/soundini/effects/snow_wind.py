@@ -2,8 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from soundini.config.recipe import DriftConfig
-from soundini.kit import Canvas, Color, Factor, Particles, Scene, Settings, Size, Wind, effect, rgb
+from soundini.kit import (
+    Canvas,
+    Color,
+    Factor,
+    Layer,
+    Particles,
+    Scene,
+    Settings,
+    Size,
+    Wind,
+    effect,
+    rgb,
+)
 from soundini.kit.volumes import steady
 
 AIR = (0.97, 1.0, 1.03)
@@ -38,9 +52,10 @@ class SnowSettings(Settings):
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
     snowy_form_of="gust",
+    layer="cover",
     settings=SnowSettings,
 )
-def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> None:
+def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> Iterator[Layer]:
     """Let it snow, from a few flakes to a blizzard over white ground."""
     settings = scene.settings
     color = rgb(settings.color) * min(1.0, 0.25 + 0.75 * scene.brightness)
@@ -50,10 +65,11 @@ def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> None:
     canvas.settle(color * SNOW, color * SHADOW)
     canvas.clouds(air, brightness=0.9, shade=0.155, roughness=0.4)
     canvas.fog(air, 0.55, brightness=0.8, gusts=1.0)
+    yield "light"
     canvas.particles(
         FLAKES,
         air,
-        brightness=0.97,
+        brightness=0.97 * canvas.dimmed**0.3,
         density=settings.density,
         size=settings.size,
         wind=settings.wind,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 
 import cv2
 import numpy as np
@@ -13,6 +14,7 @@ from soundini.kit import (
     Canvas,
     Color,
     Factor,
+    Layer,
     Scene,
     Settings,
     blend,
@@ -70,7 +72,7 @@ class UnderwaterSettings(Settings):
     takes_things=True,
     settings=UnderwaterSettings,
 )
-def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> None:
+def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> Iterator[Layer]:
     """Sink the scene under water, with shafts of light, caustics and bubbles."""
     settings = scene.settings
     amount = scene.amount
@@ -99,10 +101,11 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> None:
     )
     above = slice(0, int(np.flatnonzero(sky.max(1) > 0.01).max(initial=0)) + 2)
     drawn[above] = blend(drawn[above], surface, amount * sky[above] * _surface(scene, above.stop))
+    canvas.opacity = min(1.0, 6 * amount)
+    yield "light"
     shine = tint(rays, amount * settings.rays * light * shafts)
     shine += tint(_floating(scene), light * floating)
-    screen(drawn, shine)
-    canvas.opacity = min(1.0, 6 * amount)
+    screen(canvas.picture, shine)
 
 
 def _surface(scene: Scene, count: int) -> np.ndarray:

@@ -5,6 +5,7 @@ from soundini.config.section import Section as Settings
 from soundini.kit.canvas import Canvas
 from soundini.kit.effect import Effect, effect
 from soundini.kit.layout import Shot, Spot
+from soundini.kit.order import Layer
 from soundini.kit.particles import Particles, dots
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
@@ -16,6 +17,7 @@ __all__ = [
     "Color",
     "Effect",
     "Factor",
+    "Layer",
     "Moment",
     "Particles",
     "Scene",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 
 import cv2
@@ -10,6 +10,7 @@ import numpy as np
 
 from soundini.base.pixels import blend, screen, tint
 from soundini.kit import camera, grade, particles, surfaces, volumes
+from soundini.kit.order import Layer
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 from soundini.kit.settings import RGB, rgb
@@ -29,28 +30,33 @@ class Canvas:
     Attributes:
         amount: starts as the scene's. Set it to respond to the sound in another way.
         opacity: of the whole effect.
+        dimmed: fraction of the light that other effects have left since this one began.
     """
 
     def __init__(self, scene: Scene) -> None:
         self.amount = scene.amount
         self.opacity = 1.0
+        self.dimmed = 1.0
         self._scene = scene
-        self._picture = scene.picture
+        self._given = self._picture = scene.picture
+        self._is_lent = False
+        self._lights: list[tuple[np.ndarray, np.ndarray]] = []
         self._air: volumes.Air | None = None
         self._move = camera.Move()
 
     @property
     def picture(self) -> np.ndarray:
         """What has been drawn so far, ``float32 [H, W, 3]``. An effect may change or replace it."""
-        if self._flattened() is self._scene.picture:
-            self._picture = self._picture.copy()
-        return self._picture
+        self._is_lent = True
+        return self._own()
 
     @picture.setter
     def picture(self, picture: np.ndarray) -> None:
         if picture.shape != self._picture.shape:
             raise ValueError(f"the picture must be {self._picture.shape}, not {picture.shape}")
         self._air = None
+        self._lights.clear()
+        self._is_lent = True
         self._picture = np.ascontiguousarray(picture, np.float32)
 
     @cached_property
@@ -60,7 +66,7 @@ class Canvas:
 
     def air(self, color: RGB) -> volumes.Air:
         """Return the air in front of the picture, which ignores the amount. Successive layers of one colour share it."""
-        if self._air is None or not np.array_equal(self._air.color, rgb(color)):
+        if self._air is None or self._lights or not np.array_equal(self._air.color, rgb(color)):
             self._flattened()
             self._air = volumes.Air(self._scene.size, rgb(color))
         return self._air
@@ -90,22 +96,18 @@ class Canvas:
     ) -> None:
         """Add a field of light in screen mode, so that it never burns out.
 
+        Light with which an effect ends goes into the layer ``light`` by itself, unless the effect uses :attr:`picture`.
+
         Args:
             row: see :meth:`paint`.
             amount: replaces the canvas's.
         """
         strength = self.amount if amount is None else amount
-        color = strength * rgb(color)
         field = self._field(light, row)
-        lit = field > UNSEEN
-        if np.count_nonzero(lit) > SPARSE * lit.size:
-            left, top, wide, high = cv2.boundingRect(lit.view(np.uint8))
-            box = np.s_[top : top + high, left : left + wide]
-            screen(self.picture[box], tint(field[box], color))
-            return
-        pixels = np.flatnonzero(lit)
-        colors = self.picture.reshape(-1, 3)
-        colors[pixels] += np.clip(field.take(pixels)[:, None] * color, 0, 1) * (1 - colors[pixels])
+        if self._is_lent:
+            _add_light(self._own(), field, strength * rgb(color))
+        else:
+            self._lights.append((field.copy(), strength * rgb(color)))
 
     def grade(self, *, gain: RGB = "white", saturation: float = 1.0, contrast: float = 1.0) -> None:
         """Change the daylight. Lamps and fires in a dark scene keep their light.
@@ -181,7 +183,7 @@ class Canvas:
             rings: whether drops fall into puddles and water.
         """
         if wetness > 0 and float(self._scene.layers.ground.max()) > 0.3:
-            surfaces.wet_ground(self.picture, self._scene, self.amount * wetness, rings)
+            surfaces.wet_ground(self._own(), self._scene, self.amount * wetness, rings)
 
     def settle(self, color: RGB, shadow: RGB) -> None:
         """Let snow, ash or sand settle on the ground and on ledges, with one colour in the light and one in the shade."""
@@ -242,23 +244,61 @@ class Canvas:
         if self.amount * smear * max(scene.size) > SHARP:
             self._picture = camera.smeared(self._flattened(), self.amount * smear, *at)
 
-    def _finished(self, edge: Edge) -> np.ndarray:
-        """Return the picture, faded out towards the edge of the region."""
-        scene = self._scene
-        picture = self._move.applied(self.picture)
-        if scene.is_masked:
-            return blend(scene.picture, picture, self.opacity * EDGES[edge](scene))
-        if self.opacity < 1:
-            return cv2.addWeighted(picture, self.opacity, scene.picture, 1 - self.opacity, 0)
-        return picture
+    def _last_layers(self) -> Iterator[Layer]:
+        """Draw the light and the movement that are left when the effect ends, each after naming its layer."""
+        if self._lights:
+            yield "light"
+            self._flattened()
+        move = self._move
+        if move.shift.any() or move.roll or not np.array_equal(move.zoom, np.eye(3)):
+            yield "lens"
+            self._picture = move.applied(self._flattened())
 
-    def _flattened(self) -> np.ndarray:
-        """Merge the air into the picture, and return that. It may still be the scene's own."""
+    def _go_on(self, picture: np.ndarray) -> None:
+        """Continue in a picture that other effects have drawn into."""
+        before, now = (float(each[::8, ::8].mean()) + 0.01 for each in (self._picture, picture))
+        self.dimmed *= min(1.0, now / before)
+        self._given = self._picture = picture
+
+    def _shown(self, edge: Edge) -> np.ndarray:
+        """Return a new picture without the light that is put off, faded out towards the edge of the region."""
+        picture = self._with_air()
+        if self._scene.is_masked:
+            return blend(self._given, picture, self.opacity * EDGES[edge](self._scene))
+        if self.opacity < 1:
+            return cv2.addWeighted(picture, self.opacity, self._given, 1 - self.opacity, 0)
+        return picture.copy() if picture is self._given else picture
+
+    def _with_air(self) -> np.ndarray:
         if self._air is not None:
             self._picture = self._air.over(self._picture)
             self._air = None
         return self._picture
 
+    def _flattened(self) -> np.ndarray:
+        """Merge air and light into the picture, and return that. It may still be the one that was given."""
+        return self._own() if self._lights else self._with_air()
+
+    def _own(self) -> np.ndarray:
+        """Return the same as a picture that may be changed."""
+        if self._with_air() is self._given:
+            self._picture = self._picture.copy()
+        while self._lights:
+            _add_light(self._picture, *self._lights.pop(0))
+        return self._picture
+
     def _field(self, values: np.ndarray | float, row: float | None) -> np.ndarray:
         field = self._scene.enlarged(np.atleast_2d(np.asarray(values, np.float32)))
         return field if row is None else field * self._scene.behind(row)
+
+
+def _add_light(picture: np.ndarray, field: np.ndarray, color: np.ndarray) -> None:
+    lit = field > UNSEEN
+    if np.count_nonzero(lit) > SPARSE * lit.size:
+        left, top, wide, high = cv2.boundingRect(lit.view(np.uint8))
+        box = np.s_[top : top + high, left : left + wide]
+        screen(picture[box], tint(field[box], color))
+        return
+    pixels = np.flatnonzero(lit)
+    colors = picture.reshape(-1, 3)
+    colors[pixels] += np.clip(field.take(pixels)[:, None] * color, 0, 1) * (1 - colors[pixels])

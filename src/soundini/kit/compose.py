@@ -11,8 +11,9 @@ import numpy as np
 from soundini.base.pixels import blend
 from soundini.base.seeds import stable_seed
 from soundini.config.section import Section
-from soundini.kit.effect import Effect
+from soundini.kit.effect import Effect, Exposure
 from soundini.kit.layout import ShotLayout, Spot
+from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.region import with_ground, with_thing
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.kit.thing import Thing
@@ -45,7 +46,7 @@ class Take:
 
 
 def find_spot(seen: Seen, take: Take, *, seed: int, layout: ShotLayout | None) -> Spot | None:
-    """Return where :func:`draw_effects` puts an effect if there is no mask."""
+    """Return where :class:`Composition` puts an effect if there is no mask."""
     assert seen.mattes is not None
     source = np.multiply(seen.picture, np.float32(1 / 255))
     whole = np.ones(source.shape[:2], np.float32)
@@ -56,65 +57,105 @@ def find_spot(seen: Seen, take: Take, *, seed: int, layout: ShotLayout | None) -
     )
 
 
-def draw_effects(
-    picture: np.ndarray,
-    seen: Seen,
-    mask: np.ndarray,
-    takes: Sequence[Take],
-    *,
-    seed: int,
-    spread: bool,
-    layout: ShotLayout | None,
-    is_cut_out: bool = False,
-    is_legacy: bool = False,
-    thing: Thing | None = None,
-) -> np.ndarray:
-    """Draw effects into a picture, ``uint8 [H, W, 3]``, one over the other.
+class Composition:
+    """The effects of one sound in one picture, ``uint8 [H, W, 3]``: a :class:`~soundini.kit.order.Work`.
 
     Args:
-        seen: the same picture as the source has it, and its mattes. Edges, grain and levels are measured in it.
+        seen: that picture as the source has it, and its mattes. Edges, grain and levels are measured in it.
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
-        is_legacy: draw as release 0.4 did, with soft figures and without matching the picture's :class:`Stock`.
+        is_legacy: draw as release 0.4 did: one effect over the other, with soft figures and without matching the :class:`Stock`.
         thing: the object whose matte the mask is.
     """
-    source = np.multiply(picture, np.float32(1 / 255))
-    is_masked = FULL_MASK * mask.min() < 1
-    whole = is_cut_out or not is_masked or thing is not None
-    matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
-    if not whole:
-        matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
-    assert seen.mattes is not None
-    filmed = source if seen.picture is picture else np.multiply(seen.picture, np.float32(1 / 255))
-    figures = None if is_legacy else seen.mattes.figures
-    layers = Layers(seen.mattes.parts, filmed, not is_legacy, figures)
-    if thing is not None:
-        layers = with_thing(layers, thing.matte)
-    drawn = source
-    for take in takes:
-        effect = take.effect
-        region = thing.surroundings if thing and not effect.takes_things else matte
-        is_flooded = "ground" in effect.needs and not whole and not is_legacy
-        scene = Scene(
-            drawn,
-            with_ground(layers, mask) if is_flooded else layers,
-            region,
-            take.amount,
-            take.own_seed(seed),
-            shot_layout=layout,
-            settings=take.settings,
-            thing=thing,
+
+    def __init__(
+        self,
+        seen: Seen,
+        mask: np.ndarray,
+        takes: Sequence[Take],
+        *,
+        seed: int,
+        spread: bool,
+        layout: ShotLayout | None,
+        is_cut_out: bool = False,
+        is_legacy: bool = False,
+        thing: Thing | None = None,
+    ) -> None:
+        is_masked = FULL_MASK * mask.min() < 1
+        whole = is_cut_out or not is_masked or thing is not None
+        matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
+        if not whole:
+            matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
+        assert seen.mattes is not None
+        self._seen = seen.picture
+        self._filmed = np.multiply(seen.picture, np.float32(1 / 255))
+        self._stock = None if is_legacy else Stock.of(seen.picture)
+        self._time = takes[0].moments[0].time
+        figures = None if is_legacy else seen.mattes.figures
+        layers = Layers(seen.mattes.parts, self._filmed, not is_legacy, figures)
+        if thing is not None:
+            layers = with_thing(layers, thing.matte)
+        self._works: list[_Averaged] = []
+        for take in takes:
+            effect = take.effect
+            region = thing.surroundings if thing and not effect.takes_things else matte
+            is_flooded = "ground" in effect.needs and not whole and not is_legacy
+            scene = Scene(
+                self._filmed,
+                with_ground(layers, mask) if is_flooded else layers,
+                region,
+                take.amount,
+                take.own_seed(seed),
+                shot_layout=layout,
+                settings=take.settings,
+                thing=thing,
+            )
+            exposures = [Exposure(effect, replace(scene, moment=each)) for each in take.moments]
+            unbounded = (spread and effect.spreads and not thing) or (whole and region is matte)
+            self._works.append(_Averaged(exposures, None if unbounded else region))
+
+    @property
+    def layer(self) -> int:
+        return min(work.layer for work in self._works)
+
+    @property
+    def top(self) -> int:
+        return max(work.top for work in self._works)
+
+    def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
+        drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))
+        if self._stock is None:
+            for work in self._works:
+                drawn = work.draw(drawn, HIGHEST)
+            return cv2.convertScaleAbs(drawn, alpha=255)
+        drawn = cv2.convertScaleAbs(in_order(self._works, drawn, until), alpha=255)
+        return self._stock.filmed(picture, drawn, self._time)
+
+
+@dataclass(frozen=True)
+class _Averaged:
+    """The exposures of one effect, inside its bounds if it has any."""
+
+    exposures: Sequence[Exposure]
+    bounds: np.ndarray | None
+
+    @property
+    def layer(self) -> int:
+        return min(each.layer for each in self.exposures)
+
+    @property
+    def top(self) -> int:
+        return max(each.top for each in self.exposures)
+
+    def draw(self, picture: np.ndarray, until: int) -> np.ndarray:
+        drawn = (
+            each.draw(picture, until) if each.layer <= until else picture.copy()
+            for each in self.exposures
         )
-        scenes = (replace(scene, moment=moment) for moment in take.moments)
-        exposures = (np.clip(each, 0, 1, out=each) for each in map(effect, scenes))
-        result = next(exposures)
-        for count, exposure in enumerate(exposures, 2):
+        clipped = (np.clip(each, 0, 1, out=each) for each in drawn)
+        result = next(clipped)
+        for count, exposure in enumerate(clipped, 2):
             cv2.accumulateWeighted(exposure, result, 1 / count)
-        unbounded = (spread and effect.spreads and not thing) or (whole and region is matte)
-        drawn = result if unbounded else blend(drawn, result, region)
-    drawn = cv2.convertScaleAbs(drawn, alpha=255)
-    if not takes or is_legacy:
-        return drawn
-    return Stock.of(seen.picture).filmed(picture, drawn, takes[0].moments[0].time)
+        return result if self.bounds is None else blend(picture, result, self.bounds)

@@ -16,10 +16,11 @@ from soundini.config.section import Section
 from soundini.errors import ConfigError, SoundiniError
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import Shot, Spot
+from soundini.kit.order import HIGHEST, LAYERS, Layer
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
 
-Draw = Callable[[Scene[Any], Canvas], None]
+Draw = Callable[[Scene[Any], Canvas], Iterator[Layer] | None]
 Place = Callable[[Shot], Sequence[Any]]
 Locate = Callable[[Scene[Any]], Spot | None]
 
@@ -52,6 +53,7 @@ class Effect:
     flows_along: bool
     moves_picture: bool = False
     edge: Edge
+    layer: Layer = "grade"
     needs: frozenset[str]
     lingers: float = 0.0
     snowy_form_of: str = ""
@@ -63,15 +65,7 @@ class Effect:
 
     def __call__(self, scene: Scene) -> np.ndarray:
         """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
-        settings = self.settings() if scene.settings is None else scene.settings
-        scene = replace(scene, effect=self, settings=settings)
-        canvas = Canvas(scene)
-        with self._blamed():
-            self.draw(scene, canvas)
-            picture = canvas._finished(self.edge)
-            if self.package and not np.isfinite(picture).all():
-                raise ValueError("it drew values that are not finite")
-        return picture
+        return Exposure(self, scene).draw(scene.picture, HIGHEST)
 
     def spot_in(self, scene: Scene) -> Spot | None:
         """Return where the effect stands in a scene, or None if it has no one place there."""
@@ -105,6 +99,53 @@ class Effect:
             ) from error
 
 
+class Exposure:
+    """An effect that is being drawn at one moment: a :class:`~soundini.kit.order.Work`.
+
+    Its scene shows the picture in which it begins.
+    """
+
+    def __init__(self, effect: Effect, scene: Scene) -> None:
+        self.layer = self.top = LAYERS.index(effect.layer)
+        self._effect = effect
+        self._scene = scene
+        self._begun: tuple[Canvas, Iterator[int]] | None = None
+
+    def draw(self, picture: np.ndarray, until: int) -> np.ndarray:
+        effect = self._effect
+        if self._begun:
+            self._begun[0]._go_on(picture)
+        canvas, layers = self._begun or self._begin(picture)
+        with effect._blamed():
+            while self.layer <= until:
+                self.top = self.layer
+                self.layer = max(self.layer, next(layers, HIGHEST + 1))
+            picture = canvas._shown(effect.edge)
+            if effect.package and not np.isfinite(picture).all():
+                raise ValueError("it drew values that are not finite")
+        self._begun = (canvas, layers) if self.layer <= HIGHEST else None
+        return picture
+
+    def _begin(self, picture: np.ndarray) -> tuple[Canvas, Iterator[int]]:
+        effect = self._effect
+        settings = effect.settings() if self._scene.settings is None else self._scene.settings
+        scene = replace(self._scene, picture=picture, effect=effect, settings=settings)
+        canvas = Canvas(scene)
+
+        def names() -> Iterator[Layer]:
+            if isinstance(steps := effect.draw(scene, canvas), Iterator):
+                yield from steps
+            yield from canvas._last_layers()
+
+        return canvas, map(_number, names())
+
+
+def _number(layer: Layer) -> int:
+    if layer not in LAYERS:
+        raise ValueError(f"the layer {layer!r} must be one of {[*LAYERS]}")
+    return LAYERS.index(layer)
+
+
 def effect(
     name: str,
     *,
@@ -120,6 +161,7 @@ def effect(
     flows_along: bool = False,
     moves_picture: bool = False,
     edge: Edge = "parts",
+    layer: Layer = "grade",
     needs: Iterable[str] = (),
     lingers: float = 0.0,
     snowy_form_of: str = "",
@@ -146,6 +188,8 @@ def effect(
             movement, only as a copy of the moved picture.
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
+        layer: the one in which it begins to draw: ``cover``, ``grade``, ``light`` or ``lens``. The function can yield the name
+            of a later one, and goes on when all effects have drawn what is below that.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
             Parts of the scene, such as ``sky``, make the page advise users whose region shows none of them.
         lingers: seconds for which it keeps its strength after the sound, so that a night outlasts the pauses of an owl.
@@ -162,6 +206,7 @@ def effect(
         raise ValueError(f"the color {color!r} must be written as #rrggbb")
     if edge not in EDGES:
         raise ValueError(f"the edge {edge!r} must be one of {[*EDGES]}")
+    _number(layer)
     if isinstance(words, str) or isinstance(needs, str):
         raise TypeError("words and needs must be collections of strings")
     settings()  # fails if a default is missing
@@ -184,6 +229,7 @@ def effect(
             flows_along=flows_along,
             moves_picture=moves_picture,
             edge=edge,
+            layer=layer,
             needs=frozenset(needs) | ({"layout"} if place else set()),
             lingers=lingers,
             snowy_form_of=snowy_form_of,

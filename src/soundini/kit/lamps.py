@@ -27,7 +27,7 @@ def illuminate(scene: Scene, canvas: Canvas, light: np.ndarray) -> None:
         light: red, green and blue on the grid of light, regardless of the amount.
     """
     picture = canvas.picture
-    day, now = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.picture, picture))
+    day, now = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.filmed, picture))
     pale = (1 - PALE) * np.eye(3) + PALE * np.ones((3, 1)) * LUMA
     reflected = cv2.transform(picture, np.column_stack([pale * day / now, np.full(3, SHEEN)]))
     sky = glow(scene, canvas.sky, ((1, 24),)) * (1 - figures(scene))
@@ -49,7 +49,7 @@ def facing_right(scene: Scene) -> np.ndarray:
     Figures are taken to be round, and what is brighter to stand out.
     """
     solid = figures(scene)
-    light = grey(shrink(scene.picture, solid.shape[::-1]))
+    light = grey(shrink(scene.filmed, solid.shape[::-1]))
     round_body = 0.3 * blur(solid, 2) + 3.2 * blur(solid, 9)
     slope = solid**2 * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
     slope += (0.3 + 1.1 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)

@@ -46,7 +46,7 @@ def side_light(scene: Scene, column: float) -> np.ndarray:
     width = scene.size[1]
     _, columns = scene.coarse_grid
     solid = scene.coarse(scene.layers.front)
-    green = scene.coarse(cv2.extractChannel(scene.picture, 1))
+    green = scene.coarse(cv2.extractChannel(scene.filmed, 1))
     away = np.tanh((column - columns) / (0.25 * width)).astype(np.float32)
     edge = cv2.Sobel(blur(solid, 2), cv2.CV_32F, 1, 0)
     relief = cv2.Sobel(blur(green, 2), cv2.CV_32F, 1, 0)

@@ -142,7 +142,12 @@ class Scene(Generic[SettingsT]):
         """A shot of this frame alone."""
         right, down = self.moment.camera
         camera = right / self.size[0], down / self.size[0]
-        return Shot([View(self.picture, self.layers.shares, camera)])
+        return Shot([View(self.filmed, self.layers.shares, camera)])
+
+    @property
+    def filmed(self) -> np.ndarray:
+        """The :attr:`picture` before any effect was drawn into it. Measure the scene in this one."""
+        return self.layers.picture
 
     @property
     def size(self) -> tuple[int, int]:

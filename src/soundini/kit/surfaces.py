@@ -63,8 +63,8 @@ def _water(scene: Scene) -> np.ndarray | float:
 def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
     """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
     size = ground.shape[::-1]
-    green = cv2.extractChannel(scene.picture, 1)
-    colors = shrink(scene.picture, size)
+    green = cv2.extractChannel(scene.filmed, 1)
+    colors = shrink(scene.filmed, size)
     mean = cv2.blur(np.ascontiguousarray(colors[..., 1]), (3, 3))
     spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
     # Ignore people's edges.

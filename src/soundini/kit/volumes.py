@@ -59,7 +59,7 @@ def open_sky(scene: Scene) -> np.ndarray:
     if scene.coverage("sky") < 0.001:
         return np.zeros(scene.size, np.float32)
     sky = scene.layers.sky
-    blue = cv2.extractChannel(scene.picture, 2)
+    blue = cv2.extractChannel(scene.filmed, 2)
     size = scene.grid_size()
     small = shrink(blue, size)
     weight = shrink(sky, size) * small**3 + 1e-6

@@ -96,7 +96,7 @@ def _has_water(scene: Scene) -> bool:
     if not scene.has_region:
         return scene.layout.water > HAS_WATER
     matte = scene.coarse(scene.matte)
-    darkest = scene.coarse(scene.picture).min(-1)
+    darkest = scene.coarse(scene.filmed).min(-1)
     seen = scene.coarse_parts("water") * matte * (darkest < WHITE)
     return float(seen.sum()) > HAS_WATER * float(matte.sum())
 

@@ -45,6 +45,7 @@ class ApplauseSettings(Settings):
     color="#f472b6",
     needs={"layout"},
     lingers=1.0,
+    layer="light",
     settings=ApplauseSettings,
 )
 def applause(scene: Scene[ApplauseSettings], canvas: Canvas) -> None:

@@ -88,6 +88,7 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     spreads=True,
     takes_things=True,
     edge="wide",
+    layer="light",
     settings=ExplosionSettings,
 )
 def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:

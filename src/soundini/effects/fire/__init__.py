@@ -125,6 +125,7 @@ def _spot(scene: Scene[FireSettings]) -> Spot:
     place=_place,
     spot=_spot,
     edge="narrow",
+    layer="light",
     settings=FireSettings,
 )
 def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:

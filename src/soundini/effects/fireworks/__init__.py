@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Literal
 
 import cv2
@@ -13,6 +14,7 @@ from soundini.effects.fireworks.shells import SECONDS, Shell
 from soundini.kit import (
     Canvas,
     Factor,
+    Layer,
     Moment,
     Scene,
     Settings,
@@ -76,7 +78,7 @@ def _spot(scene: Scene[FireworksSettings]) -> Spot:
     settings=FireworksSettings,
     spot=_spot,
 )
-def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
+def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer]:
     """Let dusk fall, and open a shell behind the skyline at every bang."""
     amount = canvas.amount = darkness(scene.amount)
     darken(scene, canvas, TWILIGHT, saturation=0.7)
@@ -88,6 +90,7 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> None:
     backdrop = far_backdrop(scene, canvas.sky)
     if scene.layout.sky < SMALL_SKY:
         backdrop = _darken_backdrop(scene, canvas, backdrop)
+    yield "light"
     stars = scale(sheet.astype(np.float32), backdrop * np.float32(amount / 255))
     air = glow(scene, stars, HALOS)
     solid = figures(scene)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 from typing import Literal
 
 import cv2
@@ -12,7 +13,7 @@ from soundini.base.pixels import LUMA, scale, screen, tint
 from soundini.effects.music import distortion
 from soundini.effects.music.neon import in_neon
 from soundini.effects.music.stage_lights import on_stage
-from soundini.kit import Canvas, Factor, Scene, Settings, effect, lerp, rgb, smoothstep
+from soundini.kit import Canvas, Factor, Layer, Scene, Settings, effect, lerp, rgb, smoothstep
 from soundini.kit.music import Music
 
 PALETTES = {
@@ -56,18 +57,26 @@ class MusicSettings(Settings):
     takes_things=True,
     settings=MusicSettings,
 )
-def music(scene: Scene[MusicSettings], canvas: Canvas) -> None:
+def music(scene: Scene[MusicSettings], canvas: Canvas) -> Iterator[Layer]:
     """Light the scene like a stage, outline it in neon, or let it pulse or glitch, on the beat."""
     chosen = scene.settings.style
     suited = "neon" if scene.thing else style_of(scene.moment.music)
     style = suited if chosen == "auto" else chosen
     amount = 1 - (1 - scene.amount) ** 2  # the house lights stay down through a softer bar
     colors = _colors(scene)
+    if style in ("lights", "neon"):
+        dark, light = (on_stage if style == "lights" else in_neon)(scene, colors)
+        canvas.picture = cv2.addWeighted(dark, amount, scene.picture, 1 - amount, 0)
+        yield "light"
+        cv2.accumulateProduct(
+            light, cv2.addWeighted(dark, -amount, dark, 0, amount), canvas.picture
+        )
+    yield "lens"
+    picture = canvas.picture
     if style == "glitch":
-        picture = _glitched(scene, colors, amount)
-    else:
-        full = {"lights": on_stage, "neon": in_neon, "pulse": _pulsed}[style](scene, colors)
-        picture = cv2.addWeighted(full, amount, scene.picture, 1 - amount, 0)
+        picture = _glitched(scene, picture, colors, amount)
+    elif style == "pulse":
+        picture = cv2.addWeighted(_pulsed(scene, picture, colors), amount, picture, 1 - amount, 0)
     force = 0 if scene.is_masked else amount * scene.settings.shake
     canvas.picture = _punched(picture, scene, force, style)
 
@@ -108,10 +117,9 @@ def _punched(picture: np.ndarray, scene: Scene, force: float, style: str) -> np.
     return distortion.zoomed(picture, 1 + zoom, 0.12 * shift.real, scene.unit * shift)
 
 
-def _pulsed(scene: Scene, colors: np.ndarray) -> np.ndarray:
+def _pulsed(scene: Scene, picture: np.ndarray, colors: np.ndarray) -> np.ndarray:
     """Return a contrasty picture whose exposure leaps at each hit, while colour leaks in from its corners."""
     music = scene.moment.music
-    picture = scene.picture
     rows, columns = scene.coarse_grid
     across = 2 * columns / scene.size[1] - 1
     corners = smoothstep(np.hypot(across, 2 * rows / scene.size[0] - 1), 0.4, 1.5)
@@ -129,14 +137,14 @@ def _pulsed(scene: Scene, colors: np.ndarray) -> np.ndarray:
     return lit
 
 
-def _glitched(scene: Scene, colors: np.ndarray, amount: float) -> np.ndarray:
+def _glitched(scene: Scene, picture: np.ndarray, colors: np.ndarray, amount: float) -> np.ndarray:
     """Return the picture on a failing monitor: each hit parts its colours, tears it, and leaves ghosts of figures."""
     music = scene.moment.music
     restless = 0.35 * music.build**2 + 0.3 * music.swell
     force = amount * min(1.0, 1.2 * music.pulse(0.15) + restless)
     gain = 1 + amount * (0.06 * colors[0] + 0.03)
     lift = amount * (0.07 * colors[1] - 0.08)
-    picture = cv2.transform(scene.picture, np.column_stack([np.diag(gain), lift]))
+    picture = cv2.transform(picture, np.column_stack([np.diag(gain), lift]))
     rng = scene.draws("glitch", music.hit if music.clarity else music.bar).rng
     way = scene.unit * complex(rng.choice([-1, 1]), rng.uniform(-0.2, 0.2))
     picture = distortion.haunted(picture, scene.subject, 55 * force * way, colors)

@@ -25,8 +25,8 @@ EDGE_SHARE = 0.09  # fraction of the picture that its strongest edges cover
 FAINTEST_EDGE = 0.06
 
 
-def in_neon(scene: Scene, colors: np.ndarray) -> np.ndarray:
-    """Return the picture in the dark, with neon of two colours, ``[2, 3]``. Without figures, the edges of things light up."""
+def in_neon(scene: Scene, colors: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the picture in the dark, and neon of two colours, ``[2, 3]``. Without figures, the edges of things light up."""
     music = scene.moment.music
     figures = blur(shrink(performers(scene), scene.grid_size(SPACING)), 1.5)
     outlines = _outlines(scene, figures)
@@ -51,10 +51,9 @@ def in_neon(scene: Scene, colors: np.ndarray) -> np.ndarray:
         scene, light
     )
     halo = scale(halo, 1 - 0.75 * shrink(shown, halo.shape[1::-1]))
-    lit = darkened(scene, np.maximum(shown, smoothstep(figures, 0.15, 0.85)))
-    screen(lit, scene.enlarged(burnt(halo)) * (0.5 * scene.picture + np.float32(0.75)))
-    screen(lit, light)
-    return lit
+    lit = scene.enlarged(burnt(halo)) * (0.5 * scene.filmed + np.float32(0.75))
+    screen(np.minimum(lit, 1, out=lit), light)
+    return darkened(scene, np.maximum(shown, smoothstep(figures, 0.15, 0.85))), lit
 
 
 def _outlines(scene: Scene, figures: np.ndarray) -> list[tuple[np.ndarray, float]]:
@@ -120,7 +119,7 @@ def _draw_outline(
 
 def _edges(scene: Scene) -> np.ndarray:
     """Return the strongest edges of the picture as thin lines, without fine texture: ``[h, w]`` in [0, 1]."""
-    light = blur(shrink(grey(scene.picture), scene.grid_size(SPACING)), 1.3)
+    light = blur(shrink(grey(scene.filmed), scene.grid_size(SPACING)), 1.3)
     slope = cv2.magnitude(cv2.Sobel(light, cv2.CV_32F, 1, 0), cv2.Sobel(light, cv2.CV_32F, 0, 1))
     strong = max(FAINTEST_EDGE, float(np.quantile(slope[::3, ::3], 1 - EDGE_SHARE)))
     ridge = slope / (cv2.dilate(slope, np.ones((3, 3), np.uint8)) + 1e-4)

@@ -42,8 +42,8 @@ class Beam:
     color: np.ndarray
 
 
-def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
-    """Return the picture under stage lights of two colours, ``[2, 3]``."""
+def on_stage(scene: Scene, colors: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the picture in the dark, and the light of stage lights of two colours, ``[2, 3]``."""
     air, pools = _shine(scene, _beams(scene, colors))
     size = air.shape[1::-1]
     front = smoothstep(performers(scene), 0.15, 0.85)
@@ -55,12 +55,11 @@ def on_stage(scene: Scene, colors: np.ndarray) -> np.ndarray:
     falling = scale(0.25 * air + 0.4 * wash + 2.2 * pools, 1 - 0.6 * figures)
     falling += scale(wash + 0.4 * air, 0.5 * figures + 6 * rim)
     falling /= 0.45 + 0.55 * scene.brightness
-    lit = darkened(scene, blur(figures, 1))
-    screen(lit, scene.enlarged(burnt(falling)) * (0.9 * scene.picture + np.float32(0.1)))
+    lit = scene.enlarged(burnt(falling)) * (0.9 * scene.filmed + np.float32(0.1))
     scattered = scene.enlarged(burnt(air + 0.12 * pools))
     _add_lasers(scattered, scene, colors)
     screen(lit, scale(scattered, 1 - 0.9 * front))
-    return lit
+    return darkened(scene, blur(figures, 1)), lit
 
 
 def performers(scene: Scene) -> np.ndarray:

@@ -43,6 +43,7 @@ class QuakeSettings(Settings):
     moves_picture=True,
     edge="narrow",
     needs={"layout"},
+    layer="cover",
     settings=QuakeSettings,
 )
 def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:

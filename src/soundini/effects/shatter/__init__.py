@@ -58,6 +58,7 @@ def _spot(scene: Scene[ShatterSettings]) -> Spot:
     moves_picture=True,
     edge="none",
     takes_things=True,
+    layer="lens",
     settings=ShatterSettings,
     place=beside_people,
     spot=_spot,

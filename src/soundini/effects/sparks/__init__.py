@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import cv2
 import numpy as np
 
 from soundini.effects.sparks.showers import shower
-from soundini.kit import Canvas, Color, Factor, Scene, Settings, Spot, effect, pointed, rgb
+from soundini.kit import Canvas, Color, Factor, Layer, Scene, Settings, Spot, effect, pointed, rgb
 from soundini.kit.action import eager
 from soundini.kit.fragments import thing_unit
 from soundini.kit.strokes import draw_arcs, draw_strokes, shine
@@ -53,7 +55,7 @@ def _spot(scene: Scene[SparksSettings]) -> Spot:
     settings=SparksSettings,
     spot=_spot,
 )
-def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
+def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> Iterator[Layer]:
     """Shower the scene with sparks that bounce off the ground, and let electric arcs creep along outlines."""
     settings = scene.settings
     height, width = scene.size
@@ -68,6 +70,7 @@ def sparks(scene: Scene[SparksSettings], canvas: Canvas) -> None:
     far = np.abs((columns + 1j * rows)[..., None] - sources).min(-1) / height
     dim = DIM * min(scene.brightness, 1.0) * (1 - 0.5 * scene.coarse(scene.subject))
     canvas.paint(dim * scene.coarse(scene.soft_matte), DARK)
+    yield "light"
     glow = 0.55 * np.exp(-far / 0.14) + 0.25 * scene.coarse_parts("ground") * np.exp(-far)
     canvas.light(min(settings.density, 1.0) * glow, rgb(settings.color) ** 1.5)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import numpy as np
 
 from soundini.config.recipe import DriftConfig
@@ -10,6 +12,7 @@ from soundini.kit import (
     Canvas,
     Color,
     Factor,
+    Layer,
     Particles,
     Scene,
     Settings,
@@ -94,7 +97,7 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
     takes_things=True,
     settings=StormSettings,
 )
-def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
+def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]:
     """Darken the day with a storm, in which lightning strikes at every clap of thunder."""
     settings = scene.settings
     flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
@@ -125,6 +128,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
         air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
         air.add(0.5 * flash * glow * edges)
         air.cover(amount * sky, _storm_clouds(scene, sky, amount, flash, glow))
+    yield "light"
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
     if seen > 0 and (backdrop := _backdrop(scene, sky, foot)) is not None:

@@ -176,13 +176,13 @@ class Drawing:
             return frame
         begin = partial(_Pass, self, frame.seen, frame.mask, cue, takes, layout)
         own = begin()
-        before = frame.drawn or Drawn(frame.source, (), 0, frame.source)
+        before = frame.history or Drawn(frame.source, (), 0, frame.source)
         if before.top <= own.layer:
             edited = own.draw(frame.source, HIGHEST)
         else:
             edited = in_order([*(each() for each in before.passes), own], before.base, HIGHEST)
         drawn = Drawn(before.base, (*before.passes, begin), max(before.top, own.top), edited)
-        return replace(frame, edited=edited, drawn=None if recipe.effect.is_legacy else drawn)
+        return replace(frame, edited=edited, history=None if recipe.effect.is_legacy else drawn)
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""

@@ -45,12 +45,12 @@ class Frame:
     mask: np.ndarray
     edited: np.ndarray
     seen: Seen
-    drawn: Drawn | None = field(default=None, kw_only=True)
+    history: Drawn | None = field(default=None, kw_only=True)
 
     def passed_on(self, mask: np.ndarray) -> "Frame":
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
-        drawn = self.drawn if self.drawn and self.drawn.result is self.edited else None
-        return Frame(self.edited, mask, self.edited, self.seen, drawn=drawn)
+        history = self.history if self.history and self.history.result is self.edited else None
+        return Frame(self.edited, mask, self.edited, self.seen, history=history)
 
 
 Stream = Iterator[Frame | EditEvent]

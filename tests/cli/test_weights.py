@@ -14,9 +14,8 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.config.presets import load_preset
 from soundini.config.recipe import Recipe
 from soundini.config.section import setting_names
-from soundini.models.store import SOUND_ENCODERS, entries, find_entry
+from soundini.models.store import SOUND_ENCODERS, entries, find_entry, inventory
 from soundini.paper.packs import loading
-from soundini.paper.weights.importing import inventory
 
 from .conftest import assert_refused
 

@@ -38,7 +38,7 @@ def fetch(
     sound_encoder: str | None = None,
 ) -> int:
     """Print the plan, ask, then download and import the files."""
-    from soundini.models.store import LIGHT_PACK, PACKS
+    from soundini.models.store import LIGHT_PACK, OBJECTS, PACKS
     from soundini.paper.weights.fetching import fetching, plan_fetch
 
     plan = plan_fetch(names, sound_encoder=sound_encoder)
@@ -54,6 +54,8 @@ def fetch(
     for name in packs:
         place = "" if name == LIGHT_PACK else " --box X,Y,W,H"
         print(f"next: soundini edit VIDEO --sound SOUND{place} --models {name} -o out.mp4")
+    if OBJECTS in names:
+        print("next: soundini edit VIDEO --sound SOUND --object X,Y -o out.mp4")
     return 0
 
 
@@ -112,7 +114,7 @@ def _check_disk(plan: FetchPlan) -> None:
 
 def _watch(fetched: Generator[FetchEvent, None, object]) -> None:
     """Download the files with progress bars, and print a line for each result."""
-    from soundini.paper.weights.fetching import AddressFailed, Arrived
+    from soundini.models.downloading import AddressFailed, Arrived
 
     columns = (DownloadColumn(), TransferSpeedColumn(), TimeRemainingColumn())
     with Progress(

@@ -142,7 +142,7 @@ def _require(given: tuple[object, ...], remedy: str) -> None:
 
 
 def _print_inventory(*, check: bool) -> int:
-    from soundini.paper.weights.importing import inventory
+    from soundini.models.store import inventory
 
     damaged = False
     for status in inventory(check=check):

@@ -1,11 +1,24 @@
 # The published checkpoints, see store.py for the fields. Addresses, sizes and hashes are those that their publishers, or public
 # code that checks them, state.
 
+objects:
+  purpose: follows the object at a point or in a box through a shot (Meta's SAM 2.1, tiny)
+  licence: Apache-2.0
+  numbers: 38963010
+  sources:
+    - file: sam2.1-hiera-tiny.safetensors
+      bytes: 155908064
+      sha256: "48c14467e5cf9e51870511feb72c89688e82dd74523142c0538b663e193ac2a7"
+      urls:
+        - https://huggingface.co/facebook/sam2.1-hiera-tiny/resolve/main/model.safetensors
+        - https://huggingface.co/facebook/sam2.1-hiera-tiny/resolve/de431c4043854a71d8101e17995dfe596bf101a5/model.safetensors
+
 guided_256_uncond:
   purpose: diffusion prior at 256 px, unconditional (guided-diffusion, ImageNet)
   licence: MIT
   numbers: 552814086
   packs: [paper-256]
+  converted: guided_256_uncond/diffusion_pytorch_model.safetensors
   sources:
     - file: 256x256_diffusion_uncond.pt
       bytes: 2211383297
@@ -20,6 +33,7 @@ guided_512_cond:
   licence: MIT
   numbers: 558997638
   packs: [paper-512]
+  converted: guided_512_cond/diffusion_pytorch_model.safetensors
   sources:
     - file: 512x512_diffusion.pt
       urls:
@@ -30,6 +44,7 @@ guided_512_uncond:
   licence: MIT
   numbers: 557973638
   packs: [paper-512-uncond]
+  converted: guided_512_uncond/diffusion_pytorch_model.safetensors
   sources:
     - file: 512x512_diffusion_uncond_finetune_008100.pt
       bytes: 2232025447
@@ -139,6 +154,7 @@ raft_large:
   licence: BSD-3-Clause
   numbers: 5260431
   packs: [paper-256, paper-512, paper-512-uncond]
+  converted: flow/raft_large.safetensors
   sources:
     - file: raft_large_C_T_V1-22a6c225.pth
       sha256_prefix: "22a6c225"
@@ -158,6 +174,7 @@ vgg16:
   licence: BSD-3-Clause
   numbers: 138357544
   packs: [paper-256, paper-512, paper-512-uncond]
+  converted: lpips/vgg16.safetensors
   sources:
     - file: vgg16.tv_in1k.safetensors  # torchvision's weights under timm's names
       bytes: 553432986
@@ -174,6 +191,7 @@ lpips_vgg_lins:
   licence: BSD-2-Clause
   numbers: 1472
   packs: [paper-256, paper-512, paper-512-uncond]
+  converted: lpips/lpips_vgg_lins.safetensors
   sources:
     - file: vgg.pth
       bytes: 7289

@@ -1,15 +1,18 @@
-"""The registry of published checkpoints, their folders, and checks of their sizes and hashes."""
+"""The registry of published checkpoints, their folders, checks of their sizes and hashes, and which are installed."""
 
 import functools
 import hashlib
+import json
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Literal
 
 from pydantic.dataclasses import dataclass
 
 from soundini.base.files import file_hash, home_folder
 from soundini.base.settings_files import read_yaml
 from soundini.errors import ModelError
+from soundini.hearing.tagger import TAGGER_FILE
 
 LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
@@ -22,6 +25,14 @@ SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audi
 
 OWN_SOUND_ENCODER = "soundini_audio"
 """The sound encoder in the package, for the same space. It takes the place of a missing one."""
+
+OBJECTS = "objects"
+"""The network that follows objects."""
+
+SOURCE_SUFFIX = ".source.json"
+"""Of the file beside converted weights that says where they came from."""
+
+State = Literal["missing", "downloaded", "ready", "damaged"]
 
 
 @dataclass(frozen=True)
@@ -70,6 +81,8 @@ class Entry:
     packs: tuple[str, ...] = ()
     restriction: str = ""
     """Restrictions of the licence, or doubts about it. Empty for a free licence."""
+    converted: str = ""
+    """Path of the converted weights in the models folder, if it is not ``NAME/model.safetensors``."""
 
     @property
     def file(self) -> str:
@@ -170,3 +183,64 @@ def by_hand(entry: Entry) -> str:
         f"Get {entry.origin} on another machine, put it in {target.parent} as {target.name}, "
         f"then run: soundini weights import {target}"
     )
+
+
+@dataclass(frozen=True)
+class Status:
+    entry: Entry
+    state: State
+    """``downloaded`` means that it is not imported yet."""
+    path: Path | None
+    detail: str = ""
+    """A problem and its remedy, or the note in the weights. Usually empty."""
+
+
+def inventory(*, check: bool = False) -> list[Status]:
+    return [status_of(entry, check=check) for entry in entries()]
+
+
+def converted_file(name: str) -> Path:
+    """Return the path of a converted checkpoint, which may not exist."""
+    if name == OWN_SOUND_ENCODER:
+        return TAGGER_FILE
+    listed = (entry.converted for entry in entries() if entry.name == name)
+    return models_folder() / (next(listed, "") or f"{name}/model.safetensors")
+
+
+def ready_weights(name: str) -> Path:
+    """Return the path of a converted checkpoint, or raise an error that says how to get it."""
+    path = converted_file(name)
+    if path.is_file():
+        return path
+    entry = find_entry(name)
+    if downloaded := downloads(entry):
+        raise ModelError(
+            "{name} is not imported; run: soundini weights import {file}",
+            name=name,
+            file=downloaded[0][0],
+        )
+    raise ModelError(
+        "{name} is missing ({purpose}); run: soundini weights fetch {same}. Offline: {how}",
+        name=name,
+        purpose=entry.purpose,
+        same=name,
+        how=by_hand(entry),
+    )
+
+
+def status_of(entry: Entry, *, check: bool = False) -> Status:
+    """Return the state of a checkpoint. With ``check``, the hashes of its files are verified."""
+    weights = converted_file(entry.name)
+    if weights.is_file():
+        try:
+            source = json.loads(weights.with_suffix(SOURCE_SUFFIX).read_text("utf-8"))
+        except (OSError, ValueError):
+            source = {}
+        if check and file_hash(weights) != source.get("sha256"):
+            return Status(entry, "damaged", weights, "its hash changed; import it again")
+        return Status(entry, "ready", weights, source.get("note", ""))
+    for download, published in downloads(entry):
+        if check and (wrong := mismatch(download, published)):
+            return Status(entry, "damaged", download, f"{wrong}; delete it and fetch it again")
+        return Status(entry, "downloaded", download, f"run: soundini weights import {download}")
+    return Status(entry, "missing", None, by_hand(entry))

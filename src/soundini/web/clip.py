@@ -8,7 +8,8 @@ from contextlib import closing
 from urllib.parse import urlsplit
 
 from soundini.errors import ModelError, SoundiniError, needing_torch
-from soundini.models.store import LIGHT_PACK, entries
+from soundini.models.downloading import AddressFailed, Arrived
+from soundini.models.store import LIGHT_PACK, converted_file, entries
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
 
@@ -66,7 +67,7 @@ class SharedClip:
 
     def _state(self) -> ClipState:
         with self._loading, needing_torch():
-            from soundini.paper.weights.importing import converted_file
+            import soundini.paper.weights.importing  # noqa: F401 -- converts the download
 
         if self._thread.is_alive():
             return "downloading"
@@ -77,7 +78,7 @@ class SharedClip:
         return "failed" if self._has_failed else "missing"
 
     def _fetch(self) -> None:
-        from soundini.paper.weights.fetching import AddressFailed, Arrived, fetching, plan_fetch
+        from soundini.paper.weights.fetching import fetching, plan_fetch
 
         try:
             with closing(fetching(plan_fetch([self._entry.name]))) as events:

@@ -9,8 +9,9 @@ import torch
 from soundini.base.files import HOME_VARIABLE
 from soundini.base.generators import finish
 from soundini.models import store
+from soundini.models.downloading import AddressFailed
 from soundini.models.store import Source, downloads_folder, find_entry
-from soundini.paper.weights.fetching import AddressFailed, fetching, plan_fetch
+from soundini.paper.weights.fetching import fetching, plan_fetch
 from soundini.paper.weights.files import random_tensors
 from soundini.paper.weights.formats import find_format
 from weights_mirror import running

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from soundini.errors import ModelError
+from soundini.models import downloading as download_module
 from soundini.models.store import Source, downloads_folder
-from soundini.paper.weights import fetching as download_module
 from soundini.paper.weights.files import random_tensors
 from soundini.paper.weights.formats import find_format
 from soundini.paper.weights.importing import Imported

@@ -8,7 +8,13 @@ from safetensors.torch import load_file, save_file
 
 from soundini.base.files import file_hash
 from soundini.errors import ModelError
-from soundini.models.store import downloads_folder, models_folder
+from soundini.models.store import (
+    converted_file,
+    downloads_folder,
+    inventory,
+    models_folder,
+    ready_weights,
+)
 from soundini.paper.diffusion.adm import AdmConfig, load_unet
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.weights import formats as formats_module
@@ -16,14 +22,12 @@ from soundini.paper.weights.formats import guided_format, guided_layout, guided_
 from soundini.paper.weights.importing import (
     import_checkpoint,
     import_folder,
-    inventory,
     make_random,
     paper_weights,
-    ready_weights,
 )
 
 CONFIG = AdmConfig((32, 64), (1,), model_channels=64, num_classes=5, sample_size=32)
-FORMATS = (guided_format("guided_tiny", CONFIG),)
+FORMATS = (guided_format("guided_256_uncond", CONFIG),)
 
 
 @pytest.fixture
@@ -49,7 +53,7 @@ def test_a_unet_is_converted_once(tmp_path, state, kind):
     assert imported.parameters == sum(v.numel() for v in state.values())
     assert imported.source_sha256 == file_hash(path)
     note = json.loads(imported.weights.with_suffix(".source.json").read_text())
-    assert (note["format"], note["sha256"]) == ("guided_tiny", file_hash(imported.weights))
+    assert (note["format"], note["sha256"]) == ("guided_256_uncond", file_hash(imported.weights))
 
 
 @torch.no_grad()
@@ -71,7 +75,7 @@ def test_a_plain_network_loads_with_diffusers_alone(tmp_path, random_state):
 
     config = AdmConfig((32, 64), (1,), model_channels=32)
     torch.save(random_state(guided_layout(config)), tmp_path / "w.pt")
-    kinds = (guided_format("guided_plain", config),)
+    kinds = (guided_format("guided_256_uncond", config),)
     folder = import_checkpoint(tmp_path / "w.pt", kinds).weights.parent
     theirs = UNet2DModel.from_pretrained(folder, low_cpu_mem_usage=False)
     x = torch.ones(1, 3, 16, 16)
@@ -117,7 +121,7 @@ def test_a_folder_of_files_is_imported(tmp_path, state, layouts, random_state):
     (tmp_path / "in" / "README.md").write_text("not a checkpoint")
     kinds = (*FORMATS, *formats_module.FORMATS)
     names = [done.format for done in import_folder(tmp_path / "in", kinds)]
-    assert names == ["guided_tiny", "lpips_vgg_lins"]
+    assert names == ["guided_256_uncond", "lpips_vgg_lins"]
     (tmp_path / "empty").mkdir()
     with pytest.raises(ModelError, match="no checkpoint in"):
         list(import_folder(tmp_path / "empty"))
@@ -165,7 +169,7 @@ def test_what_is_missing_says_how_to_get_it():
 
 
 def _place(name):
-    path = models_folder() / formats_module.find_format(name).weights
+    path = converted_file(name)
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(b"")
 

@@ -3,8 +3,8 @@
 import pytest
 
 from soundini.errors import ModelError
+from soundini.models import downloading as download_module
 from soundini.models.store import downloads_folder
-from soundini.paper.weights import fetching as download_module
 from soundini.paper.weights.fetching import plan_fetch
 
 from .conftest import FILE, NAME, failed_addresses, fetch, parts_in, source_of, unknown_source

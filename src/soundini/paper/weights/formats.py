@@ -11,13 +11,12 @@ import torch
 from torch import Tensor, nn
 
 from soundini.errors import ModelError
+from soundini.models.store import OBJECTS
 from soundini.paper.baselines.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
-from soundini.paper.baselines.vqgan import WEIGHTS_FILE as VQGAN_FILE
 from soundini.paper.diffusion.adm import (
     GUIDED_256_UNCOND,
     GUIDED_512_COND,
     GUIDED_512_UNCOND,
-    WEIGHTS_FILE,
     AdmConfig,
     build_unet,
 )
@@ -81,8 +80,6 @@ class Format:
     """Published names and shapes that distinguish it from all other formats."""
     network: Callable[[], nn.Module]
     """Builds the network for the weights."""
-    weights: str
-    """Path of the converted weights in the models folder."""
     texts: Mapping[str, object] = field(default_factory=dict)
     """Content of the JSON files next to the weights, by file name."""
     published: Callable[[str], str] = str
@@ -139,7 +136,6 @@ def guided_format(name: str, config: AdmConfig) -> Format:
         name,
         signs,
         lambda: build_unet(config.settings()),
-        f"{name}/{WEIGHTS_FILE}",
         {
             "config.json": {"_class_name": "UNet2DModel", **config.settings()},
             "scheduler_config.json": SCHEDULER,
@@ -234,7 +230,6 @@ def vqgan_format(name: str, config: VQGANConfig) -> Format:
             "quantize.embedding.weight": (config.n_embed, config.embed_dim),
         },
         lambda: VQGAN(config),
-        f"{name}/{VQGAN_FILE}",
         {CONFIG_FILE: asdict(config)},
         left_out=r"^loss\.",  # the discriminator and the perceptual network of the training
     )
@@ -252,7 +247,7 @@ def vipant_format(width: int = 768, layers: int = 12) -> Format:
 
 def _joint_format(name: str, signs: Layout, network: Callable[[], nn.Module], **more) -> Format:
     texts = {"config.json": {"format": name}}
-    return Format(name, signs, network, f"{name}/model.safetensors", texts, **more)
+    return Format(name, signs, network, texts, **more)
 
 
 def _vipant_name(key: str) -> str:
@@ -326,7 +321,22 @@ def _from_princeton(state: dict[str, Tensor]) -> dict[str, Tensor]:
     return _renamed(state, _RAFT_NAMES)
 
 
+def _object_network() -> nn.Module:
+    try:
+        from soundini.scene.objects.network import empty_model
+    except ImportError:
+        raise ModelError(
+            'following objects needs a recent transformers; in your clone of soundini, run: pip install ".[objects]"'
+        ) from None
+    return empty_model()
+
+
 FORMATS = (
+    Format(
+        OBJECTS,
+        {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
+        _object_network,
+    ),
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
     guided_format("guided_512_uncond", GUIDED_512_UNCOND),
@@ -334,7 +344,6 @@ FORMATS = (
         "secondary",
         {"timestep_embed.weight": (8, 1)},
         SecondaryDenoiser,
-        "secondary/model.safetensors",
     ),
     clip_format("clip_vit_b32", ClipConfig()),
     clip_format("clip_vit_b16", ClipConfig(patch=16)),
@@ -362,21 +371,18 @@ FORMATS = (
         "raft_large",
         {"update_block.flow_head.conv2.weight": (2, 256, 3, 3)},
         empty_raft,
-        "flow/raft_large.safetensors",
         prepare=_from_princeton,
     ),
     Format(
         "vgg16",
         {"features.28.weight": (512, 512, 3, 3)},
         lpips_trunk,
-        "lpips/vgg16.safetensors",
         left_out=r"^(classifier|pre_logits|head)\.",  # torchvision's classifier, and timm's
     ),
     Format(
         "lpips_vgg_lins",
         {"lin0.model.1.weight": (1, 64, 1, 1)},
         lpips_lins,
-        "lpips/lpips_vgg_lins.safetensors",
     ),
     *(vqgan_format(name, config) for name, config in OFFICIAL.items()),
 )

@@ -1,25 +1,19 @@
-"""Convert published checkpoints to soundini's files, and report which are installed."""
+"""Convert published checkpoints to soundini's files."""
 
 import json
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Literal
 
 from soundini.base.files import file_hash, files_in, make_folder_of, write_whole
 from soundini.errors import ModelError
-from soundini.hearing.tagger import TAGGER_FILE
 from soundini.models.store import (
     LIGHT_PACK,
     OWN_SOUND_ENCODER,
     SOUND_ENCODERS,
-    Entry,
-    by_hand,
-    downloads,
-    entries,
-    find_entry,
-    mismatch,
-    models_folder,
+    SOURCE_SUFFIX,
+    converted_file,
+    ready_weights,
 )
 from soundini.paper.state_files import naming
 from soundini.paper.weights.files import (
@@ -31,8 +25,6 @@ from soundini.paper.weights.files import (
     write_safetensors,
 )
 from soundini.paper.weights.formats import FORMATS, Format, find_format, recognise
-
-SOURCE_SUFFIX = ".source.json"
 
 
 @dataclass(frozen=True)
@@ -58,7 +50,7 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
     with naming(path):
         kind = recognise(state, formats)
         converted = kind.convert(state)
-    target = models_folder() / kind.weights
+    target = converted_file(kind.name)
     note = read_note(path)
     for name, content in kind.texts.items():
         _write_json(target.parent / name, content)
@@ -96,73 +88,12 @@ def make_random(layout: str, path: Path, seed: int = 0) -> Path:
     return write_random(path, find_format(layout).layout(), seed)
 
 
-State = Literal["missing", "downloaded", "ready", "damaged"]
 UNETS = {
     "paper-256": "guided_256_uncond",
     "paper-512": "guided_512_cond",
     "paper-512-uncond": "guided_512_uncond",
 }
 _CLIPS = ("clip_vit_b32", "clip_vit_b16")
-
-
-@dataclass(frozen=True)
-class Status:
-    entry: Entry
-    state: State
-    """``downloaded`` means that it is not imported yet."""
-    path: Path | None
-    detail: str = ""
-    """A problem and its remedy, or the note in the weights. Usually empty."""
-
-
-def inventory(*, check: bool = False) -> list[Status]:
-    return [status_of(entry, check=check) for entry in entries()]
-
-
-def converted_file(name: str) -> Path:
-    """Return the path of a converted checkpoint, which may not exist."""
-    if name == OWN_SOUND_ENCODER:
-        return TAGGER_FILE
-    return models_folder() / find_format(name).weights
-
-
-def ready_weights(name: str) -> Path:
-    """Return the path of a converted checkpoint, or raise an error that says how to get it."""
-    path = converted_file(name)
-    if path.is_file():
-        return path
-    entry = find_entry(name)
-    if downloaded := downloads(entry):
-        raise ModelError(
-            "{name} is not imported; run: soundini weights import {file}",
-            name=name,
-            file=downloaded[0][0],
-        )
-    raise ModelError(
-        "{name} is missing ({purpose}); run: soundini weights fetch {same}. Offline: {how}",
-        name=name,
-        purpose=entry.purpose,
-        same=name,
-        how=by_hand(entry),
-    )
-
-
-def status_of(entry: Entry, *, check: bool = False) -> Status:
-    """Return the state of a checkpoint. With ``check``, the hashes of its files are verified."""
-    weights = converted_file(entry.name)
-    if weights.is_file():
-        try:
-            source = json.loads(weights.with_suffix(SOURCE_SUFFIX).read_text("utf-8"))
-        except (OSError, ValueError):
-            source = {}
-        if check and file_hash(weights) != source.get("sha256"):
-            return Status(entry, "damaged", weights, "its hash changed; import it again")
-        return Status(entry, "ready", weights, source.get("note", ""))
-    for download, published in downloads(entry):
-        if check and (wrong := mismatch(download, published)):
-            return Status(entry, "damaged", download, f"{wrong}; delete it and fetch it again")
-        return Status(entry, "downloaded", download, f"run: soundini weights import {download}")
-    return Status(entry, "missing", None, by_hand(entry))
 
 
 def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:

@@ -1,0 +1,1 @@
+"""Follow one object through a shot, from a point or a box."""

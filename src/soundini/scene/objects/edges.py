@@ -1,0 +1,78 @@
+"""Turn the odds of an object into a matte whose edge is that of the picture.
+
+Near the outline, a pixel is taken for a mix of the colours just inside and just outside. That is trusted as far as the two
+differ, each is even, and a mix of them explains the pixel. Elsewhere the odds decide.
+"""
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds
+from soundini.base.pixels import smoothstep
+from soundini.base.resize import shrink
+from soundini.scene.objects.odds import cut, window_around
+
+_REACH = 1 / 110
+"""How far an edge may move, as a fraction of the side of the object's window. The network sees no finer."""
+_SOFTNESS = 2.0
+"""Log odds at which a pixel is wholly inside or outside, where colours do not tell."""
+_NOISE = 0.04**2
+"""Squared difference of colours that means nothing."""
+_UNEVEN = 2.0
+"""Weight of the variance of both colours against their squared difference."""
+_CLEAR = 0.12
+"""Share of the other colour that a pixel may have and still be pure."""
+
+
+def fitted_matte(odds: np.ndarray, picture: np.ndarray) -> np.ndarray:
+    """Return the object's share of each pixel of a picture, which is ``uint8`` or in [0, 1] and of any size."""
+    height, width = picture.shape[:2]
+    matte = np.zeros((height, width), np.float32)
+    odds = shrink(odds, (width, height))
+    box = bounds(odds > -_SOFTNESS)
+    if box is None:
+        return matte
+    window = window_around(box, picture.shape)
+    reach = max(1.0, _REACH * (window.width * window.height) ** 0.5)
+    margin = round(5 * reach)
+    left, top = max(0, box.x - margin), max(0, box.y - margin)
+    near = Box(left, top, box.right + margin - left, box.bottom + margin - top)
+    colours = cut(picture, near).astype(np.float32)
+    if picture.dtype == np.uint8:
+        colours /= 255
+    share = smoothstep(cut(odds, near), -_SOFTNESS, _SOFTNESS)
+    cut(matte, near)[:] = _unmixed(share, colours, reach)
+    return matte
+
+
+def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray:
+    """Correct shares within ``reach`` pixels of the outline."""
+    height, width = share.shape
+    size = max(1, round(width / reach)), max(1, round(height / reach))
+    coarse = shrink(share, size)
+    around = cv2.GaussianBlur(coarse, (0, 0), 0.8)
+    freedom = smoothstep(cv2.resize(around * (1 - around), (width, height)), 0.04, 0.18)
+    rows, columns = np.nonzero(freedom)
+    seen = np.dstack([shrink(colours, size), shrink(colours * colours, size).sum(-1)])
+
+    def typical(weights: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return the local mean of the weighted colours at the free pixels, and their variance."""
+        weights = weights**4 + np.float32(1e-6)
+        total = cv2.GaussianBlur(seen * weights[..., None], (0, 0), 1.5)
+        mean = total / cv2.GaussianBlur(weights, (0, 0), 1.5)[..., None]
+        mean[..., 3] -= (mean[..., :3] ** 2).sum(-1)
+        there = cv2.resize(mean, (width, height))[rows, columns]
+        return there[:, :3], there[:, 3]
+
+    inside, inside_variance = typical(coarse * around)
+    outside, outside_variance = typical((1 - coarse) * (1 - around))
+    line, pixel = inside - outside, colours[rows, columns] - outside
+    contrast = np.einsum("ij,ij->i", line, line) + np.float32(1e-8)
+    mix = np.einsum("ij,ij->i", pixel, line) / contrast
+    rest = pixel - mix.clip(0, 1)[:, None] * line
+    doubt = _NOISE + _UNEVEN * (inside_variance + outside_variance)
+    doubt += 4 * np.einsum("ij,ij->i", rest, rest)
+    trust = freedom[rows, columns] * smoothstep(contrast / (contrast + doubt), 0.4, 0.9)
+    mix = ((mix - _CLEAR) / (1 - 2 * _CLEAR)).clip(0, 1)
+    share[rows, columns] += trust * (mix - share[rows, columns])
+    return share

@@ -1,0 +1,180 @@
+"""SAM 2.1 (Ravi et al., arXiv 2408.00714), as ``transformers`` implements it, on one picture at a time.
+
+The library's own predictor keeps every frame and its results. Here the caller holds the few memories that it wants.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from safetensors import SafetensorError
+from safetensors.torch import load_file
+from transformers import Sam2VideoConfig, Sam2VideoModel
+from transformers.models.sam2_video.modeling_sam2_video import get_1d_sine_pe
+
+from soundini.base.resize import shrink
+from soundini.errors import ModelError
+from soundini.models.compute import multiplies_bfloat16, pick_device
+
+SIDE = 448
+"""Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""
+
+Point = tuple[float, float, int]
+"""Fractions of the picture's sides, and a label: 0 takes away, 1 adds, 2 and 3 are the corners of a box."""
+
+_MEAN = np.array([0.485, 0.456, 0.406], np.float32)
+_DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
+
+
+@dataclass(frozen=True)
+class Encoded:
+    """A picture as the network sees it: maps at strides 4, 8 and 16, and the positions of the last."""
+
+    maps: list[torch.Tensor]
+    positions: torch.Tensor
+
+
+@dataclass(frozen=True)
+class Proposal:
+    """A mask that the network proposes."""
+
+    odds: np.ndarray
+    """Log odds, at a quarter of the input's size."""
+    quality: float
+    """The overlap with the true mask that the network expects, or 0 if it does not see the object."""
+    token: torch.Tensor
+
+
+def empty_model() -> Sam2VideoModel:
+    """Build the tiny model, which is the library's default, for our size of input."""
+    config = Sam2VideoConfig(
+        image_size=SIDE,
+        prompt_encoder_config={"image_size": SIDE},
+        memory_attention_rope_feat_sizes=[SIDE // 16] * 2,
+    )
+    with torch.random.fork_rng(devices=[]):
+        return Sam2VideoModel(config)
+
+
+class Sam:
+    def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
+        self._device = pick_device(device)
+        self._model = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
+        self._side = model.config.image_size
+
+    @classmethod
+    def load(cls, weights: Path, device: str) -> "Sam":
+        model = empty_model()
+        try:
+            model.load_state_dict(load_file(weights), assign=True)
+        except (SafetensorError, RuntimeError, OSError):
+            raise ModelError(
+                "{file} is damaged; delete it, and run: soundini weights fetch objects",
+                file=weights,
+            ) from None
+        return cls(model, device)
+
+    def encode(self, picture: np.ndarray) -> Encoded:
+        """Encode a ``uint8`` picture of any size."""
+        square = shrink(picture, (self._side, self._side)).astype(np.float32) / 255
+        pixels = self._tensor((square - _MEAN) / _DEVIATION).permute(2, 0, 1)[None]
+        with self._running():
+            seen = self._model.vision_encoder(pixels)
+            fine, middle, coarse = seen.fpn_hidden_states
+            decoder = self._model.mask_decoder
+            maps = [decoder.conv_s0(fine), decoder.conv_s1(middle), coarse]
+        return Encoded(maps, seen.fpn_position_encoding[-1])
+
+    def propose(
+        self,
+        picture: Encoded,
+        points: Sequence[Point] = (),
+        anchors: Sequence[np.ndarray] = (),
+        recent: Sequence[np.ndarray] = (),
+    ) -> list[Proposal]:
+        """Propose masks: three for one point or none, which are ambiguous, and otherwise one.
+
+        Args:
+            anchors: memories of frames with prompts.
+            recent: memories of other frames, the nearest first.
+        """
+        model = self._model
+        given = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
+        with self._running():
+            sparse, dense = model.prompt_encoder(
+                given[..., :2] * self._side, given[..., 2].int(), None, None
+            )
+            masks, qualities, tokens, presence = model.mask_decoder(
+                image_embeddings=self._recalling(picture, anchors, recent),
+                image_positional_embeddings=model.get_image_wide_positional_embeddings(),
+                sparse_prompt_embeddings=sparse,
+                dense_prompt_embeddings=dense,
+                multimask_output=len(points) < 2,
+                high_resolution_features=picture.maps[:2],
+            )[:4]
+        is_seen = presence.item() > 0 or any(label for _, _, label in points)
+        return [
+            Proposal(mask.float().cpu().numpy(), quality.item() * is_seen, token)
+            for mask, quality, token in zip(masks[0, 0], qualities[0, 0], tokens[0, 0], strict=True)
+        ]
+
+    def remember(self, picture: Encoded, proposal: Proposal, is_prompted: bool) -> np.ndarray:
+        """Return the memory of an object in a picture: a row for each place, and then the rows of its pointer."""
+        model = self._model
+        with self._running():
+            odds = F.interpolate(
+                self._tensor(proposal.odds)[None, None], self._side, mode="bilinear"
+            )
+            mask = (
+                odds > 0 if is_prompted else odds.sigmoid()
+            ) * model.config.sigmoid_scale_for_mem_enc
+            places, _ = model.memory_encoder(
+                picture.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
+            )
+            pointer = model.object_pointer_proj(proposal.token).reshape(-1, model.mem_dim)
+            return torch.cat([places[0].flatten(1).T, pointer]).half().cpu().numpy()
+
+    def _recalling(
+        self, picture: Encoded, anchors: Sequence[np.ndarray], recent: Sequence[np.ndarray]
+    ) -> torch.Tensor:
+        """Return the coarsest map of a picture after it has attended to memories."""
+        model, coarse = self._model, picture.maps[-1]
+        if not anchors:
+            return coarse + model.no_memory_embedding.view(1, -1, 1, 1)
+        count = coarse.shape[2] * coarse.shape[3]
+        memories = self._tensor(np.stack([*anchors, *recent])).float()
+        places, pointers = memories[:, :count], memories[:, count:]
+        slots = [-1] * len(anchors) + list(range(len(recent)))
+        where = model.memory_encoder.position_encoding(
+            torch.Size((1, model.mem_dim, *coarse.shape[2:])), self._device, torch.float32
+        )
+        where = where.flatten(2).mT + model.memory_temporal_positional_encoding[slots, 0]
+        oldest = model.config.max_object_pointers_in_encoder - 1
+        ages = np.array([1 if slot < 0 else (slot + 1) / oldest for slot in slots], np.float32)
+        when = model.temporal_positional_encoding_projection_layer(
+            get_1d_sine_pe(self._tensor(ages), model.hidden_dim)
+        ).repeat_interleave(pointers.shape[1], 0)
+        attended = model.memory_attention(
+            coarse.flatten(2).permute(2, 0, 1),
+            torch.cat([places.flatten(0, 1), pointers.flatten(0, 1)])[:, None],
+            picture.positions.flatten(2).permute(2, 0, 1),
+            torch.cat([where.flatten(0, 1), when])[:, None],
+            len(when),
+        )
+        return attended.reshape(count, -1).T.reshape(coarse.shape)
+
+    def _tensor(self, values: np.ndarray) -> torch.Tensor:
+        return torch.from_numpy(values).to(self._device)
+
+    @contextmanager
+    def _running(self) -> Iterator[None]:
+        with torch.inference_mode():
+            if multiplies_bfloat16(self._device):
+                with torch.autocast(self._device.type, torch.bfloat16):
+                    yield
+            else:
+                yield

@@ -1,0 +1,121 @@
+"""Log odds that each pixel of a frame shows an object: their windows, and how the optical flow carries them."""
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds, roi_box
+from soundini.base.pixels import read
+from soundini.base.resize import shrink
+from soundini.scene.tracking import dis_flow
+
+SURE = 8.0
+"""Limit of the log odds, in both directions."""
+
+SPECK = 0.03
+"""Share of a mask below which a separate piece of it is noise."""
+
+_MARGIN = 0.3
+"""Surroundings of an object in its window, on each side, as a fraction of its size."""
+_LEAST_WINDOW = 0.4
+"""Least side of a window, as a fraction of the frame's shorter side."""
+_FLOW_PIXELS = 160 * 160
+"""Size at which the flow of a window is computed."""
+_SPREAD = (21, 21)
+"""Pixels at that size over which the object's own motion is averaged."""
+_MISMATCH = 14.0
+"""Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
+
+
+@dataclass(frozen=True)
+class Sighting:
+    """An object in one frame."""
+
+    odds: np.ndarray
+    """``float32 [H, W]``."""
+    memory: np.ndarray | None = None
+    """What the seeker knows it by in other frames. None if it is not seen, or not seen well."""
+
+
+def nowhere(shape: tuple[int, ...]) -> np.ndarray:
+    return np.full(shape[:2], -SURE, np.float32)
+
+
+def whole(shape: tuple[int, ...]) -> Box:
+    return Box(0, 0, shape[1], shape[0])
+
+
+def window_around(box: Box, shape: tuple[int, ...]) -> Box:
+    """Return the part of a frame in which an object is looked at."""
+    least = max(1, round(_LEAST_WINDOW * min(shape[:2])))
+    return roi_box(box, (shape[0], shape[1]), pad=_MARGIN, min_size=least)
+
+
+def cut(picture: np.ndarray, window: Box) -> np.ndarray:
+    return picture[window.y : window.bottom, window.x : window.right]
+
+
+def pasted(odds: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
+    """Stretch odds of any size over a window of a frame."""
+    frame = nowhere(shape)
+    stretched = cv2.resize(odds, (window.width, window.height), interpolation=cv2.INTER_CUBIC)
+    np.clip(stretched, -SURE, SURE, out=cut(frame, window))
+    return frame
+
+
+def overlap(one: np.ndarray, other: np.ndarray) -> float:
+    """Return the intersection over the union of what is above 0; 1 if both are empty."""
+    union = np.count_nonzero((one > 0) | (other > 0))
+    return float(np.count_nonzero((one > 0) & (other > 0)) / union) if union else 1.0
+
+
+def pieces(mask: np.ndarray, least: float) -> list[np.ndarray]:
+    """Return the connected areas of a mask that have at least some share of it, the largest first."""
+    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
+    areas = stats[1:, cv2.CC_STAT_AREA]
+    large = np.argsort(-areas, kind="stable")[: np.count_nonzero(areas >= least * areas.sum())]
+    return [labels == label + 1 for label in large]
+
+
+class Step:
+    """The optical flow around an object from one frame to its neighbour."""
+
+    def __init__(self, odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> None:
+        self._window = window = window_around(bounds(odds) or whole(odds.shape), odds.shape)
+        size = window.width, window.height
+        scale = min(1.0, (_FLOW_PIXELS / (window.width * window.height)) ** 0.5)
+        small = max(32, round(scale * size[0])), max(32, round(scale * size[1]))
+        here, there = shrink(cut(here, window), small), shrink(cut(there, window), small)
+        flow = dis_flow(there, here)
+        difference = _difference(here, there, flow)
+        # What the object uncovers has no true flow, and would take its odds. With the object's own motion it leaves no trail.
+        is_inside = read(shrink(cut(odds, window), small), *_places(flow)) > 0
+        weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
+        own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
+        own_difference = _difference(here, there, own)
+        flow = np.where((is_inside & (own_difference < difference))[..., None], own, flow)
+        self._trust = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
+        self._from = _places(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
+
+    def covers(self, odds: np.ndarray) -> bool:
+        return np.count_nonzero(cut(odds, self._window) > 0) == np.count_nonzero(odds > 0)
+
+    def carry(self, odds: np.ndarray, trust: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Move odds, and the trust in them, which falls where the colours do not match."""
+        new_odds, new_trust = nowhere(odds.shape), np.ones_like(trust)
+        cut(new_odds, self._window)[:] = read(cut(odds, self._window), *self._from)
+        cut(new_trust, self._window)[:] = read(cut(trust, self._window), *self._from) * self._trust
+        return new_odds, new_trust
+
+
+def _difference(here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> np.ndarray:
+    """Return how much the colour of each pixel of ``there`` differs from where a flow finds it in ``here``."""
+    difference = cv2.absdiff(read(here, *_places(flow)), there)
+    return cv2.blur(difference.astype(np.float32) @ np.full(3, 1 / 3, np.float32), (3, 3))
+
+
+def _places(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the row and the column that each pixel flows to."""
+    rows = flow[..., 1] + np.arange(flow.shape[0], dtype=np.float32)[:, None]
+    return rows, flow[..., 0] + np.arange(flow.shape[1], dtype=np.float32)

@@ -1,0 +1,119 @@
+"""Points and boxes that name an object, and the choice of a shot's subjects."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box
+from soundini.base.resize import fit_within
+from soundini.scene.layers import FOREGROUND, PARTS
+
+Parse = Callable[[np.ndarray], np.ndarray]
+"""Returns the shares of the parts of a ``uint8`` picture, ``[10, h, w]``."""
+
+SCENERY = ("sky", "ground", "water")
+"""Parts that are no objects."""
+
+LARGEST = 0.8
+"""Fraction of the frame from which something is no object in it."""
+
+_SIDE = 160
+"""Pixels of the longer side of the pictures in which subjects are looked for."""
+_SMALLEST = 0.002
+"""Least area of a subject, as a fraction of the frame."""
+_CENTRE_SPREAD = 0.3
+"""Distance from the middle of the frame, in its sides, at which a pixel counts for 0.6."""
+_MINOR = 0.15
+"""Weight of a bystander, at most, as a fraction of the main subject's."""
+_STANDS_OUT = 18.0
+"""Difference from every colour at the frame's border, in units of CIELAB, from which a pixel belongs to a thing."""
+_THING_WEIGHT = 0.2
+"""Weight of a thing that is found by its colours, compared with a figure of its size."""
+
+
+@dataclass(frozen=True)
+class Prompt:
+    """A point, or a box whose top left corner is ``x, y``, in fractions of the frame's sides."""
+
+    frame: int
+    """Counted from the first frame of the shot."""
+    x: float
+    y: float
+    width: float = 0.0
+    height: float = 0.0
+    adds: bool = True
+    """False for a point that takes away."""
+
+    @property
+    def is_box(self) -> bool:
+        return self.width > 0 or self.height > 0
+
+    def box(self, shape: tuple[int, ...]) -> Box:
+        """Return the pixels that it covers in a frame, at least one."""
+        height, width = shape[:2]
+        left = min(max(0, int(self.x * width)), width - 1)
+        top = min(max(0, int(self.y * height)), height - 1)
+        right = min(width, round((self.x + self.width) * width))
+        bottom = min(height, round((self.y + self.height) * height))
+        return Box(left, top, max(1, right - left), max(1, bottom - top))
+
+
+def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
+    """Return the total share of some parts, at the size of a picture."""
+    return cv2.resize(shares[[PARTS.index(name) for name in names]].sum(0), shape[1::-1])
+
+
+def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) -> list[Prompt]:
+    """Return boxes around the main subjects of a shot, the best first. There may be none.
+
+    A subject is large and near the middle. It is a figure, or a thing whose colours the border of the frame does not have.
+    All boxes are in one frame, so no two are the same subject.
+
+    Args:
+        pictures: a few frames of the shot, ``uint8``, by their number in it.
+    """
+    found = [_weighed(number, picture, parse) for number, picture in pictures.items()]
+    found = sorted(filter(None, found), key=lambda weighed: weighed[0][0])
+    if not found:
+        return []
+    typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
+    return [box for weight, box in typical[:most] if weight > _MINOR * typical[0][0]]
+
+
+def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float, Prompt]]:
+    """List the candidates of one frame with their weights, the heaviest first."""
+    small = fit_within(picture, _SIDE)
+    height, width = small.shape[:2]
+    figures = share_of(FOREGROUND, parse(picture), small.shape)
+    y, x = np.ogrid[-0.5 : 0.5 : height * 1j, -0.5 : 0.5 : width * 1j]
+    central = np.exp(-(x * x + y * y) / (2 * _CENTRE_SPREAD**2))
+    found = []
+    for mask, are_figures in ((figures > 0.5, True), (_standing_out(small), False)):
+        count, labels, boxes, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
+        for label in range(1, count):
+            left, top, wide, high, area = boxes[label].tolist()
+            if not _SMALLEST <= area / mask.size < LARGEST:
+                continue
+            inside = labels == label
+            if are_figures:
+                weight = (central * figures)[inside].sum()
+            elif (figures[inside] > 0.5).mean() < 0.25:
+                weight = _THING_WEIGHT * central[inside].sum() * area / (wide * high)
+            else:
+                continue
+            box = Prompt(frame, left / width, top / height, wide / width, high / height)
+            found.append((float(weight), box))
+    return sorted(found, key=lambda weighed: -weighed[0])
+
+
+def _standing_out(picture: np.ndarray) -> np.ndarray:
+    """Mark the pixels whose colour is unlike all at the border of a picture."""
+    colours = cv2.cvtColor(cv2.blur(picture, (3, 3)).astype(np.float32) / 255, cv2.COLOR_RGB2LAB)
+    colours[..., 0] *= 0.5  # shading changes the lightness within one surface
+    border = np.concatenate([colours[0], colours[-1], colours[:, 0], colours[:, -1]])[::4]
+    squares = (colours**2).sum(-1)[..., None] - 2 * colours @ border.T + (border**2).sum(-1)
+    mask = (squares.min(-1) > _STANDS_OUT**2).astype(np.uint8)
+    closed = cv2.morphologyEx(mask, cv2.MORPH_CLOSE, np.ones((5, 5), np.uint8))
+    return cv2.morphologyEx(closed, cv2.MORPH_OPEN, np.ones((3, 3), np.uint8)) > 0

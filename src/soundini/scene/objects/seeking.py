@@ -1,0 +1,188 @@
+"""Find an object in single frames with the network, which looks at a window around it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import reduce
+from typing import TYPE_CHECKING
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds, roi_box
+from soundini.scene.layers import FOREGROUND
+from soundini.scene.objects.odds import (
+    SPECK,
+    Sighting,
+    cut,
+    nowhere,
+    overlap,
+    pasted,
+    pieces,
+    whole,
+    window_around,
+)
+from soundini.scene.objects.prompts import SCENERY, Parse, Prompt, share_of
+
+if TYPE_CHECKING:
+    from soundini.scene.objects.network import Encoded, Point, Proposal, Sam
+
+_CONVINCING = 0.8
+"""Quality from which a mask is surely of one thing."""
+_AGREED = 0.6
+"""Overlap from which the network and the parser see the same figure."""
+_LOOSE = (0.25, 0.5)
+"""Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
+_BACKDROP_BORDER = (0.33, 0.1)
+"""Share of the frame's border from which a mask is no thing: usually, and where the parser sees sky, ground or water."""
+_MEMORABLE = 0.5
+"""Quality from which a mask is remembered. A worse one would lead the next frames astray."""
+_CUT_OFF = 0.03
+"""Share of a window's side that an object has to touch to count as reaching beyond it."""
+
+
+class NetworkSeeker:
+    def __init__(self, sam: Sam, parse: Parse) -> None:
+        self._sam = sam
+        self._parse = parse
+
+    def pick(self, picture: np.ndarray, prompts: Sequence[Prompt]) -> Sighting:
+        """Find the object that the prompts of one frame name."""
+        shape = picture.shape
+        boxes = [prompt.box(shape) for prompt in prompts if prompt.is_box]
+        points = [prompt for prompt in prompts if not prompt.is_box]
+        adding = [point.box(shape) for point in points if point.adds]
+        if not boxes:
+            encoded = self._sam.encode(picture)
+            shares = self._parse(picture)
+            things = (self._thing_at(point, encoded, shares, shape) for point in adding)
+            boxes = [thing for thing in things if thing]
+        if not boxes:
+            return Sighting(nowhere(shape))
+        box = reduce(Box.union, boxes + adding)
+        window = window_around(box, shape)
+        encoded = self._sam.encode(cut(picture, window))
+        (best,) = self._sam.propose(encoded, _corners(box, window) + _points(points, window, shape))
+        if not _is_seen(best):
+            return Sighting(nowhere(shape))
+        return Sighting(pasted(best.odds, window, shape), self._sam.remember(encoded, best, True))
+
+    def find(
+        self,
+        picture: np.ndarray,
+        guess: np.ndarray,
+        anchor: np.ndarray,
+        recent: Sequence[np.ndarray],
+        prompts: Sequence[Prompt],
+    ) -> Sighting:
+        """Find the object again, near the odds ``guess`` or else anywhere."""
+        shape = picture.shape
+
+        def look(window: Box) -> tuple[Box, Encoded, Proposal]:
+            encoded = self._sam.encode(cut(picture, window))
+            points = _points(prompts, window, shape)
+            proposals = self._sam.propose(encoded, points, [anchor], recent)
+            return window, encoded, max(proposals, key=lambda proposal: proposal.quality)
+
+        expected = bounds(guess)
+        if expected:
+            expected = reduce(Box.union, [prompt.box(shape) for prompt in prompts], expected)
+        window, encoded, best = look(window_around(expected or whole(shape), shape))
+        if not _is_seen(best) and window != whole(shape):
+            window, encoded, best = look(whole(shape))
+        seen = bounds(pasted(best.odds, window, shape))
+        if not _is_seen(best) or seen is None:
+            return Sighting(nowhere(shape))
+        better = window_around(seen, shape)
+        is_far = window == whole(shape) and 3 * better.width * better.height < shape[0] * shape[1]
+        if is_far or _is_cut_off(best, window, shape):
+            again = look(better if is_far else better.union(window))
+            if _is_seen(again[2]):
+                window, encoded, best = again
+        is_memorable = bool(prompts) or best.quality > _MEMORABLE
+        memory = self._sam.remember(encoded, best, bool(prompts)) if is_memorable else None
+        return Sighting(pasted(best.odds, window, shape), memory)
+
+    def _thing_at(
+        self, point: Box, picture: Encoded, shares: np.ndarray, shape: tuple[int, ...]
+    ) -> Box | None:
+        """Return the box of the whole thing at a pixel. The mask that the network is surest of is often a shirt or a door."""
+        frame = whole(shape)
+        clicked = [_point(point.x, point.y, 1, frame)]
+        proposals = self._sam.propose(picture, clicked)
+        figures = (share_of(FOREGROUND, shares, shape) > 0.5).astype(np.uint8)
+        if not figures[point.y, point.x]:
+            is_scenery = bool(share_of(SCENERY, shares, shape)[point.y, point.x] > 0.5)
+            return _largest_box(_things(proposals, is_scenery), shape)
+
+        def boxed(box: Box) -> Proposal:
+            return self._sam.propose(picture, _corners(box, frame) + clicked)[0]
+
+        _, labels = cv2.connectedComponents(figures)
+        parsed = labels == labels[point.y, point.x]
+        figure = boxed(bounds(parsed) or point)
+        is_same = overlap(pasted(figure.odds, frame, shape), parsed) > _AGREED
+        if figure.quality > (_MEMORABLE if is_same else _CONVINCING):
+            return _largest_box([figure], shape)
+        # The parser sees a crowd. A loose box around a piece of one figure gets more of it.
+        piece = _largest_box(proposals, shape) or point
+        loose, looser = (
+            boxed(roi_box(piece, (shape[0], shape[1]), pad=pad, min_size=1)) for pad in _LOOSE
+        )
+        return _largest_box([looser if looser.quality > _CONVINCING else loose], shape)
+
+
+def _things(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
+    """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
+    surest = max(proposals, key=lambda proposal: proposal.quality)
+    border = _BACKDROP_BORDER[is_scenery]
+    if _at_border(surest) > border or (is_scenery and surest.quality < _CONVINCING):
+        return []
+    return [p for p in proposals if _at_border(p) <= border and 2 * p.quality >= surest.quality]
+
+
+def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | None:
+    """Return the box of the largest of some masks of the whole frame, without its specks."""
+    if not proposals:
+        return None
+    largest = max(proposals, key=lambda proposal: np.count_nonzero(proposal.odds > 0))
+    mask = pasted(largest.odds, whole(shape), shape) > 0
+    return bounds(np.any(pieces(mask, SPECK) or [mask], 0))
+
+
+def _at_border(proposal: Proposal) -> float:
+    """Return the share of the picture's border that a mask covers."""
+    mask = proposal.odds > 0
+    return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
+
+
+def _is_seen(proposal: Proposal) -> bool:
+    return proposal.quality > 0 and proposal.odds.max() > 0
+
+
+def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool:
+    """Check whether a mask touches a side of its window that is not the frame's."""
+    mask = proposal.odds > 0
+    sides = (
+        (mask[0], window.y > 0),
+        (mask[-1], window.bottom < shape[0]),
+        (mask[:, 0], window.x > 0),
+        (mask[:, -1], window.right < shape[1]),
+    )
+    return any(is_inner and side.mean() > _CUT_OFF for side, is_inner in sides)
+
+
+def _corners(box: Box, window: Box) -> list[Point]:
+    return [_point(box.x, box.y, 2, window), _point(box.right, box.bottom, 3, window)]
+
+
+def _points(prompts: Sequence[Prompt], window: Box, shape: tuple[int, ...]) -> list[Point]:
+    """Express prompts as the network's points in a window. It takes one box, so several are joined."""
+    boxes = [prompt.box(shape) for prompt in prompts if prompt.is_box]
+    corners = _corners(reduce(Box.union, boxes), window) if boxes else []
+    points = [prompt for prompt in prompts if not prompt.is_box]
+    return corners + [_point(p.x * shape[1], p.y * shape[0], int(p.adds), window) for p in points]
+
+
+def _point(x: float, y: float, label: int, window: Box) -> Point:
+    return (x - window.x) / window.width, (y - window.y) / window.height, label

@@ -1,0 +1,187 @@
+"""Following without the network, and what is stored."""
+
+import os
+import subprocess
+import sys
+from contextlib import closing
+
+import cv2
+import numpy as np
+import pytest
+
+from soundini.base.generators import finish
+from soundini.errors import MaskError
+from soundini.scene.layers import PARTS
+from soundini.scene.objects import store
+from soundini.scene.objects.colours import ColourSeeker
+from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.following import follow, load_network
+from soundini.scene.objects.odds import overlap
+from soundini.scene.objects.prompts import Prompt, subjects
+
+
+def mattes(film, followed):
+    return np.stack([followed.matte(frame, picture) for frame, picture in enumerate(film())])
+
+
+@pytest.fixture
+def sought(monkeypatch):
+    """Collect an entry for each frame that the seeker looks at."""
+    calls, find = [], ColourSeeker.find
+    monkeypatch.setattr(ColourSeeker, "find", lambda *given: calls.append(1) or find(*given))
+    return calls
+
+
+@pytest.mark.parametrize("side", [0, 28], ids=["point", "box"])
+def test_one_of_two_balls_is_followed_both_ways(make_film, parse, sought, side):
+    film = make_film()
+    x, y = film.centre(5)
+    prompt = Prompt(5, x - side / 320, y - side / 192, side / 160, side / 96)
+    done = []
+    followed = finish(follow(film, [prompt], parse, None), done.append)
+    for frame, matte in enumerate(mattes(film, followed)):
+        assert overlap(matte > 0.5, film.mask(frame)) > 0.85
+    assert followed.lost == []
+    assert done == sorted(done)
+    assert done[-1] == film.count
+    assert len(sought) <= film.count // 2
+
+
+def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):
+    film = make_film(count=29, post=40)
+    alone = [picture[:56] for picture in film()]
+    followed = finish(follow(lambda: alone, [Prompt(0, 24 / 160, 30 / 56)], parse, None))
+    (lost,) = followed.lost
+    assert {14, 15} <= set(lost) <= set(range(10, 21))
+    assert not followed.matte(14, alone[14]).any()
+    assert overlap(followed.matte(28, alone[28]) > 0.5, film.mask(28)[:56]) > 0.85
+
+
+def test_later_points_add_and_take_away(make_film, parse):
+    film = make_film()
+    prompts = [
+        Prompt(0, *film.centre(0)),
+        Prompt(3, *film.centre(3, lower=True)),
+        Prompt(9, *film.centre(9), adds=False),
+    ]
+    found = mattes(film, finish(follow(film, prompts, parse, None))) > 0.5
+    assert overlap(found[2], film.mask(2)) > 0.85
+    assert overlap(found[6], film.mask(6) | film.mask(6, lower=True)) > 0.85
+    assert overlap(found[12], film.mask(12, lower=True)) > 0.85
+
+
+@pytest.mark.parametrize(
+    ("prompt", "said"),
+    [
+        (Prompt(0, 0.6, 0.1), "there is no object at 0.60,0.10; "),
+        (Prompt(0, 1.0, 1.0), "there is no object at 1.00,1.00; "),
+        (Prompt(3, 0.15, 0.3), "frame 3 of a shot of 3 frames"),
+        (Prompt(0, 0.15, 0.3, adds=False), "only take away"),
+    ],
+)
+def test_bad_prompts_are_refused_and_store_nothing(make_film, parse, prompt, said):
+    with pytest.raises(MaskError, match=said):
+        finish(follow(make_film(count=3), [prompt], parse, None))
+    assert store.size() == 0
+
+
+@pytest.mark.parametrize("shape", [(1, 1), (2, 300), (300, 9)])
+def test_a_box_is_followed_in_frames_of_any_shape(parse, shape):
+    picture = np.random.default_rng(0).integers(0, 255, (*shape, 3), np.uint8)
+    try:
+        followed = finish(follow(lambda: [picture] * 3, [Prompt(1, 0, 0, 0.5, 0.5)], parse, None))
+    except MaskError:
+        assert shape == (1, 1)
+    else:
+        assert followed.matte(1, picture).shape == shape
+
+
+def test_a_cancelled_run_goes_on_and_a_finished_one_is_not_repeated(make_film, parse, sought):
+    film = make_film(count=21)
+    prompts = [Prompt(6, *film.centre(6))]
+    expected = mattes(film, finish(follow(film, prompts, parse, None)))
+    at_once = len(sought)
+    store.clear()
+    assert store.size() == 0
+    for enough in (5, 17):
+        with closing(follow(film, prompts, parse, None)) as running:
+            next(done for done in running if done >= enough)
+    for _ in range(2):
+        assert np.array_equal(mattes(film, finish(follow(film, prompts, parse, None))), expected)
+        assert len(sought) == 2 * at_once
+
+
+def test_damaged_mattes_are_made_again(make_film, parse):
+    film = make_film(count=3)
+    prompts = [Prompt(0, *film.centre(0))]
+    followed = finish(follow(film, prompts, parse, None))
+    expected = mattes(film, followed)
+    (followed.folder / "000001.png").write_bytes(b"junk")
+    with pytest.raises(MaskError, match="run the edit again"):
+        mattes(film, followed)
+    assert np.array_equal(mattes(film, finish(follow(film, prompts, parse, None))), expected)
+    (followed.folder / "000002.png").unlink()
+    assert np.array_equal(mattes(film, finish(follow(film, prompts, parse, None))), expected)
+
+
+def test_the_object_that_was_not_used_for_longest_goes_first(make_film, parse, monkeypatch):
+    def stored(count):
+        film = make_film(count)
+        return finish(follow(film, [Prompt(0, *film.centre(0))], parse, None)).folder
+
+    first, second = stored(2), stored(3)
+    os.utime(first, (1, 1))
+    os.utime(second, (2, 2))
+    monkeypatch.setattr(store, "LIMIT", store.size())
+    assert stored(2) == first
+    third = stored(1)
+    assert set(store.folder().iterdir()) == {first, third}
+
+
+def test_the_edge_is_that_of_the_large_picture(make_film):
+    small, large = make_film(), make_film(scale=4)
+    odds = cv2.blur(np.where(small.mask(0), 8, -8).astype(np.float32), (3, 3))
+    wrong = np.abs(fitted_matte(odds, large.picture(0)) - large.mask(0)).sum()
+    enlarged = cv2.resize(odds, (large.width, large.height)) > 0
+    assert wrong < 0.5 * (enlarged != large.mask(0)).sum()
+
+
+def test_a_blurred_edge_stays_soft(make_film):
+    film = make_film(scale=4)
+    odds = np.where(film.mask(0), 8, -8).astype(np.float32)
+    picture = cv2.blur(film.picture(0), (5, 1)).astype(np.float32) / 255
+    matte = fitted_matte(odds, picture)
+    blurred = cv2.blur(film.mask(0).astype(np.float32), (5, 1))
+    assert matte.dtype == np.float32
+    assert np.abs(matte - blurred).sum() < 0.7 * np.abs(film.mask(0) - blurred).sum()
+
+
+def test_subjects_are_figures_and_things_that_stand_out(make_film, parse):
+    film = make_film()
+    found = subjects({10: film.picture(10)}, parse, most=3)
+    centres = sorted((p.x + p.width / 2, p.y + p.height / 2) for p in found)
+    assert np.allclose(centres, [film.centre(10), film.centre(10, lower=True)], atol=0.02)
+    assert {prompt.frame for prompt in found} == {10}
+    plain = np.full((96, 160, 3), 99, np.uint8)
+    assert subjects({0: plain}, parse) == []
+
+    shares = np.zeros((len(PARTS), 20, 20), np.float32)
+    shares[PARTS.index("person"), 6:16, 8:12] = shares[PARTS.index("person"), :3, :2] = 1
+    (main,) = subjects({0: plain}, lambda _: shares, most=2)
+    assert np.allclose((main.x, main.y, main.width, main.height), (0.4, 0.3, 0.2, 0.5), atol=0.02)
+
+
+def test_there_is_no_network_without_its_weights():
+    assert load_network() is None
+
+
+def test_following_and_listing_weights_need_no_torch():
+    code = """
+import sys
+sys.modules["torch"] = sys.modules["transformers"] = None
+import soundini.scene.objects.following
+from soundini.cli.weights import ListWeights
+ListWeights().run()
+"""
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout.startswith("objects            missing")

@@ -1,0 +1,120 @@
+"""Following with SAM: a tiny random one, and the published one if it has been fetched."""
+
+from contextlib import closing
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+import torch
+from transformers import Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
+
+from soundini.base.generators import finish
+from soundini.errors import MaskError, ModelError
+from soundini.models.store import OBJECTS, converted_file
+from soundini.scene.objects import network, store
+from soundini.scene.objects.following import follow, load_network
+from soundini.scene.objects.network import Sam
+from soundini.scene.objects.odds import overlap
+from soundini.scene.objects.prompts import Prompt
+
+FETCHED = load_network("cpu")
+"""Every test has an empty home instead of this machine's."""
+SIDE = 64
+
+
+@pytest.fixture(scope="module")
+def model():
+    backbone = {
+        "hidden_size": 8,
+        "embed_dim_per_stage": [8, 16, 32, 64],
+        "blocks_per_stage": [1, 1, 1, 1],
+        "global_attention_blocks": [],
+        "window_size_per_stage": [8, 4, 4, 2],
+    }
+    config = Sam2VideoConfig(
+        image_size=SIDE,
+        prompt_encoder_config={"image_size": SIDE},
+        vision_config={
+            "backbone_config": {"model_type": "sam2_hiera_det_model", **backbone},
+            "backbone_channel_list": [64, 32, 16, 8],
+            "backbone_feature_sizes": [[SIDE // stride] * 2 for stride in (4, 8, 16)],
+        },
+        mask_decoder_config={"mlp_dim": 16, "dynamic_multimask_via_stability": False},
+        memory_attention_rope_feat_sizes=[SIDE // 16] * 2,
+        memory_attention_num_layers=1,
+        memory_attention_feed_forward_hidden_size=16,
+        memory_fuser_intermediate_dim=16,
+    )
+    with torch.random.fork_rng(), torch.no_grad():
+        torch.manual_seed(0)
+        model = Sam2VideoModel(config).eval()
+        for weight in model.parameters():
+            if weight.ndim > 1:  # the library starts some at 0, and the others too small to matter
+                weight.normal_(0, weight[0].numel() ** -0.5)
+        model.mask_decoder.pred_obj_score_head.proj_out.bias.fill_(20)
+        model.temporal_positional_encoding_projection_layer.weight.zero_()  # we count keyframes
+    return model
+
+
+@pytest.fixture
+def sam(model, monkeypatch):
+    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: False)
+    return Sam(model, "cpu")
+
+
+def test_memories_act_as_in_the_predictor_of_the_library(model, sam):
+    pictures = np.random.default_rng(0).integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
+    video = torch.from_numpy((pictures / np.float32(255) - network._MEAN) / network._DEVIATION)
+    session = Sam2VideoInferenceSession(video.permute(0, 3, 1, 2), SIDE, SIDE, dtype=torch.float32)
+    corners = torch.tensor([[[[16.0, 16.0], [48.0, 32.0]]]])
+    inputs = {"point_coords": corners, "point_labels": torch.tensor([[[2, 3]]])}
+    session.add_point_inputs(session.obj_id_to_idx(1), 0, inputs)
+    session.obj_with_new_inputs = [1]
+    memories = []
+    for frame, picture in enumerate(pictures):
+        encoded = sam.encode(picture)
+        points = [] if frame else [(0.25, 0.25, 2), (0.75, 0.5, 3)]
+        proposals = sam.propose(encoded, points, memories[:1], memories[:0:-1])
+        best = max(proposals, key=lambda proposal: proposal.quality)
+        memories.append(sam.remember(encoded, best, not frame))
+        theirs = model(session, frame).pred_masks[0, 0].numpy()
+        assert np.abs(best.odds - theirs).max() < 0.01 * np.abs(theirs).max()
+
+
+def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
+    film, tiny = make_film(count=10), SimpleNamespace(fingerprint="tiny", sam=sam)
+    prompts = [Prompt(2, 0.1, 0.1, 0.3, 0.4), Prompt(8, 0.3, 0.3, adds=False)]
+
+    def mattes():
+        followed = finish(follow(film, prompts, parse, tiny))
+        return np.stack([followed.matte(frame, picture) for frame, picture in enumerate(film())])
+
+    expected = mattes()
+    assert expected[-1].any()
+    store.clear()
+    with closing(follow(film, prompts, parse, tiny)) as running:
+        next(done for done in running if done > 1)
+    assert np.array_equal(mattes(), expected)
+    tiny.sam = None  # stored mattes need none
+    assert np.array_equal(mattes(), expected)
+
+
+def test_damaged_weights_are_named(make_film, parse):
+    converted_file(OBJECTS).parent.mkdir(parents=True)
+    converted_file(OBJECTS).write_bytes(b"junk")
+    with pytest.raises(ModelError, match="is damaged; delete it, and run: soundini weights fetch"):
+        finish(follow(make_film(count=1), [Prompt(0, 0.15, 0.3)], parse, load_network("cpu")))
+
+
+@pytest.mark.long
+@pytest.mark.skipif(FETCHED is None, reason="run: soundini weights fetch objects")
+def test_the_published_network_follows_one_of_two_balls_behind_a_post(make_film, parse):
+    film = make_film(count=24, post=30, scale=3)
+    followed = finish(follow(film, [Prompt(2, *film.centre(2))], parse, FETCHED))
+    mattes = [followed.matte(frame, picture) > 0.5 for frame, picture in enumerate(film())]
+    for frame in (*range(7), 21, 22, 23):
+        assert overlap(mattes[frame], film.mask(frame)) > 0.9
+    assert not any((matte & film.mask(n, lower=True)).any() for n, matte in enumerate(mattes))
+    assert [13 in frames for frames in followed.lost] == [True]
+    with pytest.raises(MaskError, match="there is no object at"):
+        finish(follow(make_film(1, scale=3), [Prompt(0, 0.6, 0.1)], parse, FETCHED))

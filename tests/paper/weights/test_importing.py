@@ -102,7 +102,7 @@ def test_missing_keys_are_named_with_the_file(tmp_path, state):
 
 def test_an_unknown_checkpoint_is_refused(tmp_path):
     torch.save({"teapot": torch.zeros(1)}, tmp_path / "w.pt")
-    with pytest.raises(ModelError, match=r"w\.pt: .*is none of guided_256_uncond"):
+    with pytest.raises(ModelError, match=r"w\.pt: .*is none of .*guided_256_uncond"):
         import_checkpoint(tmp_path / "w.pt")
 
 

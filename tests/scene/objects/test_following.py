@@ -33,7 +33,7 @@ def sought(monkeypatch):
 
 
 @pytest.mark.parametrize("side", [0, 28], ids=["point", "box"])
-def test_one_of_two_balls_is_followed_both_ways(make_film, parse, sought, side):
+def test_one_of_two_balls_is_followed_both_ways(make_film, parse, side):
     film = make_film()
     x, y = film.centre(5)
     prompt = Prompt(5, x - side / 320, y - side / 192, side / 160, side / 96)
@@ -44,7 +44,16 @@ def test_one_of_two_balls_is_followed_both_ways(make_film, parse, sought, side):
     assert followed.lost == []
     assert done == sorted(done)
     assert done[-1] == film.count
-    assert len(sought) <= film.count // 2
+
+
+def test_the_seeker_runs_only_as_often_as_the_motion_needs(make_film, parse, sought):
+    film = make_film(count=21)
+    prompts = [Prompt(0, *film.centre(0))]
+    finish(follow(lambda: [film.picture(0)] * film.count, prompts, parse, None))
+    assert len(sought) == 3
+    sought.clear()
+    finish(follow(film, prompts, parse, None))
+    assert 3 < len(sought) < film.count - 1
 
 
 def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):

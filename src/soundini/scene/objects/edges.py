@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds
-from soundini.base.pixels import smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
 from soundini.scene.objects.odds import cut, window_around
 
@@ -50,7 +50,7 @@ def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray
     height, width = share.shape
     size = max(1, round(width / reach)), max(1, round(height / reach))
     coarse = shrink(share, size)
-    around = cv2.GaussianBlur(coarse, (0, 0), 0.8)
+    around = blur(coarse, 0.8)
     freedom = smoothstep(cv2.resize(around * (1 - around), (width, height)), 0.04, 0.18)
     rows, columns = np.nonzero(freedom)
     seen = np.dstack([shrink(colours, size), shrink(colours * colours, size).sum(-1)])
@@ -58,8 +58,8 @@ def _unmixed(share: np.ndarray, colours: np.ndarray, reach: float) -> np.ndarray
     def typical(weights: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         """Return the local mean of the weighted colours at the free pixels, and their variance."""
         weights = weights**4 + np.float32(1e-6)
-        total = cv2.GaussianBlur(seen * weights[..., None], (0, 0), 1.5)
-        mean = total / cv2.GaussianBlur(weights, (0, 0), 1.5)[..., None]
+        total = blur(seen * weights[..., None], 1.5)
+        mean = total / blur(weights, 1.5)[..., None]
         mean[..., 3] -= (mean[..., :3] ** 2).sum(-1)
         there = cv2.resize(mean, (width, height))[rows, columns]
         return there[:, :3], there[:, 3]

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import cast
 
 import numpy as np
 import torch
@@ -64,7 +65,7 @@ class Sam:
     def __init__(self, model: Sam2VideoModel, device: str = "auto") -> None:
         self._device = pick_device(device)
         self._model = model.eval().to(self._device)  # pyright: ignore[reportArgumentType]
-        self._side = model.config.image_size
+        self._side = cast(int, model.config.image_size)
 
     @classmethod
     def load(cls, weights: Path, device: str) -> "Sam":

@@ -1,5 +1,7 @@
 """The table of classes, and the shares of effects that follow from it."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -27,7 +29,8 @@ def test_every_new_effect_has_a_class():
     ("text", "why"),
     [
         ("name,effect\nDog,\n", "no column class"),
-        (HEAD + "Dog,,,ground,still\n", "line 2 has no phrases"),
+        ("class,effects\nDog,fireworks\n", "no column effect;"),
+        (HEAD + ",fire,fur,ground,still\n", "line 2 has no class"),
         (HEAD + "Dog,,fur,moon,still\n", "'moon' is none of sky, ground"),
         (HEAD + "Dog,,fur,ground,jump\n", "'jump' is none of still"),
         (HEAD + "Frogs,,moss,ground,still\n", "the nearest is Frog"),
@@ -42,6 +45,17 @@ def test_own_rows_replace_those_of_their_classes():
     table = read_table("Class;Phrases\nFrog;wet moss | slime\n")
     assert table["Frog"].phrases == ("wet moss", "slime")
     assert table["Dog"] == read_table()["Dog"]
+
+
+def test_a_row_needs_only_the_columns_that_it_uses():
+    table = read_table("class,effect,thing,notes\nDog,Fireworks,,loud\nFrog,None,jade,\n")
+    assert table["Dog"] == replace(read_table()["Dog"], effect="fireworks")
+    assert table["Frog"] == replace(read_table()["Frog"], effect="none", thing="jade")
+
+
+def test_own_phrases_replace_the_shipped_thing():
+    assert all(each.thing for each in read_table().values())
+    assert read_table(HEAD + "Frog,,slime,Water,Flow\n")["Frog"].thing == ""
 
 
 def test_what_is_neither_known_nor_speech_is_sampled():

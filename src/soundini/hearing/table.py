@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
@@ -16,6 +17,7 @@ from soundini.errors import ConfigError, Message, message_of
 from soundini.hearing.listener import NO_EFFECT
 
 TABLE = Path(__file__).with_name("classes.csv")
+COLUMNS = ("class", "effect", "phrases", "parts", "motion", "thing")
 SAMPLED = "sampled"
 """Stands for the effect of classes that have no drawn one."""
 PARTS = (
@@ -71,11 +73,13 @@ class Look:
     Args:
         phrases: descriptions of a good shot, for CLIP, the best first.
         parts: parts of the scene that suit it, the best first. Without any of them it takes the background.
+        thing: what a thing would be made of; if it is empty, the first phrase says so.
     """
 
     phrases: tuple[str, ...]
     parts: tuple[str, ...]
     motion: MaterialMotion
+    thing: str = field(default="", kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -92,54 +96,76 @@ class SoundClass(Look):
 
 
 @lru_cache(maxsize=8)
-def read_table(own: str = "") -> Mapping[str, SoundClass]:
+def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mapping[str, SoundClass]:
     """Read the shipped table, by the names of its classes.
 
     Args:
-        own: a table of the same form, whose rows replace those of their classes.
+        own: a table of the same form, whose rows replace those of their classes. A row without phrases keeps the shipped look.
+        effect_named: returns the name of the effect that a word in that table means, or raises an error.
     """
-    table = {row.name: row for row in _rows(TABLE.read_text(encoding="utf-8"))}
+    table: dict[str, SoundClass] = {}
+    for line, cells in _rows(TABLE.read_text(encoding="utf-8")):
+        table[cells["class"]] = _parse(line, cells, None, str)
+    shipped = dict(table)
     try:
-        rows = _rows(own)
+        for line, cells in _rows(own):
+            if (name := cells["class"]) not in shipped:
+                raise ConfigError(
+                    "the table of sounds names {name!r}, which is no class that is heard; {suggest}",
+                    name=name,
+                    suggest=suggest(name, list(shipped)),
+                )
+            table[name] = _parse(line, cells, shipped[name], effect_named)
     except ValueError as error:
         raise ConfigError(
             "the table of sounds cannot be read: {why}; correct it", why=message_of(error)
         ) from None
-    for row in rows:
-        if row.name not in table:
-            raise ConfigError(
-                "the table of sounds names {name!r}, which is no class that is heard; {suggest}",
-                name=row.name,
-                suggest=suggest(row.name, list(table)),
-            )
-        table[row.name] = row
     return MappingProxyType(table)
 
 
-def _rows(text: str) -> list[SoundClass]:
+def _rows(text: str) -> list[tuple[int, dict[str, str]]]:
     rows = parse_table(text, "class") if text else []
     if rows is None:
         raise ValueError(Message("it has no column {column}", {"column": "class"}))
-    return [_parse(line, row) for line, row in rows]
-
-
-def _parse(line: int, row: dict[str, str]) -> SoundClass:
-    def cells(column: str, allowed: Iterable[str] = ()) -> tuple[str, ...]:
-        found = tuple(cell.strip() for cell in row.get(column, "").split("|") if cell.strip())
-        if not found:
+    for line, cells in rows:
+        if "class" not in cells:
             raise ValueError(
-                Message("line {line} has no {column}", {"line": line, "column": column})
+                Message("line {line} has no {column}", {"line": line, "column": "class"})
             )
-        for cell in found if allowed else ():
+        # Other columns may hold the user's notes.
+        for column in cells.keys() - COLUMNS:
+            for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
+                raise ValueError(Message("it has no column {column}", {"column": meant}))
+    return rows
+
+
+def _parse(
+    line: int, cells: dict[str, str], shipped: SoundClass | None, effect_named: Callable[[str], str]
+) -> SoundClass:
+    def words(column: str, allowed: Iterable[str]) -> tuple[str, ...]:
+        found = _split(cells.get(column, "").lower())
+        for cell in found:
             if cell not in allowed:
                 why = {"line": line, "cell": cell, "allowed": ", ".join(allowed)}
                 raise ValueError(Message("line {line}: {cell!r} is none of {allowed}", why))
         return found
 
-    row = {"parts": "ground", "motion": "still", "effect": SAMPLED} | row
-    motion = MOTIONS[cells("motion", MOTIONS)[0]]
-    look = cells("phrases"), cells("parts", PARTS), motion
-    return SoundClass(*look, name=cells("class")[0], effect=row["effect"])
+    phrases = _split(cells.get("phrases", ""))
+    look = shipped if shipped and not phrases else Look(phrases, ("ground",), MOTIONS["still"])
+    effect = cells.get("effect", SAMPLED).lower()
+    motions = words("motion", MOTIONS)
+    return SoundClass(
+        look.phrases,
+        words("parts", PARTS) or look.parts,
+        MOTIONS[motions[0]] if motions else look.motion,
+        thing=cells.get("thing", look.thing),
+        name=cells["class"],
+        effect=effect if effect in (SAMPLED, NO_EFFECT) else effect_named(effect),
+    )
+
+
+def _split(cell: str) -> tuple[str, ...]:
+    return tuple(part.strip() for part in cell.split("|") if part.strip())
 
 
 class EffectShares:

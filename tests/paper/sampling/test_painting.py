@@ -198,7 +198,7 @@ def test_a_long_shot_goes_on_without_a_seam(pack, monkeypatch, same):
 def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
     def edited(orientation):
         monkeypatch.setattr(
-            "soundini.paper.sampling.painting.survey", lambda *_: (orientation, False)
+            "soundini.paper.sampling.tiling.survey", lambda *_: (orientation, False)
         )
         return edit(pack, still(1))
 
@@ -208,10 +208,12 @@ def test_clouds_are_not_laid_on_the_ground(pack, monkeypatch):
     assert difference(edited(FLOOR), edited(VEIL)).mean() > 1
 
 
-def test_a_cut_starts_afresh(pack):
+def test_a_later_shot_takes_the_same_material(pack):
     source = np.concatenate([still(4), still(4, seed=1)])
-    events = SoundEditor(pack).stream(source, NOISE, mask=MASK, recipe=RECIPE)
-    assert {event.window for event in events if isinstance(event, StepDone)} == {0, 1}
+    events = list(SoundEditor(pack).stream(source, NOISE, mask=MASK, recipe=RECIPE))
+    assert events[0].windows == 2
+    assert {event.window for event in events if isinstance(event, StepDone)} == {0}
+    assert difference(edit(pack, source), source)[4:, INSIDE].mean() > 10
 
 
 @pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])

@@ -6,11 +6,13 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.sampling.course import Course, embed_materials
 from soundini.paper.sampling.frames import FrameSampler
-from soundini.paper.sampling.painting import MaterialSampler, embed_materials
+from soundini.paper.sampling.painting import MaterialSampler
 from soundini.paper.sampling.sampler import Sampler
 from soundini.paper.sampling.targets import embed_track, typical_targets
 from soundini.paper.sampling.window import OwnTerm, check_settings
+from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -24,12 +26,16 @@ def plan_sampling(
     *,
     terms: tuple[OwnTerm, ...] = (),
     spills: bool = False,
+    is_thing: bool = False,
+    driver: AlignedSound | None = None,
 ) -> Sampler:
     """Embed the sound and plan the windows.
 
     Args:
         bounds: of the mask in each frame.
         spills: whether a material may reach beyond its region, whatever the recipe says.
+        is_thing: whether the region is a followed object. Its light falls on what is around it.
+        driver: the sound that hits it, if that is not the track's.
 
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
@@ -46,9 +52,15 @@ def plan_sampling(
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
     materials = embed_materials(track, pack, recipe.guidance.words)
-    embeds = pack.looks.targets(materials.embeds)
     if recipe.method not in ("auto", "soundini"):
+        embeds = pack.looks.targets(materials.embeds)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
-    spills = spills or recipe.region.spread
-    sampler = MaterialSampler(embeds=embeds, materials=materials, spills=spills, **common)
+    course = Course.of(materials, recipe.guidance.words, cues, driver or track.aligned)
+    sampler = MaterialSampler(
+        embeds=pack.looks.targets(course.materials.embeds),
+        course=course,
+        spills=spills or is_thing or recipe.region.spread,
+        is_thing=is_thing,
+        **common,
+    )
     return sampler.planned(recipe, bounds)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import accumulate
+from typing import NamedTuple, Protocol
 
 import numpy as np
 import torch
@@ -26,7 +27,7 @@ from soundini.paper.sampling.window import (
 )
 from soundini.paper.surfaces.canvas import PaintGround
 from soundini.paper.surfaces.plane import Facing, TiledPlane, survey
-from soundini.paper.surfaces.prior import GUIDANCE_GAIN
+from soundini.paper.surfaces.prior import GUIDANCE_GAIN, MaterialDecoder
 from soundini.scene.parser import load_parser
 
 SEEN_FAR = 0.8
@@ -42,6 +43,44 @@ SAME_TARGET = 0.6
 """Likeness above which two targets call for the same material."""
 
 
+class Sampled(NamedTuple):
+    """A material: the frame for whose sound it was sampled, and its latent ``[3, h, w]``."""
+
+    row: int
+    latent: Tensor
+
+
+class Keyframes(Protocol):
+    """Frames that show a latent, by one of the prior's decoders."""
+
+    def decode(self, latents: Tensor, shift: Tensor | None) -> Decoded:
+        """Paint each frame with its latent, whose texture is shifted by some tiles, ``[2]``."""
+        ...
+
+    def equalise(self, gradient: Tensor) -> Tensor:
+        """See :meth:`soundini.paper.surfaces.prior.MaterialDecoder.equalise`."""
+        ...
+
+
+@dataclass(frozen=True)
+class TiledKeyframes:
+    """Keyframes with a tile on a plane."""
+
+    decoder: MaterialDecoder
+    canvas: PaintGround
+    grain: float
+
+    def decode(self, latents: Tensor, shift: Tensor | None) -> Decoded:
+        """Paint the keyframes. As in the paper, the image encoder sees nothing outside the region: there the tile goes on."""
+        material = self.decoder(latents, self.grain)
+        texels = self.canvas.texels(material, shift)
+        frames = 2 * self.canvas.paint(material, texels) - 1
+        return Decoded(frames, 2 * texels[:, :3] - 1, material.field)
+
+    def equalise(self, gradient: Tensor) -> Tensor:
+        return self.decoder.equalise(gradient)
+
+
 @dataclass(frozen=True)
 class LatentWindow:
     """The latent of a window's keyframes, and the frames that it decodes to.
@@ -49,7 +88,6 @@ class LatentWindow:
     The first rows of a latent are the keyframes' own. Each further row is shared by neighbours that hear the same kind of sound.
 
     Args:
-        canvas: the keyframes.
         shared: the row that each keyframe shares.
         angle: how much the own parts count, from 0 (not at all) to pi / 2 (they alone).
         first: the finished latent of the first keyframe, if an earlier window ended with it, ``[1, 3, h, w]``.
@@ -57,8 +95,7 @@ class LatentWindow:
 
     pack: ModelPack
     inputs: WindowInputs
-    orientation: Facing
-    canvas: PaintGround
+    keyframes: Keyframes
     shared: list[int]
     angle: float
     first: Tensor | None = None
@@ -67,11 +104,7 @@ class LatentWindow:
     def of(
         cls, pack: ModelPack, inputs: WindowInputs, recipe: Recipe, orientation: Facing
     ) -> LatentWindow:
-        """Lay the latent on keyframes.
-
-        A material is carried along the flow, so L_flow compares the same places of it in neighbouring keyframes. Those whose
-        sounds are of different kinds are not compared, or the first sound would keep its look.
-        """
+        """Lay the latent on keyframes as a tile."""
         seen = replace(orientation, far=max(orientation.far, SEEN_FAR), tile=SEEN_TILE)
         plane = TiledPlane.of(np.ones(inputs.mask.shape[-2:], np.float32), seen, (0, math.inf))
         targets = inputs.sound_embeds
@@ -79,10 +112,6 @@ class LatentWindow:
             pack.looks.least_likeness(targets[i : i + 2]) >= SAME_TARGET
             for i in range(len(targets) - 1)
         ]
-        assert pack.decoder is not None
-        side = pack.decoder.side
-        visible = inputs.mask.new_tensor(alike).view(-1, 1, 1, 1).expand(-1, 1, side, side)
-        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None, is_material=True)
         canvas = PaintGround.of(
             (inputs.source + 1) / 2,
             inputs.mask,
@@ -90,9 +119,38 @@ class LatentWindow:
             orientation,
             spills=recipe.region.spread,
         )
-        shared = list(accumulate((not same for same in alike), initial=len(targets)))
+        assert pack.decoder is not None
+        keyframes = TiledKeyframes(pack.decoder, canvas, orientation.grain)
+        return cls.shown_by(keyframes, alike, pack, replace(inputs, is_material=True), recipe)
+
+    @classmethod
+    def shown_by(
+        cls,
+        keyframes: Keyframes,
+        alike: Sequence[bool],
+        pack: ModelPack,
+        inputs: WindowInputs,
+        recipe: Recipe,
+    ) -> LatentWindow:
+        """Make the latent of keyframes.
+
+        A material is carried along the flow, so L_flow compares the same places of it in neighbouring keyframes.
+
+        Args:
+            alike: whether each pair of neighbours has the same kind of sound. Others are not compared, or the first sound would
+                keep its look.
+        """
+        assert pack.decoder is not None
+        side = pack.decoder.side
+        visible = inputs.mask.new_tensor(alike).view(-1, 1, 1, 1).expand(-1, 1, side, side)
+        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None)
+        shared = list(accumulate((not same for same in alike), initial=len(alike) + 1))
         angle = math.pi / 2 if recipe.sampling.noise == "independent" else OWN_ANGLE
-        return cls(pack, inputs, orientation, canvas, shared, angle)
+        return cls(pack, inputs, keyframes, shared, angle)
+
+    @property
+    def rows(self) -> int:
+        return self.shared[-1] + 1
 
     def of_keyframes(self, latent: Tensor) -> Tensor:
         """Join the own and the shared parts into one latent for each keyframe, ``[K, 3, h, w]``."""
@@ -105,17 +163,11 @@ class LatentWindow:
     def decode(self, latent: Tensor, generator: torch.Generator | None = None) -> Decoded:
         """Paint the keyframes.
 
-        As in the paper, the image encoder sees nothing outside the region. There the material goes on instead.
-
         Args:
             generator: shifts the material at random, so that in time all of it is seen.
         """
-        assert self.pack.decoder is not None
         shift = None if generator is None else torch.rand(2, generator=generator).to(latent)
-        material = self.pack.decoder(self.of_keyframes(latent), self.orientation.grain)
-        texels = self.canvas.texels(material, shift)
-        frames = 2 * self.canvas.paint(material, texels) - 1
-        return Decoded(frames, 2 * texels[:, :3] - 1, material.field)
+        return self.keyframes.decode(self.of_keyframes(latent), shift)
 
     @torch.no_grad()
     def _first_colours(self, recipe: Recipe) -> Tensor | float:
@@ -160,7 +212,7 @@ class LatentWindow:
             guide_until=round(config.until * pack.denoiser.schedule.num_timesteps),
             clamp=config.clamp,
             seed=recipe.seed,
-            smooth=pack.decoder.equalise,
+            smooth=self.keyframes.equalise,
             calls=0 if state is None else state.index,
             decode=self.decode,
         )

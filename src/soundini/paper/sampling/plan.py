@@ -36,6 +36,11 @@ class Window:
         """Frames that are sampled, counted from ``start``."""
         return tuple(range(len(self))) if self.keyframes is None else self.keyframes
 
+    @property
+    def sampled_rows(self) -> list[int]:
+        """The same, counted from the start of the edited part."""
+        return [self.start + i for i in self.sampled]
+
 
 def place_keyframes(count: int, stride: int) -> list[int]:
     """Return the sampled frames: every ``stride``-th one, and the last."""

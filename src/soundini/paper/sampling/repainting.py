@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property
 
@@ -10,7 +10,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.paper.sampling.painting import MaterialSampler, PaintedRegion, Painter
+from soundini.paper.sampling.latent import Sampled
+from soundini.paper.sampling.painting import MaterialSampler, Painter
 from soundini.paper.sampling.plan import Window
 from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor
 
@@ -31,7 +32,7 @@ class Repainting(MaterialSampler):
     @classmethod
     def of(cls, sampler: Sampler, latents: np.ndarray) -> Repainting:
         planned = {field.name: getattr(sampler, field.name) for field in fields(sampler)}
-        return cls(**planned, latents=torch.from_numpy(latents))
+        return cls(**planned, latents=torch.from_numpy(latents).to(sampler.pack.device))
 
     @cached_property
     def sampled_windows(self) -> Sequence[Window]:
@@ -55,7 +56,7 @@ class _Repainter(Painter):
         super().__init__(sampler, steps)
         self._latent_at = sampler.latent_at
 
-    def paint(self, surface: PaintedRegion, latents: Tensor | None) -> Iterator[np.ndarray]:
-        window = surface.window
-        known = [self._latent_at(window.start + keyframe) for keyframe in window.sampled]
-        return super().paint(surface, torch.stack(known))
+    def materials(
+        self, window: Window, result: np.ndarray, carried: list[Sampled]
+    ) -> list[Sampled]:
+        return [Sampled(row, self._latent_at(row)) for row in window.sampled_rows]

@@ -47,6 +47,13 @@ class WindowFrames:
     shared: int
     before: Frame | None
 
+    @property
+    def shown_keyframes(self) -> list[int]:
+        """The keyframes. One without a region would show no material, so the nearest frame with one takes its place."""
+        keyframes = self.window.sampled
+        covered = [i for i, frame in enumerate(self.frames) if frame.mask.any()] or keyframes
+        return [min(covered, key=lambda i, k=keyframe: abs(i - k)) for keyframe in keyframes]
+
 
 WindowEditor = Callable[[WindowFrames], Generator[EditEvent, None, list[Frame]]]
 

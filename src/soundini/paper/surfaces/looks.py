@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 import numpy as np
@@ -18,6 +19,7 @@ from soundini.hearing.table import MOTIONS, Look
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.state_files import read_state
 from soundini.paper.surfaces.canvas import Flowing
+from soundini.paper.surfaces.finishes import FINISHES, Finish
 
 GROUND = ("ground",)
 SKY = ("sky",)
@@ -54,6 +56,15 @@ LOOKS = {
 }
 """The looks of texts and of the embeddings of published sound encoders, by the name under which a command reports them."""
 
+NOUNS = (
+    *("person", "dancer", "child", "face", "hand", "cyclist", "horse and rider", "dog", "cat"),
+    *("horse", "cow", "goat", "sheep", "camel", "elephant", "bear", "lion", "deer", "monkey"),
+    *("bird", "swan", "duck", "fish", "insect", "car", "bus", "truck", "train", "motorcycle"),
+    *("bicycle", "boat", "plane", "house", "tree", "flower", "ball", "cup", "bottle", "chair"),
+    *("shoe", "toy", "fruit"),
+)
+"""What CLIP may take a thing for."""
+
 TEMPLATES = ("a photo of {}", "{}", "a close-up photo of {}")
 PHOTOGRAPHS = ("a photo", "a sharp photograph", "a realistic photo")
 ARTWORKS = (
@@ -72,6 +83,8 @@ PHOTOGRAPH = 0.42
 """Least cosine between a target and the mean photograph. Words have half of that."""
 REALISM = 0.5
 """Weight of the direction from artworks to photographs in a target."""
+ALONE = 0.6
+"""Weight of a material by itself in the target for a thing."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
 
@@ -156,6 +169,32 @@ class Looks:
         """Give embeddings ``[T, D]`` those of :data:`LOOKS` that are nearest."""
         likeness = self._distinct(embeds) @ self._phrases.T
         return Materials(embeds, LOOKS, torch.softmax(SHARPNESS * likeness, -1) @ self._members)
+
+    @torch.no_grad()
+    def noun(self, pictures: Tensor) -> str:
+        """Name the thing in the middle of square pictures in [0, 1]."""
+        space = self._space
+        embeds = space.embed_images(F.adaptive_avg_pool2d(2 * pictures - 1, space.image_size))
+        return NOUNS[int((self._nouns @ embeds.cpu().mean(0)).argmax())]
+
+    def thing_target(self, noun: str, stuff: str) -> Tensor:
+        """Return the target for a thing that is made of something, ``[D]``. Close views of it show the material alone."""
+        both = self.embed_words(f"a {noun} made of {stuff}") + ALONE * self.embed_words(stuff)
+        return self.targets(F.normalize(both, dim=0)[None])[0]
+
+    def finish(self, stuff: str) -> Finish:
+        """Return the finish of the material that is nearest to a description."""
+        finishes, phrases = self._finishes
+        return finishes[int((phrases @ self._distinct(self._embed([stuff]))[0]).argmax())]
+
+    @cached_property
+    def _nouns(self) -> Tensor:
+        return self._embed(f"a {noun}" for noun in NOUNS)
+
+    @cached_property
+    def _finishes(self) -> tuple[list[Finish], Tensor]:
+        rows = [(finish, text) for finish in FINISHES.values() for text in finish.phrases]
+        return [finish for finish, _ in rows], self._distinct(self._embed(text for _, text in rows))
 
     def _embed(self, phrases: Iterable[str]) -> Tensor:
         return self._space.embed_text([TEMPLATES[0].format(text) for text in phrases]).cpu()

@@ -1,0 +1,112 @@
+"""What a sound asks of a material in each frame: which one it is, how much of it shows, and when it is hit."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from soundini.config.written import parse_envelope
+from soundini.cues.sheet import Cues
+from soundini.cues.strikes import FLASH_GAP, FULL_AFTER, NOT_YET, lingering
+from soundini.media.loudness import onset_times
+from soundini.paper.joint.phrases import shown_shares
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.targets import embed_track
+from soundini.paper.surfaces.looks import Materials
+from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.piece import strongest
+
+STEADIED = 1.5
+"""Seconds over which the sound is averaged for a material."""
+LINGERS = 1.5
+"""Seconds for which a material outlasts its sound before it fades."""
+QUIET = 0.15
+"""Fraction of the highest strength below which a frame keeps the material of the sound before."""
+COVERED = 0.7
+"""Strength at which a material covers all of a thing."""
+SPREADING = 0.8
+"""Seconds that it takes for that at least."""
+
+
+@dataclass(frozen=True, eq=False)
+class Course:
+    """The course of a material through ``T`` frames. A frame is the same in every slice of it.
+
+    Args:
+        stuffs: what a thing is made of for each look of the materials.
+        strength: in [0, 1], held through pauses.
+        cover: fraction of a thing that is covered.
+        ages: seconds since the last hit.
+    """
+
+    materials: Materials
+    stuffs: tuple[str, ...]
+    strength: np.ndarray
+    cover: np.ndarray
+    ages: np.ndarray
+
+    @classmethod
+    def of(cls, materials: Materials, words: str, cues: Cues, driver: AlignedSound) -> Course:
+        """Follow a sound. A strength that the user drew, or tied to the beat, neither lingers nor lags."""
+        strength = cues.strength
+        heard = np.flatnonzero(strength >= QUIET * strength.max())
+        before = (np.searchsorted(heard, np.arange(len(cues)), "right") - 1).clip(0)
+        config = driver.config
+        is_free = parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
+        if is_free:
+            strength = lingering(strength, cues.times, np.full(len(cues), LINGERS))
+        cover = np.minimum(strength / COVERED, 1)
+        if is_free:
+            spread = (cues.times - cues.times[0]) / SPREADING
+            cover = np.minimum(cover, np.minimum.accumulate(cover - spread) + spread + 1e-9)
+        stuffs = tuple(words or look.thing or look.phrases[0] for look in materials.looks.values())
+        return cls(materials[heard[before].tolist()], stuffs, strength, cover, _ages(cues, driver))
+
+    def __getitem__(self, rows: list[int]) -> Course:
+        arrays = (self.strength[rows], self.cover[rows], self.ages[rows])
+        return Course(self.materials[rows], self.stuffs, *arrays)
+
+    def share(self, stuff: str, rows: list[int]) -> Tensor:
+        """Return how much some frames call for a thing to be made of something."""
+        return self.materials.shares[rows] @ torch.tensor([float(s == stuff) for s in self.stuffs])
+
+    def stuff(self, row: int) -> str:
+        """Say what a thing is made of in a frame."""
+        return self.stuffs[int(self.materials.shares[row].argmax())]
+
+
+def embed_materials(track: SoundTrack, pack: ModelPack, words: str) -> Materials:
+    """Choose the material of each frame. Words take the place of the sound."""
+    if words:
+        return pack.looks.materials(pack.looks.embed_words(words).expand(len(track.strength), -1))
+    embeds = F.normalize(_steadied(embed_track(track, pack.joint, inside=True), track), dim=-1)
+    if not track.table:
+        return pack.looks.materials(embeds)
+    shares = _steadied(torch.from_numpy(shown_shares(track.tags.shares, track.table)), track)
+    return Materials(embeds, track.table, F.normalize(shares, p=1, dim=-1))
+
+
+def _steadied(rows: Tensor, track: SoundTrack) -> Tensor:
+    """Sum rows over :data:`STEADIED` seconds, the loud moments most. A pause is not another sound."""
+    count = len(rows)
+    reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
+    weights = torch.from_numpy(track.strength)[:, None] ** 2 + 1e-3
+    return F.avg_pool1d((rows * weights).T, 2 * reach + 1, 1, reach).T
+
+
+def _ages(cues: Cues, driver: AlignedSound) -> np.ndarray:
+    """Return the seconds from the last hit to each frame: the last beat if one is followed, or else the last onset."""
+    starts = cues.times - cues.times[0]
+    sound, envelope = driver.strength()
+    if driver.follows_beat or driver.given_times is not None:
+        hits = driver.beats()
+    else:
+        hits = np.array(onset_times(sound) if sound else [])
+        hits = hits[hits > FULL_AFTER]  # a sound that goes on when the part begins is no hit
+    hits = hits[strongest(hits, np.interp(hits + FULL_AFTER, starts, envelope), FLASH_GAP)]
+    return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]

@@ -1,0 +1,387 @@
+"""Follow a thing through a shot, and measure what a shader needs of it: its form, its relief, and what is behind it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.base.pixels import blur, grey, smoothstep
+from soundini.base.resize import shrink
+from soundini.paper.flow.protocol import FlowEstimator
+from soundini.scene.layers import FOREGROUND, PARTS
+
+GRID = 192
+"""Side in pixels of the square around a thing, in which it is followed and its smooth fields are computed."""
+PLATE = 2 * GRID
+"""The same for the picture of what is behind it."""
+MARGIN = 1.3
+"""Side of that square, in longer sides of the thing."""
+SOLID = 0.97
+"""Share of a mask's highest level from which a pixel belongs to the thing. The rest is the mask's feather."""
+MOSTLY = 0.55
+"""Least share of figures in the mask of a thing, and its largest share of the frame."""
+CONVEX = 0.97
+"""Share of its convex hull from which a mask counts as a drawn shape."""
+BANDS = (0.006, 0.016, 0.05, 0.2)
+"""Blurs that divide a thing's light into bands, in sizes of the thing."""
+FRINGE = 0.035
+"""Distance up to which a material may stand out from a thing, in the same unit."""
+LEAST_CONTRAST = 0.1
+"""Added to the local contrast, by which light is divided. Without it, the noise of a plain surface would become its relief."""
+MEMORY = 0.6
+"""Weight of the frame before in the form of a thing. The outlines of masks tremble."""
+FREE_STRETCH = 0.25
+"""Distortion up to which a texture follows the flow exactly. Beyond it, it slides until it is smooth again."""
+
+
+@dataclass(frozen=True)
+class Square:
+    """A square in a frame, in pixels. It may reach beyond the frame."""
+
+    x: float
+    y: float
+    side: float
+
+    def cut(self, picture: np.ndarray, pixels: int) -> np.ndarray:
+        """Resample what lies in the square. Beyond the frame, its border goes on."""
+        height, width = picture.shape[:2]
+        scale = min(1.0, 1.5 * pixels / self.side)
+        size = max(1, round(scale * width)), max(1, round(scale * height))
+        ratios = np.array([[size[0] / width], [size[1] / height]])
+        step = self.side / pixels
+        matrix = ratios * [(step, 0, self.x + step / 2), (0, step, self.y + step / 2)]
+        matrix[:, 2] -= 0.5
+        return _warped(shrink(picture, size), matrix, (pixels, pixels))
+
+    def places(self, pixels: int) -> np.ndarray:
+        """Return x and y in the frame of a grid over the square, ``[pixels, pixels, 2]``."""
+        return ((_indices(pixels) + 0.5) * self.side / pixels + (self.x, self.y)).astype(np.float32)
+
+
+@dataclass(frozen=True, eq=False)
+class Pose:
+    """A thing in one frame, on grids over a square around it.
+
+    Args:
+        box: what it covers.
+        size: the root of its area in pixels, steadied. It is the unit of all lengths on it.
+        skin: position of each pixel on its surface, which moves with it.
+        form: x and y of the normal of its inflated outline, its thickness, and its height from 0 at the foot to 1.
+        light: its log brightness under three blurs, and the local contrast of that.
+        behind: the scene without it, ``uint8``.
+    """
+
+    square: Square
+    box: Box
+    size: float
+    skin: np.ndarray
+    form: np.ndarray
+    light: np.ndarray
+    behind: np.ndarray
+
+
+class Follower:
+    """Follows a thing through the frames of one shot."""
+
+    def __init__(self, flow: FlowEstimator, device: torch.device) -> None:
+        self._flow = flow
+        self._device = device
+        self._before: tuple[Pose, np.ndarray] | None = None
+
+    def __call__(self, original: np.ndarray, source: np.ndarray, mask: np.ndarray) -> Pose | None:
+        """Return the thing's pose in the next frame, or None if the mask is empty.
+
+        Args:
+            original: the frame as it was filmed.
+            source: the same with what earlier effects did, which is seen through a clear thing.
+        """
+        if not mask.any():
+            return None
+        solid = _solid(mask)
+        box = Box(*cv2.boundingRect(solid))
+        side = MARGIN * max(box.width, box.height, 8)
+        square = Square(box.x + (box.width - side) / 2, box.y + (box.height - side) / 2, side)
+        size = max(4.0, float(np.sqrt(cv2.countNonZero(solid))))
+        if self._before is not None:
+            size = 0.85 * self._before[0].size + 0.15 * size
+        unit = size * GRID / side
+        inside = square.cut(255 * solid, GRID).astype(np.float32) / 255
+        picture = square.cut(original, GRID)
+        places = square.places(GRID)
+        skin = places / size
+        form = np.dstack(
+            [_inflated(inside, unit), (box.y + box.height - places[..., 1]) / box.height]
+        )
+        behind = square.cut(source, PLATE).astype(np.float32)
+        hidden = cv2.dilate(cv2.resize(inside, (PLATE, PLATE)), np.ones((9, 9)))
+        if self._before is None:
+            behind = _filled(behind, 1 - hidden)
+        else:
+            before, earlier = self._before
+            flow = self._flow_between(picture, earlier)
+            core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
+            back = _indices(GRID) + _within(flow, core, 0.02 * unit)
+            skin += _relaxed(_moved(before.skin, back) - skin, inside, unit)
+            form += MEMORY * (_moved(before.form, back) - form)
+            known = _warped(before.behind, _scene_motion(flow, inside), (PLATE, PLATE), cubic=True)
+            behind += hidden[..., None] * (known - behind)
+        light = _light(picture, inside, unit)
+        pose = Pose(square, box, size, skin, form, light, cv2.convertScaleAbs(behind.clip(0)))
+        self._before = pose, picture
+        return pose
+
+    def _flow_between(self, *pictures: np.ndarray) -> np.ndarray:
+        pair = (_tensor(picture).to(self._device) / 127.5 - 1 for picture in pictures)
+        return self._flow(*pair)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+@dataclass(frozen=True)
+class Body:
+    """A picture of a thing that is ready to be shaded. Only the ``N`` pixels on it and at its edge are measured.
+
+    Args:
+        source: the picture in [0, 1].
+        behind: the scene without the thing.
+        scene: the whole frame, small, for reflections.
+        points: number of each pixel in the picture.
+        matte: 1 = the thing, with a sharp edge.
+        allowed: how much a pixel may change.
+        outside: distance from the thing, in its sizes.
+        skin: see :class:`Pose`.
+        form: see :class:`Pose`.
+        bands: its own light from fine to broad, in units of the local contrast.
+        fine_relief: the slope of its finest details, as if brighter were nearer.
+        relief: the same of its folds.
+        place: in ``behind``, from -1 to 1.
+        unit: the thing's size in these coordinates.
+        pixels: its size in pixels.
+
+    Shape:
+        the three pictures: ``[1, 3, h, w]``; ``points``: ``[N]``; the others ``[1, C, 1, N]``.
+    """
+
+    source: Tensor
+    behind: Tensor
+    scene: Tensor
+    points: Tensor
+    matte: Tensor
+    allowed: Tensor
+    outside: Tensor
+    skin: Tensor
+    form: Tensor
+    bands: Tensor
+    fine_relief: Tensor
+    relief: Tensor
+    place: Tensor
+    unit: float
+    pixels: float
+
+    @classmethod
+    def of(
+        cls,
+        pose: Pose,
+        original: np.ndarray,
+        source: np.ndarray,
+        mask: np.ndarray,
+        view: Box | int,
+        *,
+        spills: bool,
+        device: torch.device,
+    ) -> Body:
+        """Measure a thing in a box of its frame, or in its whole square at some number of pixels.
+
+        Args:
+            spills: whether pixels outside the mask may change.
+        """
+        square = pose.square
+        scene = shrink(source, (48, 32))
+        opacity = float(mask.max())
+        pictures = original, source, 255 * _solid(mask), mask
+        if isinstance(view, Box):
+            original, source, solid, mask = (
+                x[view.y : view.bottom, view.x : view.right] for x in pictures
+            )
+            step = GRID / square.side
+            corner = step * (view.x - square.x), step * (view.y - square.y)
+        else:
+            original, source, solid, mask = (square.cut(x, view) for x in pictures)
+            step = GRID / view
+            corner = 0.0, 0.0
+        matrix = np.array([(step, 0, corner[0]), (0, step, corner[1])])
+        matrix[:, 2] += step / 2 - 0.5
+        pixels = pose.size * GRID / square.side / step
+        place = (_indices(GRID) + 0.5) * (2 / GRID) - 1
+        light, form, skin_and_place = (
+            _warped(field, matrix, (solid.shape[1], solid.shape[0]))
+            for field in (pose.light, pose.form, np.dstack([pose.skin, place]))
+        )
+        outside = cv2.distanceTransform(
+            (solid < max(1, solid.max() // 2)).view(np.uint8), cv2.DIST_L2, 3
+        )
+        points = np.flatnonzero(outside < FRINGE * pixels + 2)
+
+        def at_points(field: np.ndarray) -> Tensor:
+            return _tensor(field.reshape(solid.size, -1).take(points, 0)[None]).to(device)
+
+        def slope(height: np.ndarray, blurred: float) -> Tensor:
+            """Return a gradient. Steep ones are limited: they are edges of paint rather than of form."""
+            both = [at_points(cv2.Sobel(height, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))]
+            gradient = torch.cat(both, 1) * (blurred / 8) / contrast
+            return gradient * (1 + 4 * gradient.square().sum(1, keepdim=True)).rsqrt()
+
+        # Masks are often a little too tight, and a rim of the old colour would give the edit away.
+        matte = smoothstep(blur(solid / np.float32(255), max(0.9, 0.006 * pixels)), 0.08, 0.55)
+        own = cv2.bilateralFilter(_log_light(original), 5, 0.12, 2)
+        sigma = max(0.7, BANDS[0] * pixels)
+        middle, wide, *_ = cv2.split(light)
+        blurs, contrast = at_points(light).split((3, 1), 1)
+        bands = -torch.cat([at_points(own), blurs], 1).diff(dim=1) / contrast
+        skin, place = at_points(skin_and_place).split(2, 1)
+        return cls(
+            *(_tensor(picture).to(device) / 255 for picture in (source, pose.behind, scene)),
+            points=torch.from_numpy(points).to(device),
+            matte=at_points(matte),
+            allowed=at_points(np.full_like(mask, opacity) if spills else mask),
+            outside=at_points(outside) / pixels,
+            skin=skin,
+            form=at_points(form),
+            bands=1.5 * torch.tanh(bands / 1.5),
+            fine_relief=slope(blur(own, 0.4 * sigma), sigma) + slope(blur(own, sigma), 1.5 * sigma),
+            relief=slope(middle, BANDS[1] * pixels) + slope(wide, BANDS[2] * pixels),
+            place=place,
+            unit=2 * pose.size / square.side,
+            pixels=pixels,
+        )
+
+    def gathered(self, picture: Tensor) -> Tensor:
+        """Take the measured pixels from a picture like ``source``."""
+        return picture.flatten(2).index_select(2, self.points)[:, :, None]
+
+    def scattered(self, values: Tensor, picture: Tensor | None = None) -> Tensor:
+        """Put values of the measured pixels into a picture, which is black by default. Differentiable."""
+        size = self.source.shape[2:]
+        flat = (
+            values.new_zeros(*values.shape[:2], size.numel())
+            if picture is None
+            else picture.flatten(2)
+        )
+        return flat.index_copy(2, self.points, values[:, :, 0]).unflatten(2, size)
+
+
+def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
+    """Return whether a mask follows the outline of a thing, given the shares of the parts of its frame.
+
+    A box, an ellipse or another shape without dents does not: it would become a slab.
+    """
+    weights = cv2.resize(mask, parts.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    figures = parts[np.isin(PARTS, (*FOREGROUND, "other"))].sum(0)
+    if (figures * weights).sum() <= MOSTLY * weights.sum() or weights.mean() > MOSTLY:
+        return False
+    solid = _solid(mask)
+    hull = cv2.convexHull(cv2.findNonZero(solid))
+    return cv2.countNonZero(solid) < CONVEX * cv2.contourArea(hull)
+
+
+def _solid(mask: np.ndarray) -> np.ndarray:
+    return (mask >= SOLID * mask.max()).view(np.uint8)
+
+
+def _tensor(picture: np.ndarray) -> Tensor:
+    return torch.from_numpy(np.ascontiguousarray(picture.transpose(2, 0, 1), np.float32))[None]
+
+
+def _indices(side: int) -> np.ndarray:
+    return np.dstack(np.indices((side, side), np.float32)[::-1])
+
+
+def _warped(
+    picture: np.ndarray, matrix: np.ndarray, size: tuple[int, int], *, cubic: bool = False
+) -> np.ndarray:
+    flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_CUBIC if cubic else cv2.INTER_LINEAR)
+    return cv2.warpAffine(picture, matrix, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _moved(field: np.ndarray, back: np.ndarray) -> np.ndarray:
+    x, y = cv2.split(back)
+    return cv2.remap(field, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _log_light(picture: np.ndarray) -> np.ndarray:
+    return np.log(grey(picture).astype(np.float32) / 255 + 0.08)
+
+
+def _filled(field: np.ndarray, weight: np.ndarray) -> np.ndarray:
+    """Continue a field ``[H, W, C]`` smoothly where its weight is 0."""
+    if len(field) < 2:
+        return field
+    share = weight[..., None]
+    coarse = cv2.pyrDown(weight)
+    mean = np.atleast_3d(cv2.pyrDown(field * share)) / (coarse[..., None] + 1e-12)
+    around = cv2.pyrUp(_filled(mean, np.minimum(4 * coarse, 1)), dstsize=weight.shape[::-1])
+    return share * field + (1 - share) * np.atleast_3d(around)
+
+
+def _within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:
+    """Blur a field ``[H, W, C]`` by weights, and continue it where they are 0."""
+    if sigma > 4 and len(field) % 2 == 0:
+        half = cv2.pyrDown(weight)
+        mean = np.atleast_3d(cv2.pyrDown(field * weight[..., None])) / (half[..., None] + 1e-12)
+        return np.atleast_3d(cv2.pyrUp(_within(mean, half, sigma / 2)))
+    total = blur(weight, sigma)
+    mean = np.atleast_3d(blur(field * weight[..., None], sigma)) / (total[..., None] + 1e-12)
+    return _filled(mean, np.minimum(20 * total, 1))
+
+
+def _light(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
+    own = _log_light(picture)[..., None]
+    core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
+    middle, wide, broad = (_within(own, core, band * unit) for band in BANDS[1:])
+    contrast = np.sqrt(_within((own - wide) ** 2, core, 2 * BANDS[2] * unit)) + LEAST_CONTRAST
+    return np.dstack([middle, wide, broad, contrast])
+
+
+def _inflated(inside: np.ndarray, unit: float) -> np.ndarray:
+    """Blow an outline up like a balloon, and return x and y of its normal, and its thickness.
+
+    The root of the solution of Poisson's equation makes a disc a ball and a limb a cylinder, without the creases of a distance.
+    """
+    neighbours = np.array([(0, 1, 0), (1, 1, 1), (0, 1, 0)], np.float32) / 5
+    height = np.zeros((GRID // 16, GRID // 16), np.float32)
+    for step in (16, 8, 4, 2, 1):
+        side = GRID // step
+        free = smoothstep(shrink(inside, (side, side)), 0.2, 0.8)
+        height = cv2.resize(height, (side, side))
+        for _ in range(40):
+            height = (cv2.filter2D(height, -1, neighbours) + step**2 / 5) * free
+    thickness = blur(np.sqrt(2.5 * height), 1.0)
+    down, right = np.gradient(blur(height, 1.0))
+    length = np.sqrt(right**2 + down**2 + 1.3 * blur(height, 1.0) + 1e-6)
+    normal = _within(np.dstack([-right / length, -down / length]), inside, 1.0)
+    return np.dstack([normal, thickness / unit])
+
+
+def _relaxed(offset: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
+    """Smooth the offset between a texture and the picture where the texture is torn or stretched."""
+    offset = _within(offset, inside, 0.6)
+    stretch = unit * np.sqrt(np.square(np.gradient(offset, axis=(0, 1))).sum((0, 3)))
+    share = blur(smoothstep(stretch, FREE_STRETCH, 3 * FREE_STRETCH), 0.04 * unit)
+    for reach in (0.08, 0.25):
+        offset += share[..., None] * (_within(offset, inside, reach * unit) - offset)
+        share *= 0.6 * share
+    return offset
+
+
+def _scene_motion(flow: np.ndarray, inside: np.ndarray) -> np.ndarray:
+    """Fit a similarity to the flow around a thing, in pixels of the plate."""
+    grid = np.s_[4::8, 4::8]
+    outside = cv2.dilate(inside, np.ones((13, 13)))[grid] < 0.01
+    here = _indices(GRID)[grid][outside]
+    fitted = None
+    if len(here) > 8:
+        fitted, _ = cv2.estimateAffinePartial2D(here, here + flow[grid][outside], method=cv2.LMEDS)
+    return np.eye(2, 3) if fitted is None else fitted * (1, 1, PLATE / GRID)

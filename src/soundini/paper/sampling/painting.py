@@ -15,7 +15,7 @@ import torch
 from soundini.base.boxes import Box
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
-from soundini.masks.parts import BACKGROUND, first_seen
+from soundini.masks.parts import BACKGROUND
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
 from soundini.paper.sampling.course import Course, embed_materials
@@ -25,10 +25,13 @@ from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, Window
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
 from soundini.paper.sampling.tiling import Tiler
 from soundini.paper.surfaces.body import outlines_thing
+from soundini.scene.layers import PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
 MAX_VIEWS = 64
 """Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
+LEAST_CHOSEN = 0.035
+"""Smallest share of the video that a part must fill to be chosen for an edit."""
 
 
 def suited_region(
@@ -39,6 +42,15 @@ def suited_region(
     suited = materials.looks[materials.main_look(track.strength)].parts
     regions = ["ground,water" if part == "ground" else part for part in suited]
     return first_seen(takewhile(BACKGROUND.__ne__, regions), parts)
+
+
+def first_seen(regions: Iterable[str], parts: Iterable[np.ndarray]) -> str:
+    """Return the first region that is large enough in the parts of some frames to be edited, or else the background."""
+    shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
+    for region in regions:
+        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= LEAST_CHOSEN:
+            return region
+    return BACKGROUND
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

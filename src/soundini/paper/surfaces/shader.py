@@ -174,8 +174,10 @@ def shade(
     if finish.clear:
         hue = albedo / brightest
         behind = _look_up(body.behind, body.place + REFRACTION * body.unit * normal).square()
-        through = (1.15 * behind + 0.05) * hue ** (0.45 + 1.6 * thickness) * (0.6 * own).exp()
-        through = through * sampled * (0.15 + 0.95 * _step(facing, 0.25, 0.7))
+        # Steep parts show a far and darker part of the scene, and light gathers opposite the lamp.
+        rays = (0.08 + 0.92 * _step(facing, 0.45, 0.8)) * (0.8 * own).exp()
+        gathered = 0.55 * (-(((key - 0.12) / 0.13) ** 2)).exp()
+        through = ((behind + 0.04) * rays + gathered) * sampled * hue ** (0.5 + 2.2 * thickness)
         light = torch.lerp(1.3 * light, through, finish.clear)
     if finish.cracks:
         light = light + finish.cracks * _cracks(skin, facing)
@@ -183,9 +185,9 @@ def shade(
         emitted = finish.glow * _glow(mean, pattern, skin, down, own, facing) * sampled
         light = light.mean(1, keepdim=True) / mean.mean(1, keepdim=True) * 0.022 + emitted
     if finish.gloss:
-        fresnel = 0.05 + 0.9 * (1 - facing) ** 2.5
+        fresnel = 0.03 + 0.9 * (1 - facing) ** 4
         light = light + finish.gloss * (
-            fresnel * (around + 0.25) + (0.07 + 0.2 * finish.clear) * lamps
+            fresnel * (around + 0.25) + (0.02 + 0.06 * finish.clear) * lamps.square()
         )
     return Shaded(_exposed(light), matte, emitted, mean / brightest)
 
@@ -251,7 +253,7 @@ def _glow(
     width = 0.075 * warmth.clamp(-2, 1.5).exp()
     heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
     hue = mean / mean.amax(1, keepdim=True).clamp_min(1e-3)
-    return 4 * heat**2 * hue ** (0.9 + 1.2 * (-2.5 * heat).exp())
+    return 4 * heat**2 * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())
 
 
 def _exposed(light: Tensor) -> Tensor:

@@ -120,7 +120,7 @@ class Follower:
         behind = square.cut(source, PLATE).astype(np.float32)
         hidden = cv2.dilate(cv2.resize(inside, (PLATE, PLATE)), np.ones((9, 9)))
         if self._before is None:
-            behind = _filled(behind, 1 - hidden)
+            behind = _mirrored(behind, hidden > 0.01)
         else:
             before, earlier = self._before
             flow = self._flow_between(picture, earlier)
@@ -324,6 +324,16 @@ def _filled(field: np.ndarray, weight: np.ndarray) -> np.ndarray:
     mean = np.atleast_3d(cv2.pyrDown(field * share)) / (coarse[..., None] + 1e-12)
     around = cv2.pyrUp(_filled(mean, np.minimum(4 * coarse, 1)), dstsize=weight.shape[::-1])
     return share * field + (1 - share) * np.atleast_3d(around)
+
+
+def _mirrored(picture: np.ndarray, hidden: np.ndarray) -> np.ndarray:
+    """Guess what a thing hides, by mirroring its surroundings at its outline. A smooth guess would make glass look like paint."""
+    if hidden.all():
+        return picture
+    depth = cv2.distanceTransform(hidden.view(np.uint8), cv2.DIST_L2, 5)
+    down, right = np.gradient(blur(depth**2, 3))
+    guess = _moved(_filled(picture, 1 - np.float32(hidden)), _indices(PLATE) - np.dstack([right, down]))
+    return np.where(hidden[..., None], guess, picture)
 
 
 def _within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:

@@ -27,7 +27,7 @@ RIPPLE_LENGTH = 0.2
 RIPPLE_SECONDS = 0.55
 LIGHT_SIDE = 240
 """Longer side in pixels at which the light around a thing is computed."""
-DUSK = 0.4
+DUSK = 0.5
 """Fraction of the scene's light that a camera loses when it exposes for a glowing thing."""
 
 
@@ -93,10 +93,11 @@ def lit(
     near = blur(light, min(0.3 * size, LIGHT_SIDE / 12))
     dusk = DUSK * glow * min(1.0, 6 * min(box.width, box.height) / height)
     gain = (1 - dusk) + 5 * near + 7 * pool[..., None] * colour
-    bloom = 0.3 * blur(light, 0.035 * size) + 0.2 * near + 0.12 * pool[..., None] * colour
+    bloom = 0.3 * blur(light, 0.035 * size) + 0.12 * near + 0.1 * pool[..., None] * colour
     gain, bloom = (cv2.resize(x.astype(np.float32), (width, height)) for x in (gain, bloom))
-    own = gain[view.y : view.bottom, view.x : view.right]
-    own += matte * (1 - own)
+    inside = np.s_[view.y : view.bottom, view.x : view.right]
+    gain[inside] += matte * (1 - gain[inside])
+    bloom[inside] *= 1 - 0.75 * matte
     linear = cv2.multiply(frame, frame, scale=255.0**-2, dtype=cv2.CV_32F)
     # Bright ground would burn out to white, and show nothing of the light's colour.
     linear *= gain / (1 + linear * np.maximum(gain - 1, 0))

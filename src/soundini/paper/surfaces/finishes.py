@@ -18,6 +18,8 @@ class Finish:
         gloss: how much it mirrors under a varnish.
         clear: how much is seen through it.
         glow: how much light it gives off.
+        heat: how much of that light has the colour of embers, rather than the sampled one.
+        crust: how much of it comes from cracks, rather than from the thing's outline and folds.
         pattern: contrast of the sampled texture.
         bump: slope that this texture gives the surface.
         detail: how much of the thing's finest details it keeps.
@@ -33,6 +35,8 @@ class Finish:
     gloss: float = 0.0
     clear: float = 0.0
     glow: float = 0.0
+    heat: float = 0.0
+    crust: float = 0.0
     pattern: float = 1.0
     bump: float = 0.0
     detail: float = 1.0
@@ -69,13 +73,24 @@ FINISHES = {
     "ice": Finish(
         ("ice", "frost", "frozen"), gloss=0.9, clear=0.6, pattern=0.6, bump=0.3, cracks=0.6
     ),
-    "glowing": Finish(
-        ("lava", "fire", "flames", "glowing embers", "electricity", "plasma", "neon light"),
+    "molten": Finish(
+        ("lava", "fire", "flames", "glowing embers", "magma"),
         gloss=0.25,
         glow=1.0,
+        heat=0.85,
+        crust=1.0,
         bump=0.8,
         speed=0.12,
     ),
+    "electric": Finish(
+        ("electricity", "blue electricity", "lightning", "plasma"),
+        gloss=0.5,
+        glow=1.0,
+        crust=0.7,
+        waves=0.3,
+        speed=0.9,
+    ),
+    "neon": Finish(("neon light", "a hologram", "laser beams"), gloss=0.6, glow=1.0, pattern=0.3),
     "stone": Finish(
         ("marble", "white marble", "jade", "onyx", "alabaster"),
         gloss=0.5,

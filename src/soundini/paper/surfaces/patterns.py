@@ -80,7 +80,7 @@ def lines(device: torch.device) -> Tensor:
         seed = cell + seeds[:, cell[1] % CELLS, cell[0] % CELLS]
         distances.append(torch.hypot(*(seed - bent)))
     nearest, second = torch.stack(distances).topk(2, 0, largest=False).values
-    veins = torch.sin(math.tau * (2 * place[0] + place[1]) + 1.5 * _noise(6, 2, 120)[0, 0])
+    veins = torch.sin(math.tau * (3 * place[0] + 4 * place[1]) + 2.2 * _noise(6, 1.5, 200)[0, 0])
     return closed(torch.stack([second - nearest, veins])[None]).to(device)
 
 

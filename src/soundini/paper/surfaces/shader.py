@@ -32,7 +32,9 @@ OWN_LIGHT = (0.42, 0.4, 0.22)
 """Mean gain of each band of the thing's own light."""
 KEY_LIGHT = (-0.42, -0.62, 0.66)
 """Direction to the light that gives a dull thing its form: from the upper left."""
-REFRACTION = 0.3
+EMBER = (1.0, 0.25, 0.035)
+"""Light of what glows by its heat."""
+REFRACTION = 0.16
 """Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
 
 
@@ -132,11 +134,14 @@ def shade(
     slope = 0.95 * outline - 0.75 * body.relief - 0.6 * finish.detail * body.fine_relief
     if ripple is not None:
         slope = slope + ripple
-    texture_at = skin
+    texture_at, matte, caustics = skin, body.matte, 0.0
     if finish.waves:
         stretched = _channels(skin, 0.8, 0.45)
         waves = wrapped(patterns.waves(device), stretched * (skin - down))
-        waves = waves + 0.6 * wrapped(patterns.waves(device), 1.9 * stretched * (skin - 0.6 * down))
+        swell = waves[:, :1]
+        waves = waves + 0.7 * wrapped(patterns.waves(device), 2.3 * stretched * (skin - 0.6 * down))
+        matte = _grown(body, 0.6 * torch.sigmoid(1.5 * swell - 1))
+        caustics = (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
         slope = slope + 0.3 * finish.waves * waves
         texture_at = skin - down + 0.012 * waves
     mean, pattern, bumps = _texture(shader.material, texture_at, body.pixels)
@@ -146,11 +151,9 @@ def shade(
     own = (gains * body.bands).sum(1, keepdim=True)
     if ripple is not None:
         own = own + ripple.square().sum(1, keepdim=True)
-    matte = body.matte
     if finish.fuzz:
         tufts = wrapped(patterns.clouds(device), 0.6 * skin)[:, 1:]
-        reach = finish.fuzz * FRINGE * torch.sigmoid(1.5 * tufts - 0.7)
-        matte = torch.maximum(matte, ((reach - body.outside) * body.pixels + 0.5).clamp(0, 1))
+        matte = _grown(body, finish.fuzz * torch.sigmoid(1.5 * tufts - 0.7))
         own = own + 0.3 * tufts
     if finish.veins:
         albedo = albedo * _veins(finish.veins, skin)
@@ -161,13 +164,13 @@ def shade(
         _look_up(_smooth(shader.curve), tone) + _look_up(_smooth(shader.matcap), normal)
     ).exp()
     key = (torch.cat([normal, facing], 1) * _channels(skin, *KEY_LIGHT)).sum(1, keepdim=True)
-    light = albedo * sampled * (0.16 + 1.05 * ((key + 0.35) / 1.35).clamp(min=0) ** 2) * own.exp()
+    light = albedo * sampled * (0.2 + 1.25 * ((key + 0.35) / 1.35).clamp(min=0) ** 2) * own.exp()
     around, lamps = _look_up(_surroundings(body.scene), normal).split((3, 1), 1)
     brightest = mean.amax(1, keepdim=True)
     emitted = torch.zeros_like(light)
     if finish.metal:
         tint = albedo / brightest**0.75
-        mirrored = (around + 0.6 * lamps) * sampled * (1.2 * own).exp()
+        mirrored = (1.3 * around + 0.6 * lamps) * sampled * (1.2 * own).exp()
         # Light that has bounced between folds has taken the metal's colour twice.
         mirrored = tint ** (1 + 0.35 * (-3 * mirrored.mean(1, keepdim=True)).exp()) * mirrored
         light = torch.lerp(light, mirrored, finish.metal)
@@ -175,15 +178,15 @@ def shade(
         hue = albedo / brightest
         behind = _look_up(body.behind, body.place + REFRACTION * body.unit * normal).square()
         # Steep parts show a far and darker part of the scene, and light gathers opposite the lamp.
-        rays = (0.08 + 0.92 * _step(facing, 0.45, 0.8)) * (0.8 * own).exp()
+        rays = (0.14 + 0.95 * _step(facing, 0.4, 0.75)) * (0.8 * own).exp()
         gathered = 0.55 * (-(((key - 0.12) / 0.13) ** 2)).exp()
         through = ((behind + 0.04) * rays + gathered) * sampled * hue ** (0.5 + 2.2 * thickness)
-        light = torch.lerp(1.3 * light, through, finish.clear)
+        light = torch.lerp(1.3 * light, through, finish.clear) + 0.6 * caustics * hue**0.4
     if finish.cracks:
         light = light + finish.cracks * _cracks(skin, facing)
     if finish.glow:
-        emitted = finish.glow * _glow(mean, pattern, skin, down, own, facing) * sampled
-        light = light.mean(1, keepdim=True) / mean.mean(1, keepdim=True) * 0.022 + emitted
+        emitted = finish.glow * _glow(finish, mean / brightest, pattern, skin, down, body) * sampled.mean(1, keepdim=True)
+        light = light.mean(1, keepdim=True) / mean.mean(1, keepdim=True) * 0.03 + emitted
     if finish.gloss:
         fresnel = 0.03 + 0.9 * (1 - facing) ** 4
         light = light + finish.gloss * (
@@ -224,11 +227,16 @@ def _surroundings(scene: Tensor) -> Tensor:
     return torch.cat([around * seen**0.45, lamps], 1)
 
 
+def _grown(body: Body, share: Tensor) -> Tensor:
+    """Return the matte of a thing that stands out by some share of :data:`FRINGE`."""
+    return torch.maximum(body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clamp(0, 1))
+
+
 def _veins(darkness: float, skin: Tensor) -> Tensor:
-    broad = wrapped(patterns.lines(skin.device), 0.55 * skin)[:, 1:].abs()
+    broad = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, 1:].abs()
     thin = wrapped(patterns.lines(skin.device), 0.9 * skin.flip(1))[:, 1:].abs()
     patches = torch.sigmoid(1 + 1.5 * wrapped(patterns.clouds(skin.device), 0.4 * skin)[:, :1])
-    veins = 0.75 * (-9 * broad).exp() + 0.35 * (-2.5 * broad).exp() + 0.4 * (-10 * thin).exp()
+    veins = 0.6 * (-7 * broad).exp() + 0.5 * (-2.2 * broad).exp() + 0.35 * (-6 * thin).exp()
     return 1 - darkness * (patches * veins).clamp(max=1)
 
 
@@ -242,23 +250,26 @@ def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
     )
 
 
-def _glow(
-    mean: Tensor, pattern: Tensor, skin: Tensor, down: Tensor, own: Tensor, facing: Tensor
-) -> Tensor:
+def _glow(finish: Finish, hue: Tensor, pattern: Tensor, skin: Tensor, down: Tensor, body: Body) -> Tensor:
     """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright."""
     crack = wrapped(patterns.lines(skin.device), 0.7 * skin)[:, :1]
     small = wrapped(patterns.lines(skin.device), 1.7 * skin.flip(1))[:, :1]
     pulse = wrapped(patterns.clouds(skin.device), 0.35 * (skin + down))[:, :1]
-    warmth = 0.45 * pulse + 0.5 * pattern.mean(1, keepdim=True) + 0.9 * own + 1.2 * (0.75 - facing)
+    fine, middle, broad = body.bands.split(1, 1)
+    rim = body.form[:, :2].square().sum(1, keepdim=True)
+    warmth = 0.4 * pulse + 0.3 * pattern.mean(1, keepdim=True) + 0.3 * broad + 0.9 * rim - 0.45
     width = 0.075 * warmth.clamp(-2, 1.5).exp()
     heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
-    hue = mean / mean.amax(1, keepdim=True).clamp_min(1e-3)
+    folds = 0.5 * (-0.7 * fine - middle - 0.25).clamp(0, 1.5) + 0.25 * rim**4
+    heat = finish.crust * heat + (3 - 2 * finish.crust) * folds + 0.1 * (1 - finish.crust)
+    white = 0.8 * hue.amin(1, keepdim=True)
+    hue = torch.lerp((hue - white) / (1 - white), _channels(hue, *EMBER), finish.heat)
     return 4 * heat**2 * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())
 
 
 def _exposed(light: Tensor) -> Tensor:
     """Turn light into colours as a camera does: the brightest parts fade to white."""
-    light = light + 0.12 * (light.amax(1, keepdim=True) - 1).clamp(min=0)
+    light = light + 0.08 * (light.amax(1, keepdim=True) - 1).clamp(min=0)
     return (torch.tanh(light) + 1e-5).sqrt()
 
 
@@ -276,7 +287,7 @@ def _step(x: Tensor, low: float, high: float) -> Tensor:
 
 
 def _tinted(cells: Tensor) -> Tensor:
-    brightness, warmth, green = cells.split(1, 1)
+    brightness, warmth, green = (cells - cells.mean((2, 3), keepdim=True)).split(1, 1)
     return brightness + CHROMA * torch.cat([warmth, green / 2, -warmth], 1)
 
 

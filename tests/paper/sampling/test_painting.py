@@ -14,6 +14,7 @@ from soundini import SoundEditor, edit_file, load_preset
 from soundini.base.boxes import bounds
 from soundini.cli import main
 from soundini.config.recipe import RegionConfig, WindowConfig
+from soundini.drawing.stream import Frame
 from soundini.editing import files
 from soundini.events import MasksReady, StepDone
 from soundini.media.sound import Sound
@@ -22,11 +23,13 @@ from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.sampling.latent import LatentWindow
 from soundini.paper.sampling.plan import plan_windows, within_shots
+from soundini.paper.sampling.store import Progress
 from soundini.paper.sampling.window import WindowInputs
 from soundini.paper.surfaces import looks
 from soundini.paper.surfaces.plane import FLOOR, UPRIGHT, VEIL
 from soundini.paper.surfaces.prior import MaterialDecoder
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.scene.footage import Seen
 
 RECIPE = load_preset("paper-cpu").replace(
     sampling__steps=4,
@@ -289,3 +292,77 @@ def test_python_takes_the_preset_of_the_pack(media, tmp_path, monkeypatch):
     monkeypatch.setattr("soundini.editing.editor.run_edit", lambda _: ())
     edit_file(*media, tmp_path / "out.mp4", models="paper-cpu")
     assert asked[0].recipe == load_preset("paper-cpu")
+
+
+@pytest.fixture
+def thing(monkeypatch):
+    monkeypatch.setattr("soundini.paper.sampling.painting.outlines_thing", lambda *_: True)
+
+
+def test_a_thing_is_coated_inside_its_mask_alike_on_two_threads(pack, thing):
+    source = still(3)
+    before = torch.get_num_threads()
+    try:
+        torch.set_num_threads(2)
+        edited, again = (edit(pack, source, guidance__text="lava", sampling__steps=2) for _ in range(2))
+    finally:
+        torch.set_num_threads(before)
+    np.testing.assert_array_equal(edited, again)
+    assert difference(edited, source)[:, INSIDE].mean() > 10
+    np.testing.assert_array_equal(edited[:, ~INSIDE], source[:, ~INSIDE])
+
+
+def test_a_thing_may_be_hidden_in_a_keyframe(pack, thing):
+    source = still(3)
+    edited = edit(pack, source, np.stack([0 * MASK, MASK, 0 * MASK]))
+    assert (difference(edited, source).mean((1, 2, 3)) > 0).tolist() == [False, True, False]
+
+
+def bursts(*spans, seconds=4):
+    samples = np.zeros((1, 16_000 * seconds), np.float32)
+    for begin, end in spans:
+        part = slice(round(16_000 * begin), round(16_000 * end))
+        samples[:, part] = NOISE.samples[:, : part.stop - part.start]
+    return Sound(samples, 16_000)
+
+
+def planned(pack, monkeypatch, sound, count=32, **settings):
+    """Return the sampler of an edit at eight frames a second."""
+    passes = []
+    monkeypatch.setattr("soundini.editing.editor.run_passes", lambda p, *_: passes.extend(p) or ())
+    recipe = RECIPE.replace(**{"sound__envelope": "loudness", "sound__release": 0.1} | settings)
+    list(SoundEditor(pack).stream(still(count), sound, mask=MASK, recipe=recipe, frame_rate=8))
+    return passes[0].sampler
+
+
+def test_a_material_spreads_lingers_in_a_pause_and_is_hit_again(pack, monkeypatch):
+    sampler = planned(pack, monkeypatch, bursts((1, 1.5), (3, 3.5)), window__stride=2)
+    course = sampler.course
+    assert not course.cover[:7].any()
+    assert 0 < course.cover[9] < course.cover[11] < 1
+    assert sampler.cues.strength[22] == 0
+    assert (course.cover[16:] == 1).all()
+    assert course.ages[25] < 0.2 < course.ages[23]
+    assert [window.start for window in sampler.sampled_windows] == [4]
+
+
+def test_a_strength_that_the_user_drew_does_not_linger(pack, monkeypatch):
+    sampler = planned(pack, monkeypatch, NOISE, 12, sound__envelope="0s:1,0.5s:1,0.6s:0")
+    np.testing.assert_array_equal(sampler.course.strength, sampler.cues.strength)
+
+
+def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monkeypatch):
+    sampler = planned(pack, monkeypatch, NOISE, 13, sound__envelope="off", window__stride=2)
+    kinds = torch.tensor([0] * 3 + [1] * 6 + [0] * 4)
+    materials = replace(sampler.course.materials, shares=F.one_hot(kinds).float())
+    course = replace(sampler.course, materials=materials, stuffs=("gold", "water"))
+    sampler = replace(sampler, course=course, is_thing=True)
+    assert sampler.steps == sampler.window_steps
+    picture = still(1)[0]
+    frames = [Frame(picture, MASK, picture, Seen(picture))] * 13
+    events = sampler.run(iter(frames), Progress(None, sampler.steps))
+    edited = np.stack([each.edited for each in events if isinstance(each, Frame)])
+    top, foot = (difference(edited, edited[2])[:, rows, 20:76].mean((1, 2, 3)) for rows in (14, 50))
+    assert top[3] < 1 < foot[3]
+    assert top[4] > 5
+    assert top[12] < top[6]

@@ -28,8 +28,11 @@ from soundini.paper.surfaces.coat import coated, lit, ripple
 from soundini.paper.surfaces.finishes import Finish
 from soundini.paper.surfaces.shader import Shader, ShaderDecoder, shade
 
-WIDER_VIEWS = (1.2, 2.6)
-"""Factors on the least and the largest side of a view. CLIP has to see all of a thing at times."""
+CLOSE_VIEWS = 1.45
+WIDE_VIEWS = 2.6
+"""Factors on the side of a view. A smooth thing is also seen whole. A texture that has to pass at every distance turns into mush."""
+SHARPER = 1.4
+"""Factor on ``region.size``. A thing fills little of its square."""
 
 
 @dataclass(frozen=True)
@@ -78,11 +81,12 @@ def thing_latent(
         own_terms=terms,
     )
     augment = recipe.guidance.augment
-    recipe = recipe.replace(
-        guidance__augment__min_scale=min(4, WIDER_VIEWS[0] * augment.min_scale),
-        guidance__augment__max_scale=min(4, WIDER_VIEWS[1] * augment.max_scale),
-    )
     finishes = [pack.looks.finish(stuff) for stuff in stuffs]
+    widest = WIDE_VIEWS + max(finish.pattern for finish in finishes) * (CLOSE_VIEWS - WIDE_VIEWS)
+    recipe = recipe.replace(
+        guidance__augment__min_scale=min(4, CLOSE_VIEWS * augment.min_scale),
+        guidance__augment__max_scale=min(4, widest * augment.max_scale),
+    )
     keyframes = ShadedKeyframes(ShaderDecoder(pack.decoder), bodies, finishes)
     alike = [first == second for first, second in pairwise(stuffs)]
     return LatentWindow.shown_by(keyframes, alike, pack, inputs, recipe), recipe
@@ -114,7 +118,7 @@ class Coater:
         for i in batch.shown_keyframes:
             pose = self._poses[i]
             assert pose is not None
-            bodies.append(self._body(pose, batch.frames[i], recipe.region.size))
+            bodies.append(self._body(pose, batch.frames[i], round(SHARPER * recipe.region.size)))
         rows = batch.window.sampled_rows
         stuffs = [self._course.stuff(row) for row in rows]
         indices = tuple(self._sampler.cues.frames[rows].tolist())

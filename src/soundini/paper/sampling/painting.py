@@ -166,11 +166,13 @@ class Painter:
 
     def _brush_for(self, batch: WindowFrames) -> Tiler | Coater:
         sampler = self._sampler
-        largest = int(np.argmax([frame.mask.sum() for frame in batch.frames]))
-        frame = batch.frames[largest]
-        assert frame.seen.mattes is not None
-        mask = sampler.cues.stage(batch.window.start + largest).inside(frame.mask)
-        is_thing = sampler.is_thing or outlines_thing(frame.seen.mattes.parts, mask)
+        is_thing = sampler.is_thing
+        if not is_thing:
+            largest = int(np.argmax([frame.mask.sum() for frame in batch.frames]))
+            frame = batch.frames[largest]
+            assert frame.seen.mattes is not None
+            mask = sampler.cues.stage(batch.window.start + largest).inside(frame.mask)
+            is_thing = outlines_thing(frame.seen.mattes.parts, mask)
         return (Coater if is_thing else Tiler)(sampler, sampler.course, spills=sampler.spills)
 
     def _sample(

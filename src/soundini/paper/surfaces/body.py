@@ -235,11 +235,15 @@ class Body:
             return gradient * (1 + 4 * gradient.square().sum(1, keepdim=True)).rsqrt()
 
         # Masks are often a little too tight, and a rim of the old colour would give the edit away.
-        matte = smoothstep(blur(solid / np.float32(255), max(0.9, 0.006 * pixels)), 0.08, 0.55)
+        edge = blur(solid / np.float32(255), max(0.9, 0.006 * pixels))
+        matte = smoothstep(edge, 0.08, 0.55)
         own = cv2.bilateralFilter(_log_light(original), 5, 0.12, 2)
         sigma = max(0.7, BANDS[0] * pixels)
         middle, wide, *_ = cv2.split(light)
         blurs, contrast = at_points(light).split((3, 1), 1)
+        # At the outline and beyond it, the picture shows the scene rather than the thing.
+        core = at_points(smoothstep(edge, 0.3, 0.95))
+        contrast = contrast / (core + 1e-3)
         bands = -torch.cat([at_points(own), blurs], 1).diff(dim=1) / contrast
         skin, place = at_points(skin_and_place).split(2, 1)
         return cls(
@@ -332,7 +336,9 @@ def _mirrored(picture: np.ndarray, hidden: np.ndarray) -> np.ndarray:
         return picture
     depth = cv2.distanceTransform(hidden.view(np.uint8), cv2.DIST_L2, 5)
     down, right = np.gradient(blur(depth**2, 3))
-    guess = _moved(_filled(picture, 1 - np.float32(hidden)), _indices(PLATE) - np.dstack([right, down]))
+    guess = _moved(
+        _filled(picture, 1 - np.float32(hidden)), _indices(PLATE) - np.dstack([right, down])
+    )
     return np.where(hidden[..., None], guess, picture)
 
 

@@ -18,7 +18,7 @@ from soundini.paper.surfaces.finishes import Finish
 from soundini.paper.surfaces.patterns import closed, wrapped
 from soundini.paper.surfaces.prior import Material, MaterialDecoder
 
-TILE = 1.5
+TILE = 1.3
 """Side of the sampled texture, in sizes of the thing."""
 DETAIL_SCALE = 2.7
 """Times by which its second layer is finer, for things that are larger than the texture."""
@@ -74,7 +74,7 @@ class ShaderDecoder:
             self.tiles(latents),
             CURVE * _tinted(curve),
             MATCAP * _tinted(matcap),
-            _channels(latents, *OWN_LIGHT) * (GAINS * gains).exp(),
+            _channels(latents, *OWN_LIGHT) * (0.5 * torch.tanh(2 * GAINS * gains)).exp(),
         )
 
     def equalise(self, gradient: Tensor) -> Tensor:
@@ -185,7 +185,11 @@ def shade(
     if finish.cracks:
         light = light + finish.cracks * _cracks(skin, facing)
     if finish.glow:
-        emitted = finish.glow * _glow(finish, mean / brightest, pattern, skin, down, body) * sampled.mean(1, keepdim=True)
+        emitted = (
+            finish.glow
+            * _glow(finish, mean / brightest, pattern, skin, down, body)
+            * sampled.mean(1, keepdim=True)
+        )
         light = light.mean(1, keepdim=True) / mean.mean(1, keepdim=True) * 0.03 + emitted
     if finish.gloss:
         fresnel = 0.03 + 0.9 * (1 - facing) ** 4
@@ -229,7 +233,9 @@ def _surroundings(scene: Tensor) -> Tensor:
 
 def _grown(body: Body, share: Tensor) -> Tensor:
     """Return the matte of a thing that stands out by some share of :data:`FRINGE`."""
-    return torch.maximum(body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clamp(0, 1))
+    return torch.maximum(
+        body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clamp(0, 1)
+    )
 
 
 def _veins(darkness: float, skin: Tensor) -> Tensor:
@@ -250,7 +256,9 @@ def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
     )
 
 
-def _glow(finish: Finish, hue: Tensor, pattern: Tensor, skin: Tensor, down: Tensor, body: Body) -> Tensor:
+def _glow(
+    finish: Finish, hue: Tensor, pattern: Tensor, skin: Tensor, down: Tensor, body: Body
+) -> Tensor:
     """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright."""
     crack = wrapped(patterns.lines(skin.device), 0.7 * skin)[:, :1]
     small = wrapped(patterns.lines(skin.device), 1.7 * skin.flip(1))[:, :1]

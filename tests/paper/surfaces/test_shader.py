@@ -1,0 +1,140 @@
+"""A thing that is followed and shaded, with latents that are set by hand."""
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+import media_factory as make
+from soundini.base.boxes import Box
+from soundini.paper.flow.dis import DISFlow
+from soundini.paper.surfaces.body import GRID, Body, Follower, outlines_thing
+from soundini.paper.surfaces.coat import coated, lit, ripple
+from soundini.paper.surfaces.finishes import FINISHES
+from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.paper.surfaces.shader import ShaderDecoder, shade
+from soundini.scene.layers import PARTS
+
+CPU = torch.device("cpu")
+WHOLE = Box(0, 0, 160, 120)
+DECODER = ShaderDecoder(MaterialDecoder(64))
+LATENT = 3 * torch.randn(1, 3, 64, 96, generator=torch.Generator().manual_seed(0))
+
+
+def scene(shift=0, angle=0):
+    """Return a frame with a patterned limb in it, its mask, and where its two ends are."""
+    matrix = cv2.getRotationMatrix2D((70, 60), angle, 1)
+    matrix[0, 2] += shift
+    limb = cv2.ellipse(np.zeros((120, 160), np.uint8), (70, 60), (42, 16), 0, 0, 360, 1, -1)
+    mask = cv2.warpAffine(limb, matrix, (160, 120), flags=cv2.INTER_NEAREST)
+    thing = cv2.warpAffine(make.texture(120, 160, 1), matrix, (160, 120))
+    frame = np.where(mask[..., None], thing, make.texture(120, 160))
+    return frame, mask.astype(np.float32), np.array([(42, 60, 1), (98, 60, 1)]) @ matrix.T
+
+
+def body_of(frame, mask):
+    pose = Follower(DISFlow(), CPU)(frame, frame, mask)
+    return pose, Body.of(pose, frame, frame, mask, WHOLE, spills=False, device=CPU)
+
+
+@pytest.fixture(scope="module")
+def body():
+    return body_of(*scene()[:2])[1]
+
+
+def painted(body, finish, share=1.0, **how):
+    return coated(body, [(shade(DECODER(LATENT), FINISHES[finish], body, **how), share)])[0]
+
+
+def test_the_texture_sticks_to_a_limb_that_moves_and_swings():
+    follower = Follower(DISFlow(), CPU)
+    places = []
+    for i in range(6):
+        frame, mask, ends = scene(3 * i, 2 * i)
+        pose = follower(frame, frame, mask)
+        x, y = ((ends - (pose.square.x, pose.square.y)) * GRID / pose.square.side).astype(int).T
+        places.append(pose.size * pose.skin[y, x])
+    # The ends have moved by 15 pixels to the right, and by 5 up or down.
+    assert np.abs(places[-1] - places[0]).max() < 2
+
+
+@pytest.mark.parametrize("finish", FINISHES)
+def test_a_finish_changes_only_the_thing_and_can_be_guided(body, finish):
+    latent = LATENT.clone().requires_grad_()
+    picture, _ = coated(body, [(shade(DECODER(latent), FINISHES[finish], body), 1)])
+    change = (picture - body.source).abs().mean(1)[0]
+    inside = torch.from_numpy(scene()[1] > 0)
+    assert change[inside].mean() > 0.05
+    assert not change[~inside].any()
+    (gradient,) = torch.autograd.grad(picture.sum(), latent)
+    assert DECODER.equalise(gradient).isfinite().all()
+    assert (
+        DECODER.equalise(gradient).count_nonzero()
+        > DECODER.tiles.equalise(gradient).count_nonzero()
+    )
+
+
+def test_the_scene_shows_through_clear_materials_only(body):
+    other = replace(body, behind=1 - body.behind.round())
+    for name, finish in FINISHES.items():
+        assert torch.equal(painted(body, name), painted(other, name)) == (finish.clear == 0)
+
+
+def test_water_flows_and_gold_does_not(body):
+    assert (painted(body, "water", seconds=0.2) - painted(body, "water")).abs().max() > 0.2
+    assert torch.equal(painted(body, "metal", seconds=0.2), painted(body, "metal"))
+
+
+def test_a_material_rises_from_the_foot_and_ends_without_a_jump(body):
+    def rows(share):
+        return (painted(body, "metal", share) - body.source).abs().amax((0, 1, 3)).gt(0.01)
+
+    assert not rows(0).any()
+    assert rows(0.5)[72] and not rows(0.5)[:50].any()
+    assert (painted(body, "metal", 0.999) - painted(body, "metal")).abs().max() < 0.05
+
+
+def test_a_hit_runs_outwards_and_is_over(body):
+    radius = body.place.norm(dim=1).flatten()
+    early, late = (radius[ripple(body, age).norm(dim=1).argmax()] for age in (0.05, 0.2))
+    assert late > 2 * early
+    assert ripple(body, 1.0) is None
+
+
+def test_lava_warms_the_ground_at_its_foot_most():
+    frame, mask, _ = scene()
+    frame[mask == 0] = 100
+    pose, body = body_of(frame, mask)
+    _, emitted = coated(body, [(shade(DECODER(LATENT), FINISHES["molten"], body), 1)])
+    light, matte = (body.scattered(x)[0].permute(1, 2, 0).numpy() for x in (emitted, body.matte))
+    shining = lit(frame, light, matte, WHOLE, pose, 1.0).astype(int)
+    warmth = shining[..., 0] - shining[..., 2]
+    assert warmth[84, 70] > warmth[36, 70] > warmth[2, 2]
+    assert warmth[84, 70] > 20
+    np.testing.assert_array_equal(lit(frame, 0 * light, matte, WHOLE, pose, 0.0), frame)
+
+
+@pytest.mark.parametrize("part", [np.s_[5, 5], np.s_[0], np.s_[:], np.s_[::40, ::40]])
+def test_a_point_a_line_or_everything_can_be_a_thing(part):
+    frame = np.zeros((120, 160, 3), np.uint8)
+    mask = np.zeros((120, 160), np.float32)
+    mask[part] = 1
+    follower = Follower(DISFlow(), CPU)
+    _, pose = (follower(frame, frame, mask) for _ in range(2))
+    for view in (WHOLE, 32):
+        body = Body.of(pose, frame, frame, mask, view, spills=True, device=CPU)
+        assert painted(body, "water").isfinite().all()
+
+
+@pytest.mark.parametrize(
+    ("part", "is_dented", "expected"),
+    [("animal", True, True), ("animal", False, False), ("ground", True, False)],
+)
+def test_a_thing_is_a_figure_with_its_outline(part, is_dented, expected):
+    parts = np.zeros((len(PARTS), 30, 40), np.float32)
+    parts[PARTS.index(part)] = 1
+    mask = scene()[1]
+    mask[60:, 60:80] *= not is_dented
+    assert outlines_thing(parts, mask) == expected

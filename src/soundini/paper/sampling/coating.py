@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from itertools import pairwise
 
@@ -17,7 +17,13 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.guidance.compose import Decoded
+from soundini.paper.guidance.compose import Decoded, WeightedTerm
+from soundini.paper.guidance.terms import (
+    AugmentConfig,
+    GuidanceContext,
+    RegionEmbeddings,
+    SoundGuidance,
+)
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.course import SPREADING, Course
 from soundini.paper.sampling.latent import LatentWindow, Sampled
@@ -26,13 +32,28 @@ from soundini.paper.sampling.window import OwnTerm, WindowInputs
 from soundini.paper.surfaces.body import FRINGE, Body, Follower, Pose
 from soundini.paper.surfaces.coat import coated, lit, ripple
 from soundini.paper.surfaces.finishes import Finish
+from soundini.paper.surfaces.prior import colours_of
 from soundini.paper.surfaces.shader import Shader, ShaderDecoder, shade
 
-CLOSE_VIEWS = 1.45
-WIDE_VIEWS = 2.6
-"""Factors on the side of a view. A smooth thing is also seen whole. A texture that has to pass at every distance turns into mush."""
-SHARPER = 1.4
-"""Factor on ``region.size``. A thing fills little of its square."""
+WIDER_VIEWS = (1.6, 2.6)
+"""Factors on the least and the largest side of a view of a thing, so that CLIP sees all of it at times."""
+PATTERNED = 0.7
+"""``Finish.pattern`` from which CLIP also looks at the texture alone."""
+TEXTURE_WEIGHT = 2.0
+
+
+@dataclass(frozen=True)
+class TextureGuidance:
+    """L_SG on the flat texture. On a thing alone, bent and shaded, flowers or stitches would never take shape."""
+
+    guidance: SoundGuidance
+    name = "texture"
+
+    def __call__(self, context: GuidanceContext) -> Tensor:
+        assert context.carried is not None
+        shift = torch.randint(context.carried.shape[-1], (2,), generator=context.generator)
+        tiles = colours_of(context.carried).roll(shift.tolist(), (2, 3))
+        return self.guidance(replace(context, x_in=2 * tiles - 1))
 
 
 @dataclass(frozen=True)
@@ -65,12 +86,24 @@ def thing_latent(
     indices: tuple[int, ...],
     terms: tuple[OwnTerm, ...],
 ) -> tuple[LatentWindow, Recipe]:
-    """Return the latent of keyframes, given what the thing is made of in each, and the settings to sample it with."""
+    """Return the latent of keyframes, given what the thing is made of in each, and the settings to sample it with.
+
+    Half of the views show the thing. The others show its texture, if that matters.
+    """
     assert pack.decoder is not None
     source = torch.cat([body.source for body in bodies])
     mask = torch.cat([body.scattered(body.matte) for body in bodies])
     noun = pack.looks.noun(source)
     targets = torch.stack([pack.looks.thing_target(noun, stuff) for stuff in stuffs])
+    finishes = [pack.looks.finish(stuff) for stuff in stuffs]
+    config = recipe.guidance
+    augment = config.augment.replace(views=max(1, config.augment.views // 2))
+    if config.lambda_sound and max(finish.pattern for finish in finishes) >= PATTERNED:
+        whole = mask.new_ones(len(mask), 1, pack.decoder.side, pack.decoder.side)
+        views = RegionEmbeddings(pack.joint, whole, AugmentConfig(**augment.model_dump()))
+        alone = pack.looks.targets(torch.stack([pack.looks.embed_words(s) for s in stuffs]))
+        texture = TextureGuidance(SoundGuidance(views, alone.to(mask.device)))
+        terms = (*terms, WeightedTerm(TEXTURE_WEIGHT * config.lambda_sound, texture))
     inputs = WindowInputs(
         indices=indices,
         source=2 * source - 1,
@@ -80,12 +113,10 @@ def thing_latent(
         pairs=FlowPairs.still(mask[1:]),
         own_terms=terms,
     )
-    augment = recipe.guidance.augment
-    finishes = [pack.looks.finish(stuff) for stuff in stuffs]
-    widest = WIDE_VIEWS + max(finish.pattern for finish in finishes) * (CLOSE_VIEWS - WIDE_VIEWS)
     recipe = recipe.replace(
-        guidance__augment__min_scale=min(4, CLOSE_VIEWS * augment.min_scale),
-        guidance__augment__max_scale=min(4, widest * augment.max_scale),
+        guidance__augment__views=augment.views,
+        guidance__augment__min_scale=min(4, WIDER_VIEWS[0] * augment.min_scale),
+        guidance__augment__max_scale=min(4, WIDER_VIEWS[1] * augment.max_scale),
     )
     keyframes = ShadedKeyframes(ShaderDecoder(pack.decoder), bodies, finishes)
     alike = [first == second for first, second in pairwise(stuffs)]
@@ -118,7 +149,7 @@ class Coater:
         for i in batch.shown_keyframes:
             pose = self._poses[i]
             assert pose is not None
-            bodies.append(self._body(pose, batch.frames[i], round(SHARPER * recipe.region.size)))
+            bodies.append(self._body(pose, batch.frames[i], recipe.region.size))
         rows = batch.window.sampled_rows
         stuffs = [self._course.stuff(row) for row in rows]
         indices = tuple(self._sampler.cues.frames[rows].tolist())

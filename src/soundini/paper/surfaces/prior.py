@@ -125,13 +125,7 @@ class MaterialDecoder:
         brightness = field[:, :1]
         field = field + TONING * toning * _channels(latents, 0, 1, 1) * brightness
         field = field + tint * _channels(latents, *TINT)
-        brightness, warmth, magenta = field.split(1, 1)
-        chroma = torch.cat([warmth, magenta - GREEN * magenta * torch.tanh(3 * magenta)], 1)
-        vivid = chroma.square().sum(1, keepdim=True) / MAX_CHROMA**2
-        limited = torch.cat([brightness, chroma * (1 + vivid).rsqrt()], 1)
-        colours = torch.sigmoid(2 * (_to_rgb(limited) + MEAN_BRIGHTNESS))
-        grey = colours.mean(1, keepdim=True)
-        colours = torch.lerp(grey, colours, (colours.amax(1, keepdim=True) / SHADOW).clamp(max=1))
+        colours = colours_of(field)
         blurred = _doubled(_doubled(F.avg_pool2d(colours, 4)))
         return Material(
             tiles=torch.cat([colours, blurred, _order(blurred)], 1),
@@ -179,6 +173,17 @@ class MaterialDecoder:
             row += length
         for column in range(side, side + 3):
             yield slice(row, row + 1), slice(column, column + 1)
+
+
+def colours_of(field: Tensor) -> Tensor:
+    """Turn :attr:`Material.field` into red, green and blue in [0, 1]."""
+    brightness, warmth, magenta = field.split(1, 1)
+    chroma = torch.cat([warmth, magenta - GREEN * magenta * torch.tanh(3 * magenta)], 1)
+    vivid = chroma.square().sum(1, keepdim=True) / MAX_CHROMA**2
+    limited = torch.cat([brightness, chroma * (1 + vivid).rsqrt()], 1)
+    colours = torch.sigmoid(2 * (_to_rgb(limited) + MEAN_BRIGHTNESS))
+    grey = colours.mean(1, keepdim=True)
+    return torch.lerp(grey, colours, (colours.amax(1, keepdim=True) / SHADOW).clamp(max=1))
 
 
 def _size(values: Tensor, over: tuple[int, ...]) -> Tensor:

@@ -26,6 +26,8 @@ CURVE = 0.035
 MATCAP = 0.03
 GAINS = 0.025
 """Standard deviations of the logarithms of the tone curve, the matcap, and the gains of the thing's own light."""
+LIMIT = 0.8
+"""Largest logarithm of the first two. CLIP would go on until parts are black or white."""
 CHROMA = 0.25
 """Deviation of the colour of the first two, as a fraction of that of their brightness."""
 OWN_LIGHT = (0.42, 0.4, 0.22)
@@ -72,8 +74,8 @@ class ShaderDecoder:
         curve, matcap, gains = (latents[cell] for cell in self._cells())
         return Shader(
             self.tiles(latents),
-            CURVE * _tinted(curve),
-            MATCAP * _tinted(matcap),
+            _tinted(CURVE * curve),
+            _tinted(MATCAP * matcap),
             _channels(latents, *OWN_LIGHT) * (0.5 * torch.tanh(2 * GAINS * gains)).exp(),
         )
 
@@ -154,7 +156,7 @@ def shade(
     if finish.fuzz:
         tufts = wrapped(patterns.clouds(device), 0.6 * skin)[:, 1:]
         matte = _grown(body, finish.fuzz * torch.sigmoid(1.5 * tufts - 0.7))
-        own = own + 0.3 * tufts
+        own = own + 0.12 * tufts - 0.5 * (1 - body.matte)
     if finish.veins:
         albedo = albedo * _veins(finish.veins, skin)
     normal = slope * (1 + slope.square().sum(1, keepdim=True) ** 2).pow(-0.25)
@@ -164,7 +166,9 @@ def shade(
         _look_up(_smooth(shader.curve), tone) + _look_up(_smooth(shader.matcap), normal)
     ).exp()
     key = (torch.cat([normal, facing], 1) * _channels(skin, *KEY_LIGHT)).sum(1, keepdim=True)
-    light = albedo * sampled * (0.2 + 1.25 * ((key + 0.35) / 1.35).clamp(min=0) ** 2) * own.exp()
+    lambert = 0.25 + 1.2 * ((key + 0.35) / 1.35).clamp(min=0) ** 2
+    falling = lambert * sampled * own.exp()
+    light = albedo * falling / (0.65 + 0.35 * falling)  # a dull surface has no highlights
     around, lamps = _look_up(_surroundings(body.scene), normal).split((3, 1), 1)
     brightest = mean.amax(1, keepdim=True)
     emitted = torch.zeros_like(light)
@@ -296,7 +300,9 @@ def _step(x: Tensor, low: float, high: float) -> Tensor:
 
 def _tinted(cells: Tensor) -> Tensor:
     brightness, warmth, green = (cells - cells.mean((2, 3), keepdim=True)).split(1, 1)
-    return brightness + CHROMA * torch.cat([warmth, green / 2, -warmth], 1)
+    return LIMIT * torch.tanh(
+        (brightness + CHROMA * torch.cat([warmth, green / 2, -warmth], 1)) / LIMIT
+    )
 
 
 def _channels(like: Tensor, *values: float) -> Tensor:

@@ -18,7 +18,7 @@ from soundini.paper.surfaces.finishes import Finish
 from soundini.paper.surfaces.patterns import closed, wrapped
 from soundini.paper.surfaces.prior import Material, MaterialDecoder
 
-TILE = 1.3
+TILE = 0.8
 """Side of the sampled texture, in sizes of the thing."""
 DETAIL_SCALE = 2.7
 """Times by which its second layer is finer, for things that are larger than the texture."""
@@ -154,9 +154,9 @@ def shade(
     if ripple is not None:
         own = own + ripple.square().sum(1, keepdim=True)
     if finish.fuzz:
-        tufts = wrapped(patterns.clouds(device), 0.6 * skin)[:, 1:]
-        matte = _grown(body, finish.fuzz * torch.sigmoid(1.5 * tufts - 0.7))
-        own = own + 0.12 * tufts - 0.5 * (1 - body.matte)
+        tufts = wrapped(_shrunk(patterns.clouds(device)[:, 1:], body.pixels), skin)
+        matte = _grown(body, finish.fuzz * torch.sigmoid(tufts - 0.8))
+        own = own + 0.2 * tufts - 0.5 * (1 - body.matte)
     if finish.veins:
         albedo = albedo * _veins(finish.veins, skin)
     normal = slope * (1 + slope.square().sum(1, keepdim=True) ** 2).pow(-0.25)
@@ -209,7 +209,15 @@ def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, T
     mean = logs.mean((2, 3), keepdim=True)
     height = logs.mean(1, keepdim=True)
     texels = logs.shape[-1]
-    tiles = torch.cat([logs - mean, texels / 128 * patterns.slopes(height)], 1)
+    # Blotches would hide the thing's form.
+    blotches = F.interpolate(
+        closed(F.adaptive_avg_pool2d(logs - mean, 8)),
+        texels + 1,
+        mode="bilinear",
+        align_corners=True,
+    )
+    blotches = blotches[..., :-1, :-1].roll((texels // 16,) * 2, (2, 3))
+    tiles = torch.cat([logs - mean - 0.6 * blotches, texels / 128 * patterns.slopes(height)], 1)
     laid = wrapped(closed(_shrunk(tiles, TILE * pixels)), skin / TILE)
     if (weight := min(0.5, TILE * pixels / texels - 1)) > 0:
         fine = _shrunk(tiles, TILE * pixels / DETAIL_SCALE)

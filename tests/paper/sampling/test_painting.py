@@ -304,7 +304,9 @@ def test_a_thing_is_coated_inside_its_mask_alike_on_two_threads(pack, thing):
     before = torch.get_num_threads()
     try:
         torch.set_num_threads(2)
-        edited, again = (edit(pack, source, guidance__text="lava", sampling__steps=2) for _ in range(2))
+        edited, again = (
+            edit(pack, source, guidance__text="lava", sampling__steps=2) for _ in range(2)
+        )
     finally:
         torch.set_num_threads(before)
     np.testing.assert_array_equal(edited, again)
@@ -362,7 +364,7 @@ def test_a_thing_turns_with_the_sound_and_back_without_sampling_again(pack, monk
     frames = [Frame(picture, MASK, picture, Seen(picture))] * 13
     events = sampler.run(iter(frames), Progress(None, sampler.steps))
     edited = np.stack([each.edited for each in events if isinstance(each, Frame)])
-    top, foot = (difference(edited, edited[2])[:, rows, 20:76].mean((1, 2, 3)) for rows in (14, 50))
+    top, foot = (difference(edited, edited[2])[:, rows, 20:76].mean((1, 2)) for rows in (14, 50))
     assert top[3] < 1 < foot[3]
     assert top[4] > 5
     assert top[12] < top[6]

@@ -92,7 +92,8 @@ def test_a_material_rises_from_the_foot_and_ends_without_a_jump(body):
         return (painted(body, "metal", share) - body.source).abs().amax((0, 1, 3)).gt(0.01)
 
     assert not rows(0).any()
-    assert rows(0.5)[72] and not rows(0.5)[:50].any()
+    assert rows(0.5)[72]
+    assert not rows(0.5)[:50].any()
     assert (painted(body, "metal", 0.999) - painted(body, "metal")).abs().max() < 0.05
 
 

@@ -6,7 +6,7 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.paper.packs.pack import ModelPack, paints
-from soundini.paper.sampling.course import Course, embed_materials
+from soundini.paper.sampling.course import MaterialCourse, embed_materials
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.painting import MaterialSampler
 from soundini.paper.sampling.sampler import Sampler
@@ -55,7 +55,7 @@ def plan_sampling(
     if recipe.method not in ("auto", "soundini"):
         embeds = pack.looks.targets(materials.embeds)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
-    course = Course.of(materials, recipe.guidance.words, cues, driver or track.aligned)
+    course = MaterialCourse.of(materials, recipe.guidance.words, cues, driver or track.aligned)
     sampler = MaterialSampler(
         embeds=pack.looks.targets(course.materials.embeds),
         course=course,

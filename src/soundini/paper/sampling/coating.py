@@ -25,7 +25,7 @@ from soundini.paper.guidance.terms import (
     SoundGuidance,
 )
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.course import SPREADING, Course
+from soundini.paper.sampling.course import SPREADING, MaterialCourse
 from soundini.paper.sampling.latent import LatentWindow, Sampled
 from soundini.paper.sampling.sampler import Sampler, WindowFrames
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
@@ -126,7 +126,7 @@ def thing_latent(
 class Coater:
     """Follows a thing through the windows of an edit, and makes it of their materials."""
 
-    def __init__(self, sampler: Sampler, course: Course, *, spills: bool) -> None:
+    def __init__(self, sampler: Sampler, course: MaterialCourse, *, spills: bool) -> None:
         self._sampler = sampler
         self._course = course
         self._spills = spills

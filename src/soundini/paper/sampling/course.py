@@ -10,16 +10,15 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.written import parse_envelope
+from soundini.cues.ripples import ripple_ages
 from soundini.cues.sheet import Cues
-from soundini.cues.strikes import FLASH_GAP, FULL_AFTER, NOT_YET, lingering
-from soundini.media.loudness import onset_times
+from soundini.cues.strikes import lingering
 from soundini.paper.joint.phrases import shown_shares
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.targets import embed_track
 from soundini.paper.surfaces.looks import Materials
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
-from soundini.soundtrack.piece import strongest
 
 STEADIED = 1.5
 """Seconds over which the sound is averaged for a material."""
@@ -34,7 +33,7 @@ SPREADING = 0.8
 
 
 @dataclass(frozen=True, eq=False)
-class Course:
+class MaterialCourse:
     """The course of a material through ``T`` frames. A frame is the same in every slice of it.
 
     Args:
@@ -51,7 +50,9 @@ class Course:
     ages: np.ndarray
 
     @classmethod
-    def of(cls, materials: Materials, words: str, cues: Cues, driver: AlignedSound) -> Course:
+    def of(
+        cls, materials: Materials, words: str, cues: Cues, driver: AlignedSound
+    ) -> MaterialCourse:
         """Follow a sound. A strength that the user drew, or tied to the beat, neither lingers nor lags."""
         strength = cues.strength
         heard = np.flatnonzero(strength >= QUIET * strength.max())
@@ -65,11 +66,17 @@ class Course:
             spread = (cues.times - cues.times[0]) / SPREADING
             cover = np.minimum(cover, np.minimum.accumulate(cover - spread) + spread + 1e-9)
         stuffs = tuple(words or look.thing or look.phrases[0] for look in materials.looks.values())
-        return cls(materials[heard[before].tolist()], stuffs, strength, cover, _ages(cues, driver))
+        return cls(
+            materials[heard[before].tolist()],
+            stuffs,
+            strength,
+            cover,
+            ripple_ages(driver, cues.times),
+        )
 
-    def __getitem__(self, rows: list[int]) -> Course:
+    def __getitem__(self, rows: list[int]) -> MaterialCourse:
         arrays = (self.strength[rows], self.cover[rows], self.ages[rows])
-        return Course(self.materials[rows], self.stuffs, *arrays)
+        return MaterialCourse(self.materials[rows], self.stuffs, *arrays)
 
     def share(self, stuff: str, rows: list[int]) -> Tensor:
         """Return how much some frames call for a thing to be made of something."""
@@ -97,16 +104,3 @@ def _steadied(rows: Tensor, track: SoundTrack) -> Tensor:
     reach = min(round(STEADIED / 2 * count / max(track.aligned.duration, 1e-3)), count)
     weights = torch.from_numpy(track.strength)[:, None] ** 2 + 1e-3
     return F.avg_pool1d((rows * weights).T, 2 * reach + 1, 1, reach).T
-
-
-def _ages(cues: Cues, driver: AlignedSound) -> np.ndarray:
-    """Return the seconds from the last hit to each frame: the last beat if one is followed, or else the last onset."""
-    starts = cues.times - cues.times[0]
-    sound, envelope = driver.strength()
-    if driver.follows_beat or driver.given_times is not None:
-        hits = driver.beats()
-    else:
-        hits = np.array(onset_times(sound) if sound else [])
-        hits = hits[hits > FULL_AFTER]  # a sound that goes on when the part begins is no hit
-    hits = hits[strongest(hits, np.interp(hits + FULL_AFTER, starts, envelope), FLASH_GAP)]
-    return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]

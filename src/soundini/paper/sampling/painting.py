@@ -18,7 +18,7 @@ from soundini.events import EditEvent
 from soundini.masks.parts import BACKGROUND
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
-from soundini.paper.sampling.course import Course, embed_materials
+from soundini.paper.sampling.course import MaterialCourse, embed_materials
 from soundini.paper.sampling.latent import SAME_TARGET, Sampled
 from soundini.paper.sampling.plan import Window, plan_windows, within_shots
 from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
@@ -64,7 +64,7 @@ class MaterialSampler(Sampler):
         is_thing: whether the region is known to be a thing. Otherwise its first masks tell.
     """
 
-    course: Course
+    course: MaterialCourse
     spills: bool
     is_thing: bool = False
 

@@ -14,7 +14,7 @@ from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.sampling.course import Course
+from soundini.paper.sampling.course import MaterialCourse
 from soundini.paper.sampling.latent import LatentWindow, Sampled
 from soundini.paper.sampling.sampler import Sampler, WindowFrames
 from soundini.paper.sampling.window import WindowInputs
@@ -31,7 +31,7 @@ TRACKED_SIDE = 320
 class Tiler:
     """Follows a surface through the windows of an edit, and paints it with their materials."""
 
-    def __init__(self, sampler: Sampler, course: Course, *, spills: bool) -> None:
+    def __init__(self, sampler: Sampler, course: MaterialCourse, *, spills: bool) -> None:
         self._sampler = sampler
         self._course = course
         self._spills = spills

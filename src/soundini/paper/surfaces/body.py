@@ -300,7 +300,7 @@ def _tensor(picture: np.ndarray) -> Tensor:
 
 
 def _indices(side: int) -> np.ndarray:
-    return np.dstack(np.indices((side, side), np.float32)[::-1])
+    return np.dstack([*np.indices((side, side), np.float32)[::-1]])
 
 
 def _warped(
@@ -337,7 +337,7 @@ def _mirrored(picture: np.ndarray, hidden: np.ndarray) -> np.ndarray:
     depth = cv2.distanceTransform(hidden.view(np.uint8), cv2.DIST_L2, 5)
     down, right = np.gradient(blur(depth**2, 3))
     guess = _moved(
-        _filled(picture, 1 - np.float32(hidden)), _indices(PLATE) - np.dstack([right, down])
+        _filled(picture, (~hidden).astype(np.float32)), _indices(PLATE) - np.dstack([right, down])
     )
     return np.where(hidden[..., None], guess, picture)
 

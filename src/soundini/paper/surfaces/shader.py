@@ -222,7 +222,7 @@ def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, T
     if (weight := min(0.5, TILE * pixels / texels - 1)) > 0:
         fine = _shrunk(tiles, TILE * pixels / DETAIL_SCALE)
         laid = laid + weight * wrapped(closed(fine), DETAIL_SCALE / TILE * skin)
-    return mean.exp(), *laid.split((3, 2), 1)
+    return mean.exp(), laid[:, :3], laid[:, 3:]
 
 
 def _shrunk(tiles: Tensor, pixels: float) -> Tensor:

@@ -24,6 +24,7 @@ _MAX_AMOUNT = 4.0
 _AUDIO = "The sound; loud is strong, silence is nothing. A chosen effect needs none."
 _BY_SOUND = "as heard"
 _EFFECT = "The effect to draw. By default the sound chooses it."
+_OBJECT = "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
 _MODELS = "Or paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
@@ -71,6 +72,7 @@ class EditBySound:
                 "keep_loaded": ("BOOLEAN", {"default": True, "tooltip": _KEEP_LOADED}),
                 "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
                 "effect": ([_BY_SOUND, *all_effects()], {"tooltip": _EFFECT}),
+                "object": ("STRING", {"default": "", "tooltip": _OBJECT}),
             },
         }
 
@@ -89,6 +91,7 @@ class EditBySound:
         keep_loaded: bool = True,
         text: str = "",
         effect: str = _BY_SOUND,
+        object: str = "",
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
         recipe = _recipe(models, preset, strength, text)
@@ -102,6 +105,7 @@ class EditBySound:
                 None if chosen and audio is None else _sound(audio),
                 mask=None if mask is None else _fitted(mask, source.shape[1:3]),
                 region=region.strip() or None,
+                object=object.strip() or None,
                 frame_rate=fps,
                 recipe=recipe,
                 seed=seed,

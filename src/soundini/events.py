@@ -21,10 +21,12 @@ class MaskMade:
     Args:
         frames: number of frames so far.
         total: frames of the part according to the file, or None if the file does not say.
+        is_following: whether objects are followed, which comes first and takes longer. Then a frame counts once for each.
     """
 
     frames: int
     total: int | None
+    is_following: bool = False
 
 
 @dataclass(frozen=True)

@@ -67,7 +67,7 @@ class SoundSettings(Section):
     """Sounds; self is the video's own. Here and in masks, {video} is the name of the video without its suffix."""
     mask: OneOrMany[_Mask] = ()
     """Masks: an image, a video, a folder; or {region: sky}, {box: "x,y,w,h"}, {ellipse: ...}, {polygon: ...},
-    {whole_frame: true}, {paths: [0=a.png, 48=b.png]}. Without one, effects go where they belong."""
+    {object: "x,y"}, {whole_frame: true}, {paths: [0=a.png, 48=b.png]}. Without one, effects go where they belong."""
     heard_as: str | None = None
     """What the sound is, as ``sound.heard_as`` takes it: rain, rain=0.7,wind=0.3, 0s:fire,4.2s:rain."""
     driven_by: str | None = None
@@ -489,7 +489,9 @@ def _mask_name(mask: MaskRequest) -> str:
         return keyed_path(mask.paths[0])[1].stem
     if mask.region is not None:
         return "-".join(re.findall(r"\w+", mask.region))
-    named = (kind for kind in ("box", "ellipse", "polygon") if getattr(mask, kind) is not None)
+    named = (
+        kind for kind in ("box", "ellipse", "polygon", "object") if getattr(mask, kind) is not None
+    )
     return next(named, "whole-frame")
 
 

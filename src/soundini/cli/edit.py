@@ -1,4 +1,4 @@
-"""The commands that edit, and that show what an edit would do: ``edit``, ``resume``, ``preview`` and ``mask preview``."""
+"""The commands that edit, and that show what an edit would do: ``edit``, ``resume`` and ``preview``."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ import os
 import tempfile
 from collections.abc import Sequence
 from contextlib import closing
-from dataclasses import dataclass, field
-from itertools import islice
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal
 
@@ -17,18 +16,13 @@ from tyro.conf import FlagCreatePairsOff, Positional, arg
 from soundini.base.files import file_hash
 from soundini.cli.files import check_picture, spread, strip, write_png
 from soundini.cli.options import (
-    ClipOptions,
     EditOptions,
     Force,
-    MaskFlags,
-    MaskOptions,
     Output,
-    assignments,
     option,
     print_warning,
 )
-from soundini.config.presets import load_preset, override
-from soundini.errors import ConfigError, MaskError, Message
+from soundini.errors import ConfigError, MaskError
 from soundini.request.edit import EditRequest
 from soundini.request.record import Record, versions
 
@@ -225,64 +219,3 @@ def choose(edit: FileEdit, wanted: int) -> list[int]:
     seen = edit.times[loudest] + _FLASH
     later = [i for i in covered if i >= loudest and edit.times[i] <= seen]
     return [max(later, key=lambda i: (float(edit.track.strength[i]) > 0, i))]
-
-
-@dataclass(frozen=True)
-class MaskPreview:
-    """Draw the mask over a few frames.
-
-    For example: soundini mask preview in.mp4 --ellipse 0.5,0.5,0.2,0.3 -o overlay.png
-    """
-
-    clip: ClipOptions = field(default_factory=ClipOptions)
-    output: Output = None
-    """The PNG to write."""
-    mask: MaskOptions = field(default_factory=MaskOptions)
-    mask_flags: MaskFlags = field(default_factory=MaskFlags)
-    frames: Annotated[int, arg(metavar="INT")] = 4
-    """Number of frames, spread over the part."""
-    force: Force = False
-    """Replace a picture that soundini did not write."""
-
-    def run(self) -> int:
-        """Make the masks and draw them."""
-        asked = self.mask.request()
-        if self.clip.video is None or self.output is None or asked is None:
-            raise ConfigError(
-                "name a VIDEO, an output (-o overlay.png) and what to edit: "
-                "--mask, --box, --ellipse, --polygon or --whole-frame"
-            )
-        region = override(load_preset("fast"), assignments(self.mask_flags)).region
-        from soundini.masks.requested import make_masks
-        from soundini.masks.shapes import overlay
-        from soundini.media.photograph import Photograph, is_photograph
-        from soundini.media.video import Video
-        from soundini.request.part import part_bounds
-        from soundini.request.paths import keyed_path
-
-        masks = (keyed_path(text)[1] for text in asked.paths)
-        output = check_picture(self.output, [self.clip.video, *masks], force=self.force)
-        path = self.clip.video
-        with Photograph(path) if is_photograph(path) else Video(path) as reader:
-            first, stop = part_bounds(reader, self.clip.start, self.clip.end)
-            count = sum(1 for _ in islice(reader.times(), first, stop))
-            picked = set(spread(count, self.frames))
-            held = {}
-
-            def frames():
-                for index, frame in enumerate(reader.frames(first, stop)):
-                    if index in picked:
-                        held[index] = frame.rgb
-                    yield frame.rgb
-
-            notes: list[Message] = []
-            size = reader.info.height, reader.info.width
-            taken = reader.as_taken() if isinstance(reader, Photograph) else reader
-            masks = make_masks(asked, region, taken, frames(), first, stop, notes, size)
-            drawn = [overlay(held.pop(i), m) for i, m in enumerate(masks) if i in picked]
-        write_png(output, strip([[*map(reader.info.as_shown, drawn)]]))
-        numbers = ", ".join(str(first + i) for i in sorted(picked))
-        for note in notes:
-            print_warning(note)
-        print(f"{output}: the mask over frame {numbers} of {self.clip.video}")
-        return 0

@@ -17,10 +17,11 @@ from soundini import __version__
 from soundini.cli.batch import Batch
 from soundini.cli.demo import Demo
 from soundini.cli.doctor import Doctor
-from soundini.cli.edit import Edit, MaskPreview, Preview, Resume
+from soundini.cli.edit import Edit, Preview, Resume
 from soundini.cli.effects import Effects
 from soundini.cli.hear import Hear
 from soundini.cli.jobs import Jobs
+from soundini.cli.mask import MaskClear, MaskExport, MaskPreview
 from soundini.cli.options import in_one, shown
 from soundini.cli.settings import Settings
 from soundini.cli.web import Web
@@ -30,7 +31,6 @@ from soundini.errors import ConfigError, SoundiniError, needing_torch
 if TYPE_CHECKING:
     from soundini_lab.commands import LabCommand
 
-_MASK_PREVIEW = "mask preview"
 _DASHED = re.compile(r"-.+", re.DOTALL)
 _NUMBERS = re.compile(r"-[\d.,-]+")
 _BEFORE_FILES = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
@@ -51,7 +51,9 @@ Command = (
     | Annotated[Preview, tyro.conf.subcommand("preview")]
     | Annotated[Hear, tyro.conf.subcommand("hear")]
     | Annotated[Effects, tyro.conf.subcommand("effects")]
-    | Annotated[MaskPreview, tyro.conf.subcommand(_MASK_PREVIEW)]
+    | Annotated[MaskPreview, tyro.conf.subcommand("mask preview")]
+    | Annotated[MaskExport, tyro.conf.subcommand("mask export")]
+    | Annotated[MaskClear, tyro.conf.subcommand("mask clear")]
     | Annotated[Web, tyro.conf.subcommand("web")]
     | Annotated[Demo, tyro.conf.subcommand("demo")]
     | Annotated[Settings, tyro.conf.subcommand("settings")]
@@ -126,8 +128,8 @@ def parse(argv: Sequence[str]) -> "Command | LabCommand":
     from soundini_lab.commands import LabCommand  # not at the top: the laboratory imports us
 
     arguments = _with_dashed_files(argv)
-    if arguments[:2] == _MASK_PREVIEW.split():
-        arguments = [_MASK_PREVIEW, *arguments[2:]]
+    if arguments[:2] in (["mask", "preview"], ["mask", "export"], ["mask", "clear"]):
+        arguments = [" ".join(arguments[:2]), *arguments[2:]]
     groups = [[]]
     for text in arguments:
         if text == "--and":

@@ -119,6 +119,9 @@ class ClipOptions:
 class MaskOptions:
     """Where to edit. By default, the effect goes where it belongs in the scene."""
 
+    object: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|X,Y,W,H|subject")]] = ()
+    """A thing that is followed through its shot: a point on it, a box around it, or the main subject of each shot. @2s after it
+    names a time. Repeat it to add points; not:X,Y takes away."""
     mask: UseAppendAction[Annotated[tuple[str, ...], option("PATH|FRAME=PATH", "-m")]] = ()
     """Image, video or folder of images, white = edit; or stills: -m 0=a.png -m 48=b.png."""
     box: Annotated[str | None, option("X,Y,W,H")] = None

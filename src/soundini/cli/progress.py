@@ -256,14 +256,22 @@ def format_losses(losses: Mapping[str, float]) -> str:
 def shown_preparation(console: Console) -> Iterator[Callable[[MaskMade], None]]:
     """Show a status while inputs are read, and yield a function that updates the number of masks."""
     last_line = time.monotonic()
+    since: tuple[float, int] | None = None
+    """When the following was first seen to advance, and its frames then. Stored ones take no time."""
     with console.status(_READING) as status:
 
         def show(event: MaskMade) -> None:
-            nonlocal last_line
-            words = f"mask {event.frames}" + (f"/{event.total}" if event.total is not None else "")
-            status.update(f"{_READING}: {words}")
-            if not console.is_terminal and time.monotonic() - last_line >= _SECONDS_BETWEEN_LINES:
-                last_line = time.monotonic()
+            nonlocal last_line, since
+            now = time.monotonic()
+            what = "following, frame" if event.is_following else "mask"
+            words = f"{what} {event.frames}" + (f"/{event.total}" if event.total else "")
+            since = since or (now, event.frames) if event.is_following and event.frames else None
+            if since and event.total and event.frames > since[1]:
+                left = (now - since[0]) / (event.frames - since[1]) * (event.total - event.frames)
+                words += f", about {format_span(left)} left"
+            status.update(words if event.is_following else f"{_READING}: {words}")
+            if not console.is_terminal and now - last_line >= _SECONDS_BETWEEN_LINES:
+                last_line = now
                 print(words, flush=True)
 
         yield show

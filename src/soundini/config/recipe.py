@@ -315,6 +315,9 @@ class EffectConfig(Section):
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
+    figures: Literal["parsed", "followed"] = "parsed"
+    """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main ones exact mattes if
+    ``soundini weights fetch objects`` was run, and takes much longer."""
     look: int = Field(default=2, ge=1, le=2)
     """Version of the effects' look. Recipes and jobs of releases up to 0.4 have 1, so that they are drawn as they were."""
     limit_flashes: bool = True

@@ -37,6 +37,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "effect.settings", {}),
     (3, "effect.limit_flashes", False),
     (3, "sound.every", 1),
+    (3, "effect.figures", "parsed"),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

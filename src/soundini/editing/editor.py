@@ -6,7 +6,6 @@ import difflib
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from fractions import Fraction
 from functools import partial, wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
@@ -14,23 +13,19 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 import numpy as np
 from pydantic import ValidationError, validate_call
 
-from soundini.base.boxes import bounds
-from soundini.config.recipe import Recipe, RegionConfig, SoundConfig
+from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
+from soundini.editing.arrays import array_reader, reading_region
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import suited_region
+from soundini.editing.inputs import mask_of, suited_region
 from soundini.editing.method import with_models
-from soundini.editing.passes import Region, plan_pass
-from soundini.errors import ConfigError, MaskError, MediaError, needing_torch
+from soundini.editing.passes import plan_pass
+from soundini.errors import ConfigError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
-from soundini.masks.parts import masks_of_parts
-from soundini.masks.requested import refine_masks, without_feather
-from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
-from soundini.media.video import VideoFrame
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, embedded_pack
 from soundini.paper.sampling.seams import LazyWarpError
@@ -44,9 +39,6 @@ from soundini.request.edit import (
     recipe_of_next_sound,
 )
 from soundini.request.paths import sidecar_path
-from soundini.scene.footage import FootageReader
-from soundini.scene.mattes import MatteSource, matte_source
-from soundini.scene.tracking import track_masks
 from soundini.soundtrack.align import PlacedSound, sound_start
 from soundini.soundtrack.hearing import hear
 
@@ -57,6 +49,7 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R")
 Place = str | Sequence[int | float | str]
+Marks = str | Sequence[int | float | str | Sequence[int | float]]
 Times = str | Sequence[float]
 _OF_ONE_SOUND = ("effect", "amount", "strength", "heard_as", "place", "size", "times")
 
@@ -162,6 +155,7 @@ class SoundEditor:
         *,
         mask: np.ndarray | None = None,
         region: str | None = None,
+        object: Marks | None = None,
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -184,6 +178,7 @@ class SoundEditor:
             sound,
             mask=mask,
             region=region,
+            object=object,
             frame_rate=frame_rate,
             sample_rate=sample_rate,
             recipe=recipe,
@@ -208,6 +203,7 @@ class SoundEditor:
         *,
         mask: np.ndarray | None = None,
         region: str | None = None,
+        object: Marks | None = None,
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -226,6 +222,7 @@ class SoundEditor:
             mask: 1 = edit, in [0, 1] (or 0 to 255, or bool); one for all frames or one for each. The recipe's ``region`` inverts,
                 dilates, feathers and tracks it. None, and the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
+            object: a thing that is followed instead, as in :func:`soundini.edit_file`.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
             recipe: settings, or the name of a preset.
@@ -263,22 +260,21 @@ class SoundEditor:
             if self.terms or settings.guidance.words or is_sampled(settings, models)
             else self._pack
         )
-        reader = FootageReader(partial(_timed, frames, frame_rate), matte_source(models))
-        footage = reader.read(None)
-        if mask is None and region is None:
+        reader = array_reader(frames, frame_rate, models)
+        asked = settings_from({"region": region, "object": object}, MaskRequest)
+        if mask is None and not asked.has_region:
             span = 0, len(frames) / frame_rate
-            region = (
-                suited_region(pack, settings, placed, span, iter(frames), footage.mattes) or None
+            asked = mask_of(
+                suited_region(pack, settings, placed, span, iter(frames), reader.mattes)
             )
-        if region is not None:
+        if asked.has_region:
             settings = settings.replace(region__spread=True)
-        masks = _masks(mask, region, frames, settings.region, footage.mattes)
-        where = Region(masks, list(map(bounds, masks)), (frames.shape[1], frames.shape[2]))
-        planned = plan_pass(pack, settings, footage, where, placed, terms=self.terms)
+        where = yield from reading_region(frames, mask, asked, settings, reader)
+        planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
             if warp_error is not None and isinstance(event, FrameDone):
-                warp_error.add(frames[event.index], event.rgb, masks[event.index])
+                warp_error.add(frames[event.index], event.rgb, where.masks[event.index])
             elif warp_error is not None and isinstance(event, EditDone):
                 event = replace(event, temporal=warp_error)
             yield event
@@ -361,53 +357,6 @@ def _as_sound(sound: Sound | np.ndarray, sample_rate: int | None) -> Sound:
     return Sound(samples, sample_rate)
 
 
-def _levels(values: np.ndarray) -> np.ndarray:
-    """Scale a mask to [0, 1], by the same rules as for mask files."""
-    kind = values.dtype.kind
-    largest = float(values.max(initial=0))
-    if values.dtype == np.uint8 and largest > LARGEST_LABEL:
-        return values.astype(np.float32) / 255
-    if kind == "b" or (kind == "f" and values.min(initial=0) >= 0 and largest <= 1):
-        return values.astype(np.float32)
-    picture = Picture(values, "float" if kind == "f" else "integer")
-    meaning = Meaning("array")
-    meaning.see(picture)
-    return meaning.mask(picture)
-
-
-def _timed(frames: np.ndarray, frame_rate: float, _side: int | None) -> Iterator[VideoFrame]:
-    step = 1 / Fraction(frame_rate)
-    return (VideoFrame(index, index * step, step, rgb) for index, rgb in enumerate(frames))
-
-
-def _masks(
-    mask: np.ndarray | None,
-    region: str | None,
-    frames: np.ndarray,
-    config: RegionConfig,
-    mattes: MatteSource,
-) -> list[np.ndarray]:
-    """Make the mask of each frame, by the same rules as for a file."""
-    if region is not None:
-        if mask is not None:
-            raise MaskError("give either a mask or a region, not both")
-        found = masks_of_parts(region, frames, tight=config.tight, mattes=mattes)
-        return list(refine_masks(found, without_feather(config), []))
-    given = np.ones(frames.shape[1:3], np.float32) if mask is None else _levels(np.asarray(mask))
-    if given.shape not in (frames.shape[:3], frames.shape[1:3]):
-        raise MaskError(
-            "the mask is {mask}, the frames are {frames}; make them equal",
-            mask=list(given.shape),
-            frames=list(frames.shape[:3]),
-        )
-    if not (given.any() or config.invert):
-        raise MaskError("the mask is empty: nothing in it is white; white is what is edited")
-    masks = given
-    if given.ndim == 2:
-        masks = track_masks([0], lambda _: given, frames) if config.track else [given] * len(frames)
-    return list(refine_masks(masks, config, []))
-
-
 def _checked(function: Callable[P, R]) -> Callable[P, R]:
     """Decorate a function to report misspelt arguments and wrong types in one line."""
     validated = validate_call(function)
@@ -453,6 +402,7 @@ def edit_file(
     polygon: str | Sequence[float] | None = None,
     whole_frame: bool = False,
     region: str | Sequence[str] | None = None,
+    object: Marks | None = None,
     start: int | float | str | None = None,
     end: int | float | str | None = None,
     preset: str | None = None,
@@ -472,8 +422,8 @@ def edit_file(
 ) -> Path:
     """Edit a video file, as ``soundini edit`` does.
 
-    Give one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region`` and ``whole_frame``, or none: the effect goes where it
-    belongs in the scene.
+    Give one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region``, ``object`` and ``whole_frame``, or none: the effect
+    goes where it belongs in the scene.
 
     Args:
         video: any video that FFmpeg reads, or a photograph, which becomes a film as long as the sound.
@@ -488,6 +438,8 @@ def edit_file(
         whole_frame: edit everything.
         region: parts of the scene by name: ``"sky"``, ``"ground"``, ``"water"``, ``"plants"``, ``"building"``, ``"mountain"``,
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
+        object: a thing that is followed through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
+            frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to take away, or ``"subject"``; several in a list.
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
             (``"48"``, ``"2.0s"``). None: at the first frame.
         end: where it ends, in the same form; that frame is not included. None: at the last frame.
@@ -551,6 +503,7 @@ def edit_file(
         polygon=polygon,
         whole_frame=whole_frame,
         region=region,
+        object=object,
         driven_by=driven_by,
         paths=paths,
     )
@@ -570,7 +523,7 @@ def edit_file(
 
 
 def _settings(
-    models: str | Path, preset: str | None, recipe: Recipe | str | None, **given: object
+    models: str | Path, preset: str | None, recipe: Recipe | str | None, **given: Any
 ) -> Recipe:
     """Return a recipe with the settings that are given by their short names."""
     if preset is not None and recipe is not None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cache
@@ -21,11 +21,12 @@ from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.errors import MediaError, Message, Option, SoundiniError
 from soundini.events import MaskMade
-from soundini.masks.requested import MaskSpool, make_masks
+from soundini.masks.objects import SUBJECT, following_marks
+from soundini.masks.requested import MaskSpool, check_one_way, make_masks
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
-from soundini.media.photograph import Photograph, open_again
+from soundini.media.photograph import Photograph, is_photograph, open_again
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
@@ -34,6 +35,7 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path
+from soundini.scene.followed import follow_figures
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.mattes import MatteSource, matte_source
 from soundini.scene.tracking import FLOW_SIDE
@@ -86,6 +88,7 @@ def reading_edit(
         part = _Part.of(request, reader, reading)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
+        plain = yield from _follow_figures(request, part)
         for alone in request.each:
             spools.append(MaskSpool())
             unless_done.callback(spools[-1].close)
@@ -93,7 +96,7 @@ def reading_edit(
             passes.append((yield from reading_pass))
             notes += passes[-1].misses() if reading.excerpt is None else ()
         unless_done.pop_all()
-    reading.known[part.key] = passes[0].footage
+    reading.known[part.key] = plain or passes[0].footage
     times = [Fraction(time) for time in passes[0].footage.times]
     return FileEdit(
         request=request,
@@ -108,6 +111,29 @@ def reading_edit(
     )
 
 
+@dataclass(frozen=True, eq=False)
+class ReadMasks:
+    """The masks of an edit, and the part that they lie on. Close ``masks`` to free their space on disk."""
+
+    info: VideoInfo
+    source: FootageReader
+    footage: Footage
+    masks: MaskSpool
+    notes: list[Message]
+
+
+def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
+    """Make the masks of a request as its edit would, and read no sound. A photograph has one."""
+    notes: list[Message] = []
+    video = Photograph(request.video) if is_photograph(request.video) else Video(request.video)
+    with ExitStack() as unless_done, video as reader:
+        part = _Part.of(request, reader, Reading())
+        spool = unless_done.enter_context(closing(MaskSpool()))
+        yield from _spool_masks(request.mask, request.recipe, part, spool, notes)
+        unless_done.pop_all()
+    return ReadMasks(reader.info, part.source, part.source.read(FLOW_SIDE), spool, notes)
+
+
 def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
     first, stop = part_bounds(reader, start, end)
     # The length of a photograph's film depends on the sound.
@@ -120,10 +146,11 @@ def footage_reader(
     """Return the reader of a part of a file, with the mattes of some models."""
     _, first, stop = key
 
-    def decode(side: int | None) -> Iterator[VideoFrame]:
+    def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
+        part = (first, stop) if rows is None else (first + rows.start, first + rows.stop)
         began, seconds = None, 0.0
         with open_again(info, side=side) as reader:
-            for frame in reader.frames(first, stop):
+            for frame in reader.frames(*part):
                 began = frame.time if began is None else began
                 seconds = float(frame.time + frame.duration - began)
                 yield frame
@@ -135,7 +162,7 @@ def footage_reader(
 
     return FootageReader(
         decode,
-        known.mattes if known else matte_source(models),
+        matte_source(models),
         pixel_aspect=float(info.sample_aspect_ratio),
         is_still=info.is_photograph,
         footage=known,
@@ -174,6 +201,20 @@ class _Part:
         return size_within((info.height, info.width), self.reading.side or math.inf)
 
 
+def _follow_figures(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
+    """Give the part exact mattes of its main figures if any sound needs them, and return the footage without them."""
+    if not any(wants_exact_figures(alone.recipe, alone.mask) for alone in request.each):
+        return None
+    plain = part.source.read(FLOW_SIDE)
+    yield from follow_figures(part.source, request.recipe.compute.device)
+    return plain
+
+
+def wants_exact_figures(recipe: Recipe, mask: MaskRequest) -> bool:
+    """Return whether the main figures are to be followed. An edit of one object needs only its matte."""
+    return recipe.effect.figures == "followed" and mask.object is None
+
+
 def _read_pass(
     request: EditRequest,
     part: _Part,
@@ -191,9 +232,10 @@ def _read_pass(
     if request.models == LIGHT_PACK and not (mask.has_region or mask.whole_frame):
         frames = (frame.rgb for frame in part.reader.frames(*part.key[1:]))
         chosen = suited_region(load(), recipe, sound, part.span, frames, part.source.mattes)
-        mask = MaskRequest(region=chosen or None)
+        mask = mask_of(chosen)
     yield from _spool_masks(mask, recipe, part, spool, notes)
-    region = Region(spool, spool.bounds, part.frame_size, chosen)
+    is_object = mask.object is not None and not recipe.region.invert
+    region = Region(spool, spool.bounds, part.frame_size, chosen, is_object)
     try:
         return plan_pass(load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver)
     except SoundiniError as error:
@@ -210,20 +252,27 @@ def _spool_masks(
     if (excerpt := part.reading.excerpt) is not None and recipe.region.track:
         inside = [text for text in mask.paths if keyed_path(text)[0] in (None, *excerpt)]
         mask = mask.model_copy(update={"paths": tuple(inside) or mask.paths})
+    check_one_way(mask)
+    reader = part.reader
+    if isinstance(reader, Photograph) and mask.has_region:
+        reader = reader.as_taken()
+    objects = None
+    if mask.object is not None:
+        size = reader.info.height, reader.info.width
+        device = recipe.compute.device
+        objects = yield from following_marks(mask.object, part.source, size, device, notes)
+    is_fitted = bool(mask.region or mask.object)
     footage = part.source.footage
-    if footage is None or mask.region or recipe.region.track:
-        side = part.reading.side if mask.region else FLOW_SIDE  # parts are fitted at full size
+    if footage is None or is_fitted or recipe.region.track:
+        side = part.reading.side if is_fitted else FLOW_SIDE
         frames = (frame.rgb for frame in part.source.frames(side))
     else:  # these masks only count the frames
         frames = repeat(np.empty(0), len(footage.frames))
     _, first, stop = part.key
     ends = [end for end in (part.reader.info.frame_count, stop) if end is not None]
     total = max(1, min(ends) - first) if ends else None
-    reader = part.reader
-    if isinstance(reader, Photograph) and mask.has_region:
-        reader = reader.as_taken()
-    how = first, stop, notes, part.frame_size, part.source.mattes
-    if reader.info.is_photograph and mask.region:  # its parts are fitted once
+    how = first, stop, notes, part.frame_size, part.source.mattes, objects
+    if reader.info.is_photograph and is_fitted:
         picture, *others = frames
         (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
         masks = repeat(one, 1 + len(others))
@@ -232,6 +281,11 @@ def _spool_masks(
     for made in masks:
         spool.add(made)
         yield MaskMade(len(spool), total)
+
+
+def mask_of(suited: str) -> MaskRequest:
+    """Return the request for what :func:`suited_region` names."""
+    return MaskRequest(object=suited) if suited == SUBJECT else MaskRequest(region=suited or None)
 
 
 def suited_region(

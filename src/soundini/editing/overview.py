@@ -71,8 +71,11 @@ class Overview:
 
         A part that is quick to read is read whole, because the places of effects depend on their whole shot. Tracked masks
         depend on the frames back to their keyframes, and a place on those back to its moment, unless that is far away.
+        An object is followed through all of its shot, which the edit then finds stored.
         """
         requests = self.request.each
+        if any(alone.mask.object for alone in requests):
+            return None
         tracked = [alone.mask.paths for alone in requests if alone.recipe.region.track]
         seconds = self.edges[-1] - self.edges[0]
         is_parsed = any(alone.mask.region for alone in requests) and seconds > 2 * (LEAD + TAIL)

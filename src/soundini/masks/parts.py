@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.errors import MaskError
 from soundini.scene.layers import FOREGROUND, PARTS, Layers
-from soundini.scene.mattes import MatteSource, matte_source
+from soundini.scene.mattes import Mattes, MatteSource, matte_source
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -34,8 +34,8 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
     return np.argmax([layers.of(name) for name in PARTS], 0).astype(np.uint8)
 
 
-def _mask_of(frame: np.ndarray, shares: np.ndarray, names: list[str], *, tight: bool) -> np.ndarray:
-    layers = Layers(shares, frame.astype(np.float32) / 255)
+def _mask_of(frame: np.ndarray, mattes: Mattes, names: list[str], *, tight: bool) -> np.ndarray:
+    layers = Layers(mattes.parts, frame.astype(np.float32) / 255, figures=mattes.figures)
     mask = _belongs(_share_of(layers, names))
     return _tightened(mask, layers, names) if tight else mask
 
@@ -71,6 +71,7 @@ def masks_of_parts(
     *,
     tight: bool = False,
     mattes: MatteSource | None = None,
+    first: int = 0,
 ) -> Iterator[np.ndarray]:
     """Yield masks of one or several parts of a scene, which are steady in time.
 
@@ -78,6 +79,7 @@ def masks_of_parts(
         names: such as ``sky``, ``person,animal`` or ``Plants and buildings``. ``background`` is everything but people.
         tight: whether the masks reach up to the outlines of people, animals and vehicles, without a rim.
         mattes: what finds the parts; by default the embedded parser.
+        first: number of the first frame in its video.
 
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
@@ -101,9 +103,9 @@ def masks_of_parts(
     shown = False
     found = np.zeros(len(PARTS))
     count = 0
-    for each in (mattes or matte_source()).follow(passed()):
+    for each in (mattes or matte_source()).follow(passed(), first):
         shares = each.parts
-        mask = _mask_of(waiting.popleft(), shares, wanted, tight=tight)
+        mask = _mask_of(waiting.popleft(), each, wanted, tight=tight)
         shown = shown or bool((mask > 0.5).any())
         found += (shares > 0.5).mean((1, 2))
         count += 1

@@ -17,6 +17,7 @@ from soundini.masks.shapes import ShapeKind, dilate, feather, shape_mask
 from soundini.media.video import Video
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
+from soundini.scene.followed import FollowedObjects
 from soundini.scene.mattes import MatteSource
 from soundini.scene.tracking import track_masks
 
@@ -36,6 +37,7 @@ def make_masks(
     notes: list[Message] | None = None,
     size: tuple[int, int] | None = None,
     mattes: MatteSource | None = None,
+    objects: FollowedObjects | None = None,
 ) -> Iterator[np.ndarray]:
     """Read or draw the masks, track and refine them.
 
@@ -45,6 +47,7 @@ def make_masks(
         notes: a list to which assumptions about the mask are added, one line each.
         size: height and width of the masks, if they are smaller than the video.
         mattes: finds the parts of the scene; by default the embedded parser.
+        objects: what was followed for ``request.object``.
 
     Yields:
         float32 ``[H, W]`` in [0, 1], one for each frame.
@@ -58,18 +61,23 @@ def make_masks(
     def fit(mask: np.ndarray) -> np.ndarray:
         return mask if size is None else shrink(mask, (size[1], size[0]))
 
-    _check_one_way(request)
-    if request.region is not None:
-        masks = masks_of_parts(request.region, frames, tight=region.tight, mattes=mattes)
-        region = without_feather(region)
+    check_one_way(request)
+    if objects is not None:
+        masks = objects.masks(frames)
+    elif request.region is not None:
+        masks = masks_of_parts(
+            request.region, frames, tight=region.tight, mattes=mattes, first=first
+        )
     else:
         masks = _given(request, region, video, frames, first, stop, notes, fit)
-    return refine_masks(masks, region, notes, fit, scale)
+    return refine_masks(masks, edge_settings(request, region), notes, fit, scale)
 
 
-def without_feather(region: RegionConfig) -> RegionConfig:
-    """Return the settings for masks of the scene's parts, which keep their fitted edges if they are tight."""
-    return region.model_copy(update={"feather": 0.0}) if region.tight else region
+def edge_settings(request: MaskRequest, region: RegionConfig) -> RegionConfig:
+    """Return the settings for a mask. Tight parts keep their fitted edges, and so do objects, unless the feather was changed."""
+    is_fitted = request.region is not None and region.tight
+    is_matte = request.object is not None and region.feather == RegionConfig().feather
+    return region.model_copy(update={"feather": 0.0}) if is_fitted or is_matte else region
 
 
 def refine_masks(
@@ -111,13 +119,13 @@ def refine_masks(
         )
 
 
-def _check_one_way(request: MaskRequest) -> None:
+def check_one_way(request: MaskRequest) -> None:
     ways = bool(request.paths) + request.whole_frame + (request.region is not None)
-    if ways + len(_shapes(request)) > 1:
+    if ways + len(_shapes(request)) + (request.object is not None) > 1:
         raise MaskError(
             "say what to edit in exactly one way: {mask}, {region}, {box}, {ellipse}, {polygon} or {whole}",
             mask=Option("mask"),
-            region=Option("region"),
+            region=Option("region" if request.object is None else "object"),
             box=Option("box"),
             ellipse=Option("ellipse"),
             polygon=Option("polygon"),

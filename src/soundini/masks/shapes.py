@@ -11,7 +11,12 @@ from soundini.errors import MaskError
 
 ShapeKind = Literal["box", "ellipse", "polygon"]
 
-_FORM = {"box": "x,y,w,h", "ellipse": "cx,cy,rx,ry", "polygon": "x1,y1,x2,y2,x3,y3,..."}
+_FORM = {
+    "point": "x,y",
+    "box": "x,y,w,h",
+    "ellipse": "cx,cy,rx,ry",
+    "polygon": "x1,y1,x2,y2,x3,y3,...",
+}
 _MAX_COORDINATE = 1e12
 """Pixels. Sums of larger coordinates overflow."""
 _SUBPIXEL_BITS = 4
@@ -36,7 +41,7 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
             polygon.
         frame_size: height and width in pixels.
     """
-    pairs = _numbers(kind, text, frame_size)
+    pairs = read_numbers(kind, text, frame_size)
     height, width = frame_size
     if kind == "ellipse":
         angles = np.linspace(0, 2 * np.pi, 256, endpoint=False)
@@ -77,7 +82,10 @@ def _filled(points: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:
     return mask.astype(np.float32) / 255
 
 
-def _numbers(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.ndarray:
+def read_numbers(
+    kind: ShapeKind | Literal["point"], text: str, frame_size: tuple[int, int]
+) -> np.ndarray:
+    """Return the numbers of a shape in pixels, as pairs for x and y."""
     text = text.strip(" ()[]")
     parts = re.split(r"\s*;\s*|\s+", text)
     if kind == "polygon" or len(parts) != 4 or any(part[-1:] == "," for part in parts):
@@ -89,7 +97,11 @@ def _numbers(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.ndar
     percentages = text.count("%")
     if percentages and any(v for p, v in zip(parts, values, strict=False) if "%" not in p):
         values = []
-    enough = len(values) >= 6 and len(values) % 2 == 0 if kind == "polygon" else len(values) == 4
+    enough = (
+        len(values) >= 6 and len(values) % 2 == 0
+        if kind == "polygon"
+        else len(values) == len(_FORM[kind].split(","))
+    )
     if not enough or not all(abs(v) <= _MAX_COORDINATE for v in values):
         raise MaskError(
             "{numbers!r} is not a valid {kind}; write it as {form}, in pixels or fractions",
@@ -102,7 +114,7 @@ def _numbers(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.ndar
         percentages or any(re.search("[.,]", p) for p in parts)
     ):
         pairs = np.round(pairs * (frame_size[1], frame_size[0]), _DECIMALS)
-    if kind != "polygon" and (pairs[1] <= 0).any():
+    if kind in ("box", "ellipse") and (pairs[1] <= 0).any():
         raise MaskError(
             "the {kind} {numbers} has no area; its last two numbers must be above 0",
             kind=kind,

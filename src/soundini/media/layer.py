@@ -163,6 +163,7 @@ def drop_unfinished(path: Path, token: str) -> None:
             partial.unlink(missing_ok=True)
 
 
+_WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
 Write = Callable[[np.ndarray, np.ndarray, Fraction, Fraction], None]
 """Writes the next frame of a layer: source frame, edited frame, its time, and its duration, in seconds."""
 
@@ -186,26 +187,38 @@ def writing_layer(
         start: time of the first frame in the source, in seconds; the timecode is counted from it.
         token: names the layer while it grows, and replaces what a killed process left under that name. Default: a random one.
     """
+    with writing_pictures(path, like, first=first, start=start, token=token) as write:
+        yield lambda source, edit, time, duration: write(layer(source, edit), time, duration)
+
+
+def is_film(path: Path) -> bool:
+    return path.suffix.lower() in _FILMS
+
+
+@contextmanager
+def writing_pictures(
+    path: Path, like: PictureFormat, *, first: int, start: Fraction, token: str = ""
+) -> Iterator[_WriteRgba]:
+    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too."""
     token = token or secrets.token_hex(4)
-    is_film = path.suffix.lower() in _FILMS
-    kind = (
-        _video_file(path, like, start, token) if is_film else _png_folder(path, like, first, token)
-    )
+    film = is_film(path)
+    kind = _video_file(path, like, start, token) if film else _png_folder(path, like, first, token)
     try:
         with kind as write:
-            yield lambda source, edit, time, duration: write(layer(source, edit), time, duration)
+            yield write
     except (av.error.FFmpegError, OSError) as error:
         raise write_error(path, error) from None
     finally:
         drop_unfinished(path, token)
 
 
-_WriteRgba = Callable[[np.ndarray, Fraction, Fraction], None]
+def picture_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
+    return () if is_film(path) else tuple(_png_folder_notes(path, like))
 
 
 def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
-    notes = () if path.suffix.lower() in _FILMS else tuple(_png_folder_notes(path, like))
+    notes = picture_notes(path, like)
     if not isinstance(like, VideoInfo) or like.hdr is None:
         return notes
     converted = Message(

@@ -46,6 +46,8 @@ class MaskRequest(Section):
         polygon: ``x1,y1,x2,y2,...``.
         whole_frame: edit everything.
         region: parts of the scene, such as ``sky`` or ``person,animal``.
+        object: a thing that is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
+            ``subject``; or several of these, joined by semicolons.
     """
 
     paths: tuple[str, ...] = ()
@@ -54,16 +56,27 @@ class MaskRequest(Section):
     polygon: str | None = None
     whole_frame: bool = False
     region: str | None = None
+    object: str | None = None
 
     @property
     def has_region(self) -> bool:
         """Whether a part of the picture is chosen."""
-        return any((self.paths, self.box, self.ellipse, self.polygon, self.region))
+        return any((self.paths, self.box, self.ellipse, self.polygon, self.region, self.object))
 
     @field_validator("box", "ellipse", "polygon", "region", mode="before")
     @classmethod
     def _as_text(cls, numbers: Any) -> Any:
         return ",".join(map(str, numbers)) if isinstance(numbers, list | tuple) else numbers
+
+    @field_validator("object", mode="before")
+    @classmethod
+    def _as_marks(cls, marks: Any) -> Any:
+        """Write numbers as one mark, and join several marks."""
+        if not isinstance(marks, list | tuple):
+            return marks
+        if all(isinstance(each, int | float) for each in marks):
+            return ",".join(map(str, marks)) or None
+        return ";".join(str(cls._as_marks(each)) for each in marks)
 
     @field_validator("paths")
     @classmethod
@@ -132,7 +145,7 @@ class EditRequest(Section):
 
     @model_validator(mode="after")
     def _named_parts_let_effects_spread(self) -> Self:
-        if self.mask.region is not None and not self.recipe.region.spread:
+        if (self.mask.region is not None or self.mask.object) and not self.recipe.region.spread:
             object.__setattr__(self, "recipe", self.recipe.replace(region__spread=True))
         return self
 

@@ -27,11 +27,13 @@ class Figure:
         id: the same in all frames of its shot.
         alpha: ``[h, w]`` in [0, 1], of any size.
         foot: its depth, as the row on which it stands, in frame heights. The larger, the nearer.
+        exact_part: the part that it is, if its alpha is an exact matte. The alphas of others are rough.
     """
 
     id: int
     alpha: np.ndarray
     foot: float
+    exact_part: str = ""
 
 
 def lowest_row(alpha: np.ndarray) -> float:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from soundini.media.video import VideoFrame
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 
 
@@ -25,12 +27,19 @@ class Footage:
         frames: their numbers in the video.
         times: second of the video at which each begins, and the end of the last.
         mattes: finds parts and figures in them.
+        is_still: whether all show the same picture.
     """
 
     frames: range
     times: Sequence[Fraction | float]
     camera: CameraPath
     mattes: MatteSource
+    is_still: bool = False
+
+    def shot_of(self, row: int) -> ShotFootage:
+        """Return the shot of a frame that is counted from the first."""
+        shots = self.camera.shots
+        return shots[bisect_right(shots, row, key=lambda shot: shot.first) - 1]
 
 
 def moments_of(
@@ -45,7 +54,7 @@ class FootageReader:
     """Decodes a part as often as it is asked to, and measures it the first time.
 
     Args:
-        decode: yields the frames, at least one, with at most so many pixels a side.
+        decode: yields the frames, at least one, with at most so many pixels a side. Given rows, it yields only those.
         pixel_aspect: width of a pixel divided by its height.
         is_still: whether all frames show the same picture.
         footage: what an earlier reading found.
@@ -53,7 +62,7 @@ class FootageReader:
 
     def __init__(
         self,
-        decode: Callable[[int | None], Iterable[VideoFrame]],
+        decode: Callable[[int | None, range | None], Iterable[VideoFrame]],
         mattes: MatteSource,
         *,
         pixel_aspect: float = 1.0,
@@ -63,17 +72,21 @@ class FootageReader:
         self._decode = decode
         self._pixel_aspect = pixel_aspect
         self._is_still = is_still
-        self.mattes = mattes
+        self._mattes = mattes
         self.footage = footage
+
+    @property
+    def mattes(self) -> MatteSource:
+        return self.footage.mattes if self.footage else self._mattes
 
     def frames(self, side: int | None) -> Iterator[VideoFrame]:
         if self.footage is not None:
-            yield from self._decode(side)
+            yield from self._decode(side, None)
             return
         camera = CameraPath(self._pixel_aspect)
         times: list[Fraction] = []
         stop, end = 0, Fraction(0)
-        for frame in self._decode(side):
+        for frame in self._decode(side, None):
             if times and self._is_still:
                 camera.repeat()
             else:
@@ -82,7 +95,11 @@ class FootageReader:
             stop, end = frame.index + 1, frame.time + frame.duration
             yield frame
         numbers = range(stop - len(times), stop)
-        self.footage = Footage(numbers, [*times, end], camera, self.mattes)
+        self.footage = Footage(numbers, [*times, end], camera, self._mattes, self._is_still)
+
+    def pictures(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
+        """Decode some of the frames, which are counted from the first."""
+        return (frame.rgb for frame in self._decode(side, rows))
 
     def read(self, side: int | None) -> Footage:
         """Return the footage, and decode it first unless that was done."""
@@ -119,7 +136,7 @@ def seen_along(
     trackers: dict[int, FigureTracker] = {}
     runs = groupby(enumerate(slates), lambda t: (t[1].shot, t[1].is_wanted, t[1].number - t[0]))
     for (shot, is_wanted, _), run in runs:
-        rows, own = zip(*run, strict=True)
+        own = [slate for _, slate in run]
         frames = islice(stream, len(own))
         if not is_wanted:
             yield from map(Seen, frames)
@@ -127,7 +144,7 @@ def seen_along(
         trackers = {shot: trackers.get(shot) or FigureTracker()}
         waiting: deque[np.ndarray] = deque()
         shown = _shown(frames, own, waiting)
-        for mattes in footage.mattes.follow(shown, rows[0], trackers[shot]):
+        for mattes in footage.mattes.follow(shown, own[0].number, trackers[shot]):
             yield Seen(waiting.popleft(), mattes)
 
 

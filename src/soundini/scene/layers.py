@@ -1,7 +1,7 @@
 """The parts of a frame, such as sky, ground and people, with edges as sharp as in the picture."""
 
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, reduce
 
 import cv2
 import numpy as np
@@ -132,7 +132,12 @@ class Layers:
         """Return the total share of some parts at each pixel."""
         if names not in self._fitted:
             coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
-            self._fitted[names] = self._fit(np.asarray(coarse, np.float32), names)
+            exact = [alpha for each, alpha in self._exact if each.exact_part in names]
+            for alpha in exact:
+                coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
+            self._fitted[names] = reduce(
+                cv2.max, exact, self._fit(np.asarray(coarse, np.float32), names)
+            )
         return self._fitted[names]
 
     @property
@@ -170,13 +175,16 @@ class Layers:
 
     @cached_property
     def foreground(self) -> Foreground:
-        """People, animals and vehicles as separate figures."""
-        solid = (self.front[:, :: self.step] > FIGURE_SHARE).astype(np.uint8)
-        count, labels = cv2.connectedComponents(solid)
+        """People, animals and vehicles as separate pieces."""
+        solid = self.front[:, :: self.step] > FIGURE_SHARE
+        exact = [alpha[:, :: self.step] > FIGURE_SHARE for _, alpha in self._exact]
+        rest = (solid & ~np.any(exact, 0) if exact else solid).view(np.uint8)
+        count, labels = cv2.connectedComponents(rest)
+        for label, inside in enumerate(exact, count):
+            labels[inside] = label
+        count += len(exact)
         # The last pixel of each run marks its label in its row. This is faster than OpenCV's statistics.
-        rows, columns = np.divmod(
-            np.flatnonzero(np.diff(solid, append=np.uint8(0)) == 255), solid.shape[1]
-        )
+        rows, columns = np.nonzero(np.diff(labels, append=0).astype(bool) & solid)
         present = np.zeros((len(labels), count), bool)
         present[rows, labels[rows, columns].astype(int)] = True
         top = present.argmax(0)
@@ -212,6 +220,12 @@ class Layers:
         around = cv2.resize(around, (width, len(around)))[:, box[1]]
         hidden[box] = smoothstep(front, 0.5, 0.95) * around
         return hidden
+
+    @cached_property
+    def _exact(self) -> list[tuple[Figure, np.ndarray]]:
+        """The figures with exact mattes, the farthest first, and these at the size of the picture."""
+        exact = sorted((f for f in self.figures or () if f.exact_part), key=lambda f: f.foot)
+        return [(each, shrink(each.alpha, self.picture.shape[1::-1])) for each in exact]
 
     @cached_property
     def _small(self) -> np.ndarray:

@@ -69,7 +69,7 @@ class MatteSource(Protocol):
         """Yield the mattes of successive frames, without flicker.
 
         Args:
-            first: place of the first picture among the edited frames.
+            first: number of the first picture in the video.
             tracker: knows the figures of the shot so far. Without it, none are looked for.
         """
         ...

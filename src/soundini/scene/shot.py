@@ -84,10 +84,13 @@ class ShotFootage:
         shown, veil = self.fades[frame].tolist()
         return Stage(self.edges, pixel_aspect, float(self._roll[frame]), self._room, shown, veil)
 
+    def copy(self, frame: int) -> np.ndarray:
+        return _decoded(self.copies[frame])
+
     def picture(self, frame: int) -> np.ndarray:
         """Return one of the copies as it is on the stage."""
         stage = self.stage(frame)
-        decoded = _decoded(self.copies[frame])
+        decoded = self.copy(frame)
         height = len(stage.inside(decoded))
         size = height, int(np.clip(round(height * self.aspect), 1, 4 * max(decoded.shape)))
         return stage.unfaded(stage.levelled(stage.fitted(decoded, size)))

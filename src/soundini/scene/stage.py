@@ -48,6 +48,17 @@ class Stage:
         """Return the view of a frame or a mask between the bars."""
         return frame[within(self.edges, frame.shape)]
 
+    def with_bars(self, picture: np.ndarray) -> np.ndarray:
+        """Return a frame that has a picture between its bars."""
+        if self.edges == WHOLE:
+            return picture
+        left, top, right, bottom = self.edges
+        size = round(len(picture) / (bottom - top)), round(picture.shape[1] / (right - left))
+        frame = np.zeros((*size, 3), picture.dtype)
+        inside = self.inside(frame)
+        inside[:] = shrink(picture, (inside.shape[1], len(inside)))
+        return frame
+
     def size_of(self, frame_size: tuple[int, int]) -> tuple[float, float]:
         """Return the height and width of the picture in square pixels. The finer direction keeps its pixels."""
         rows, columns = within(self.edges, frame_size)

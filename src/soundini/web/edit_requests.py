@@ -13,6 +13,7 @@ from soundini.config.recipe import Recipe
 from soundini.editing.source import open_source
 from soundini.errors import ConfigError, MaskError
 from soundini.masks.masks import read_mask_image
+from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.media.photograph import Photograph
@@ -68,6 +69,9 @@ def edit_request(
 
 def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFacts) -> None:
     """Raise an error if a painted mask has another size than the video, or a shape is outside it."""
+    for alone in form.each:
+        if alone.object is not None and not facts.is_photograph:
+            parse_marks(alone.object, facts.size)
     for kind, text in _drawn_shapes(form).items():
         shape_mask(kind, text, facts.size)
     for file in (files[mask.file] for alone in form.each for mask in alone.masks):
@@ -108,8 +112,8 @@ def _mask_request(
     """
     if form.whole_frame:
         return MaskRequest(whole_frame=True)
-    if form.region is not None:
-        return MaskRequest(region=form.region)
+    if form.region is not None or form.object is not None:
+        return MaskRequest(region=form.region, object=form.object)
     drawn = _drawn_shapes(form)
     if not form.masks and len(drawn) < 2:
         return MaskRequest.model_validate(drawn)

@@ -61,4 +61,4 @@ def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footag
     step = 1 / reader.info.frame_rate
     frames = [VideoFrame(index, time, step, picture) for index, time in enumerate(times, first)]
     aspect = float(reader.info.sample_aspect_ratio)
-    return FootageReader(lambda _: frames, mattes, pixel_aspect=aspect, is_still=True).read(None)
+    return FootageReader(lambda *_: frames, mattes, pixel_aspect=aspect, is_still=True).read(None)

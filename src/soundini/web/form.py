@@ -54,6 +54,7 @@ class FurtherSound(Section):
     sound: FileId | Literal["self"]
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     region: str | None = Field(default=None, max_length=100)
+    object: str | None = Field(default=None, max_length=2000)
     track: bool | None = None
     strength: float = Field(default=1.0, ge=0, le=4)
     heard_as: str = Field(default="", max_length=2000)
@@ -69,8 +70,8 @@ class FurtherSound(Section):
 class EditForm(Section):
     """An edit, by the ids of uploaded files.
 
-    Painted masks, a box and an ellipse say where to edit (several of them: their union), or parts of the scene by name, or the
-    whole frame. Without any of these the effect goes where it belongs.
+    Painted masks, a box and an ellipse say where to edit (several of them: their union), or parts of the scene by name, an
+    object, or the whole frame. Without any of these the effect goes where it belongs.
     """
 
     video: FileId | Literal[""] = ""
@@ -87,6 +88,8 @@ class EditForm(Section):
     """Edit everything."""
     region: str | None = Field(default=None, max_length=100)
     """Parts of the scene by name, several joined by commas: ``sky``, ``person,animal``."""
+    object: str | None = Field(default=None, max_length=2000)
+    """A thing that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
     track: bool | None = None
     """Carry the mask along the optical flow; by default where there are several keyframes."""
     dilate: float = Field(default=0, ge=-512, le=512)
@@ -148,6 +151,8 @@ class EditForm(Section):
         drawn = bool(self.masks or self.box or self.ellipse)
         if self.whole_frame and drawn:
             raise ValueError(Message("the whole frame and a mask at once; leave one of them out"))
+        if self.object is not None and (drawn or self.whole_frame or self.region is not None):
+            raise ValueError(Message("an object and a mask at once; leave one of them out"))
         if self.region is not None and (drawn or self.whole_frame):
             raise ValueError(
                 Message("a part of the scene and a mask at once; leave one of them out")
@@ -162,7 +167,10 @@ class EditForm(Section):
     @property
     def has_fixed_masks(self) -> bool:
         """Whether all masks are known without looking at a frame."""
-        return not any(one.tracks or one.region or one.description is not None for one in self.each)
+        return not any(
+            one.tracks or one.region or one.object or one.description is not None
+            for one in self.each
+        )
 
     @property
     def is_described(self) -> bool:

@@ -37,6 +37,7 @@ _OF_MASKS = {
     "ellipse",
     "whole_frame",
     "region",
+    "object",
     "material",
 }
 """Fields of a form on which its masks depend, besides the settings of the region."""

@@ -11,9 +11,12 @@ import cv2
 import numpy as np
 from PIL import Image
 
+from soundini.base.generators import finish
 from soundini.config.recipe import RegionConfig
+from soundini.editing.inputs import footage_reader
 from soundini.editing.source import open_source
 from soundini.errors import MaskError
+from soundini.masks.objects import following_marks
 from soundini.masks.requested import make_masks
 from soundini.masks.shapes import overlay
 from soundini.media.photograph import Photograph
@@ -21,7 +24,6 @@ from soundini.media.video import VideoFrame
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_bounds
-from soundini.scene.mattes import matte_source
 from soundini.web.form import EditForm
 from soundini.web.views import OverlayProgress
 
@@ -32,7 +34,7 @@ _MAX_KEPT = 12
 _MAX_PICTURES = 2000
 """Frames that can be seen one by one while the rest is drawn."""
 _MASK_FIELDS = (
-    *("video", "masks", "box", "ellipse", "whole_frame", "region", "track"),
+    *("video", "masks", "box", "ellipse", "whole_frame", "region", "object", "track"),
     *("dilate", "feather", "start", "end"),
 )
 """Fields of a form that an overlay depends on."""
@@ -98,15 +100,14 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 yield frame.rgb
 
         of_masks = reader.as_taken() if isinstance(reader, Photograph) else reader
-        masks = make_masks(
-            request.mask,
-            request.recipe.region,
-            of_masks,
-            frames(),
-            first,
-            stop,
-            mattes=matte_source(request.models),
-        )
+        source = footage_reader(info, (info.path, first, stop), request.models)
+        objects = None
+        if marks := request.mask.object:
+            size = of_masks.info.height, of_masks.info.width
+            work = following_marks(marks, source, size, request.recipe.compute.device, [])
+            objects = finish(work, lambda _: state.check())
+        how = first, stop, None, None, source.mattes, objects
+        masks = make_masks(request.mask, request.recipe.region, of_masks, frames(), *how)
         like = replace(info, width=width, height=height, sample_aspect_ratio=Fraction(1))
         began: Fraction | None = None
         with VideoWriter(path, like, crf=23, preset="veryfast") as writer:

@@ -44,7 +44,7 @@ MAX_SIDE = 800
 """Maximum length of a side of a frame, in pixels."""
 _DETAIL = 640
 """Pixels of a region that effects are drawn with. Fewer take less time."""
-_DRAWN = {"method": "drawn", "effect__exposures": 1}
+_DRAWN = {"method": "drawn", "effect__exposures": 1, "effect__figures": "parsed"}
 _PAINTED = {
     "window__stride": 3,
     "compute__chunk": 0,

@@ -156,7 +156,10 @@ def _further_sound(
     own.pop("region.spread", None)  # follows from the region
     masks = [(frame or 0, find("mask", path)) for frame, path in map(keyed_path, effect.mask.paths)]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
-    drawn = effect.mask.model_copy(update={"paths": (), "region": None}) != MaskRequest()
+    drawn = (
+        effect.mask.model_copy(update={"paths": (), "region": None, "object": None})
+        != MaskRequest()
+    )
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
     if not sound or drawn or others or effect.driven_by or not all(file for _, file in masks):
         return {}
@@ -164,6 +167,7 @@ def _further_sound(
         "sound": sound,
         "masks": [{"frame": frame, "file": file} for frame, file in masks],
         "region": effect.mask.region,
+        "object": effect.mask.object,
         "settings": _assignments(own),
         **{name: fields[of] for name, of in _OF_FURTHER.items() if fields[of] is not None},
     }
@@ -216,7 +220,7 @@ def _mask_fields(
         video: id of the video; empty if the visitor does not have it.
     """
     mask = settings.get("mask", {})
-    for name in ("whole_frame", "region"):
+    for name in ("whole_frame", "region", "object"):
         if mask.get(name):
             return {name: mask[name]}, True
     size = uploads.facts(owner, video).size if video else None

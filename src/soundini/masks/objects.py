@@ -1,0 +1,148 @@
+"""Read the marks by which a user names an object, and follow it through each shot that has some."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from dataclasses import dataclass
+
+from soundini.config.pointing import Point
+from soundini.config.written import parse_moment
+from soundini.errors import MaskError, Message, Option, message_of
+from soundini.events import MaskMade
+from soundini.masks.shapes import read_numbers
+from soundini.scene.followed import FollowedObjects, following, subjects_of
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.objects.following import READ_SIDE, load_network
+from soundini.scene.objects.prompts import Prompt
+
+SUBJECT = "subject"
+"""Stands for the main subject of each shot."""
+NOT = "not:"
+"""Begins a point that takes away."""
+SHORTEST_LOSS = 0.15
+"""Seconds for which an object must be missing before it is reported."""
+
+
+@dataclass(frozen=True)
+class Mark:
+    """A point, or a box from its top left corner, in fractions of the frame."""
+
+    text: str
+    point: Point
+    width: float
+    height: float
+    adds: bool
+
+
+def parse_marks(text: str, size: tuple[int, int]) -> tuple[list[Mark], bool]:
+    """Parse marks that are joined by semicolons, and return whether ``subject`` is among them.
+
+    Args:
+        size: height and width of the frames, for marks in pixels.
+    """
+    items = [item.strip() for item in text.split(";") if item.strip()] or [text]
+    marks = [_mark(item, size) for item in items if item.lower() != SUBJECT]
+    return marks, len(marks) < len(items)
+
+
+def _mark(text: str, size: tuple[int, int]) -> Mark:
+    adds = not text.lower().startswith(NOT)
+    numbers, at, time = (text if adds else text[len(NOT) :]).partition("@")
+    is_box = len(numbers.replace(",", " ").split()) == 4
+    try:
+        pairs = read_numbers("box" if is_box and adds else "point", numbers, size) / size[::-1]
+    except MaskError:
+        raise MaskError(
+            "{text!r} names no object; write a point x,y or a box x,y,w,h, in pixels or fractions, "
+            "such as 0.4,0.6 or 0.4,0.6@2s; not:x,y to take away; or subject",
+            text=text,
+        ) from None
+    try:
+        moment = parse_moment(time) if at else None
+    except ValueError as error:
+        raise MaskError("{text}: {why}", text=text, why=message_of(error)) from None
+    corner, far = pairs[0].clip(0, 1), pairs.sum(0).clip(0, 1)
+    if (far <= corner).any() if is_box else (corner != pairs[0]).any():
+        raise MaskError(
+            "the object {text} is outside the {width}x{height} frame; mark it inside",
+            text=text,
+            width=size[1],
+            height=size[0],
+        )
+    x, y = corner.tolist()
+    width, height = (far - corner).tolist()
+    return Mark(text, Point(x, y, moment), width, height, adds)
+
+
+def following_marks(
+    text: str, reader: FootageReader, size: tuple[int, int], device: str, notes: list[Message]
+) -> Generator[MaskMade, None, FollowedObjects]:
+    """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
+
+    Args:
+        size: see :func:`parse_marks`.
+        notes: a list to which doubts are added, one line each.
+
+    Raises:
+        MaskError: a mark cannot be read, is outside the frames, or is on nothing.
+    """
+    marks, has_subject = parse_marks(text, size)
+    footage = reader.read(READ_SIDE)
+    placed = [(_row_of(mark, footage), mark) for mark in marks]
+    prompts = {}
+    for shot in footage.camera.shots:
+        own = [
+            Prompt(row - shot.first, m.point.x, m.point.y, m.width, m.height, m.adds)
+            for row, m in placed
+            if 0 <= row - shot.first < len(shot)
+        ]
+        if has_subject and not any(prompt.adds for prompt in own):
+            found = subjects_of(shot, footage.mattes)
+            own = found and [*found, *own]
+        prompts[shot] = [own] if own else []
+    if not any(prompts.values()):
+        raise MaskError(
+            "the video has no clear subject; point at one, such as {option}",
+            option=Option("object", "0.5,0.5"),
+        )
+    if (network := load_network(device)) is None:
+        notes.append(
+            Message(
+                "the object is followed roughly, by colours and motion; for a clean matte, "
+                'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
+            )
+        )
+    objects = yield from following(reader, prompts, network)
+    notes += _losses(objects, footage)
+    return objects
+
+
+def _row_of(mark: Mark, footage: Footage) -> int:
+    if mark.point.moment is None:
+        return 0
+    row = mark.point.frame_in(footage.frames, footage.times)
+    if not 0 <= row < len(footage.frames):
+        raise MaskError(
+            "the object {text} is marked outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
+            "mark it at a time within",
+            text=mark.text,
+            begin=float(footage.times[0]),
+            end=float(footage.times[-1]),
+        )
+    return row
+
+
+def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
+    """Say when the object is missing."""
+    spans = [(float(footage.times[r.start]), float(footage.times[r.stop])) for r in objects.missing]
+    spans = [(begin, end) for begin, end in spans if end - begin >= SHORTEST_LOSS]
+    if not spans:
+        return []
+    shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]
+    again = Option("object", f"X,Y@{sum(spans[0]) / 2:.1f}s")
+    return [
+        Message(
+            "the object is not seen at {times} s; if it is there, mark it again: {option}",
+            {"times": ", ".join([*shown[:4], *["..."] * (len(shown) > 4)]), "option": again},
+        )
+    ]

@@ -1,0 +1,190 @@
+"""Objects that are followed through their shots: as the mask of an edit, and as figures with exact mattes."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import count
+
+import cv2
+import numpy as np
+
+from soundini.base.generators import map_events
+from soundini.base.resize import fit_within, shrink
+from soundini.errors import MaskError
+from soundini.events import MaskMade
+from soundini.scene.figures import Figure, FigureTracker, lowest_row
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.objects.following import (
+    READ_SIDE,
+    Followed,
+    ObjectNetwork,
+    follow,
+    load_network,
+)
+from soundini.scene.objects.prompts import Prompt, share_of, subjects
+from soundini.scene.picture import runs
+from soundini.scene.shot import ShotFootage
+
+GLIMPSES = 5
+"""Frames of a shot in which its subjects are looked for."""
+MAIN_FIGURES = 3
+"""Figures of a shot that get an exact matte, at most."""
+LEAST_FIGURE = 0.15
+"""Share of its box that people, animals and vehicles must fill for a subject to be a figure."""
+RIM = np.ones((3, 3), np.uint8)
+"""What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
+
+_IS_FIGURE = np.isin(PARTS, FOREGROUND)
+
+
+@dataclass(frozen=True, eq=False)
+class FollowedObjects:
+    """The objects of each shot of some footage. Rows count its frames from 0."""
+
+    footage: Footage
+    shots: Mapping[ShotFootage, Sequence[Followed]]
+
+    def mattes(self, row: int, picture: np.ndarray) -> list[np.ndarray]:
+        """Return the matte of each object of a frame's shot, at the size of its picture."""
+        shot = self.footage.shot_of(row)
+        frame = 0 if self.footage.is_still else row - shot.first
+        return [each.matte(frame, picture) for each in self.shots[shot]]
+
+    def masks(self, pictures: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
+        """Yield the matte of the one object in each frame."""
+        for row, picture in enumerate(pictures):
+            yield next(iter(self.mattes(row, picture)), np.zeros(picture.shape[:2], np.float32))
+
+    @property
+    def missing(self) -> list[range]:
+        """The rows in which no object is seen."""
+        is_missing = np.ones(len(self.footage.frames), bool)
+        for shot, followed in self.shots.items():
+            own = is_missing[shot.first : shot.first + len(shot)]
+            for each in followed:
+                own &= np.isin(np.arange(len(own)), [frame for lost in each.lost for frame in lost])
+        return [range(*run) for run in runs(is_missing)]
+
+
+def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
+    """Return boxes around the main subjects of a shot, the best first."""
+    frames = list(shot.copies)
+    glimpses = {frame: shot.copy(frame) for frame in frames[:: -(-len(frames) // GLIMPSES)]}
+    return subjects(glimpses, mattes.parts, most)
+
+
+def following(
+    reader: FootageReader,
+    prompts: Mapping[ShotFootage, Sequence[Sequence[Prompt]]],
+    network: ObjectNetwork | None,
+    *,
+    is_optional: bool = False,
+) -> Generator[MaskMade, None, FollowedObjects]:
+    """Follow objects through their shots, each by its own prompts.
+
+    Args:
+        is_optional: whether an object that is not found is left out, and no error.
+    """
+    footage = reader.read(READ_SIDE)
+    lengths = {shot: 1 if footage.is_still else len(shot) for shot in prompts}
+    total = sum(lengths[shot] * len(objects) for shot, objects in prompts.items())
+    done = 0
+    found: dict[ShotFootage, list[Followed]] = {shot: [] for shot in prompts}
+    for shot, objects in prompts.items():
+        rows = range(shot.first, shot.first + lengths[shot])
+        pictures = partial(reader.pictures, READ_SIDE, rows)
+        for own in objects:
+            own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
+            work = follow(pictures, own, footage.mattes.parts, network)
+            progress = partial(_progress, done, total)
+            try:
+                found[shot].append((yield from map_events(work, progress)))
+            except MaskError:
+                if not is_optional:
+                    raise
+            done += len(rows)
+    return FollowedObjects(footage, found)
+
+
+def _progress(before: int, total: int, frames: int) -> MaskMade:
+    return MaskMade(before + frames, total, is_following=True)
+
+
+def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, None, None]:
+    """Give the footage of a reader exact mattes of the main figures of each shot, if the network is installed."""
+    if (network := load_network(device)) is None:
+        return
+    footage = reader.read(READ_SIDE)
+    prompts = {
+        shot: [
+            [box]
+            for box in subjects_of(shot, footage.mattes, MAIN_FIGURES)
+            if _is_figure(box, shot, footage.mattes)
+        ]
+        for shot in footage.camera.shots
+    }
+    objects = yield from following(reader, prompts, network, is_optional=True)
+    reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects))
+
+
+def _is_figure(prompt: Prompt, shot: ShotFootage, mattes: MatteSource) -> bool:
+    picture = shot.copy(prompt.frame)
+    box = prompt.box(picture.shape)
+    front = share_of(FOREGROUND, mattes.parts(picture), picture.shape)
+    return float(front[box.y : box.bottom, box.x : box.right].mean()) >= LEAST_FIGURE
+
+
+@dataclass(frozen=True, eq=False)
+class FollowedMattes:
+    """A :class:`~soundini.scene.mattes.MatteSource` whose main figures are followed objects. Another finds all the rest."""
+
+    others: MatteSource
+    objects: FollowedObjects
+
+    def parts(self, picture: np.ndarray) -> np.ndarray:
+        return self.others.parts(picture)
+
+    def follow(
+        self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
+    ) -> Iterator[Mattes]:
+        footage = self.objects.footage
+        waiting: list[np.ndarray] = []
+        passed = (waiting.append(picture) or picture for picture in pictures)
+        for row, parsed in zip(
+            count(first - footage.frames.start), self.others.follow(passed, first)
+        ):
+            shot = footage.shot_of(row)
+            stage = shot.stage(row - shot.first)
+            framed = stage.with_bars(fit_within(waiting.pop(0), READ_SIDE))
+            alphas = [stage.inside(alpha) for alpha in self.objects.mattes(row, framed)]
+            yield _with_exact(parsed.parts, alphas, tracker)
+
+
+def _with_exact(
+    parts: np.ndarray, alphas: Sequence[np.ndarray], tracker: FigureTracker | None
+) -> Mattes:
+    """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is only their rim."""
+    size = parts.shape[2], parts.shape[1]
+    seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
+    exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
+    covered = np.max([np.zeros(size[::-1], np.float32), *(small for *_, small in exact)], 0)
+    front = parts[_IS_FIGURE].sum(0)
+    rest = np.maximum(front - covered, 0)
+    is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
+    rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
+    # The scenery gets what the figures give up, in the proportions that it has nearby.
+    scenery = np.stack([cv2.blur(share, (9, 9)) for share in parts[~_IS_FIGURE]]) + 1e-6
+    scenery = parts[~_IS_FIGURE] + np.maximum(front - rest, 0) * scenery / scenery.sum(0)
+    shares = np.empty_like(parts)
+    shares[_IS_FIGURE] = parts[_IS_FIGURE] * rest / (front + 1e-6)
+    shares[~_IS_FIGURE] = scenery * np.maximum(1 - rest - covered, 0) / (scenery.sum(0) + 1e-6)
+    figures = []
+    for number, alpha, small in exact:
+        kind = FOREGROUND[int((parts[_IS_FIGURE] * small).sum((1, 2)).argmax())]
+        shares[PARTS.index(kind)] += small
+        figures.append(Figure(number, alpha, lowest_row(alpha), exact_part=kind))
+    return Mattes(shares.clip(0, 1), (*figures, *(tracker.figures(rest) if tracker else ())))

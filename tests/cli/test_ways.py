@@ -1,6 +1,8 @@
 """With no option, a sound is drawn, sampled, or changes nothing. Own tables decide which, whatever the network hears."""
 
 import json
+import re
+from contextlib import closing
 
 import numpy as np
 import pytest
@@ -8,9 +10,11 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini import ModelError, SoundEditor, edit_file, load_preset
+from soundini.editing.files import prepare_edit
+from soundini.editing.output_sound import written_sound
 from soundini.hearing.table import read_table
 from soundini.media.sound import Sound
-from soundini.media.synthetic.sounds import RATE, shower, write_wav
+from soundini.media.synthetic.sounds import RATE, crackle, shower, write_wav
 from soundini.media.video import Video
 from soundini.request.edit import _LIGHT_PRESETS
 from soundini.request.record import Record
@@ -164,3 +168,40 @@ def test_the_method_is_chosen_before_a_frame_is_read(
     monkeypatch.setattr(CameraPath, "add", lambda path, frame: added.append(add(path, frame)))
     assert run("edit", video, "-s", patter, *moss, "-o", out)[0] == 0
     assert len(added) == len(frames_of(video))
+
+
+@pytest.fixture
+def fire_then_patter(tmp_path):
+    samples = np.concatenate([crackle(4.0).samples, shower(4.0).samples], 1)
+    write_wav(tmp_path / "both.wav", Sound(samples, RATE))
+    video = make.write_pictures(tmp_path / "slow.mp4", [make.texture(64, 96)] * 40, rate=5)
+    return video, "-s", tmp_path / "both.wav"
+
+
+def test_each_passage_gets_what_fits_it(run, fire_then_patter, moss, out, with_clip, brief):
+    code, printed, _ = run("edit", *fire_then_patter, *moss, "--whole-frame", "-o", out)
+    assert code == 0
+    assert re.search(
+        r"0\.0 to [34]\.\d s  fire +drawn\n +[34]\.\d to 8\.0 s  rain +sampled", printed
+    )
+    assert "no effect draws" not in printed
+    with closing(prepare_edit(Record.read(out.with_suffix(".recipe.json")).request)) as edit:
+        drawn, sampled = edit.passes
+        heard = written_sound(edit)[1]
+    assert (drawn.method, sampled.method) == ("drawn", "sampled")
+    assert sampled.cues.strength[:15].max() == 0 < sampled.cues.strength[25:].min()
+    assert np.array_equal(heard.samples, drawn.track.sound.samples)
+
+
+def test_without_clip_what_can_be_drawn_is_drawn(run, fire_then_patter, moss, out):
+    code, printed, _ = run("edit", *fire_then_patter, *moss, "-o", out)
+    assert code == 0
+    assert re.search(r"to 8\.0 s, the sound is heard as Rain.*--effect draws something", printed)
+    change = np.abs(frames_of(out) - frames_of(fire_then_patter[0])).mean((1, 2, 3))
+    assert change[10] > 3 * change[35]
+
+
+def test_a_light_installation_says_what_it_heard(run, video, patter, moss, out, monkeypatch):
+    monkeypatch.setattr("soundini.editing.method.find_spec", lambda _: None)
+    result = run("edit", video, "-s", patter, *moss, "-o", out)
+    assert_refused(result, "heard as Rain", "--effect, which needs no download", "pip install")

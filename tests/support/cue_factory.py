@@ -59,8 +59,7 @@ def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None,
     recipe = recipe or Recipe()
 
     class Given(AlignedSound):
-        def strength(self):
-            return sound, strength
+        loudness = sound, strength
 
     driver = Given(sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE)
     return write_cues(footage(count, first, pictures), classes, driver, recipe)

@@ -13,10 +13,15 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
-    *("cues", "drawing", "effects", "kit", "sampling", "hearing/table.py"),
-    *("settings_files.py", "files.py", "errors.py"),
+    *("cues", "drawing", "effects", "kit", "scene", "paper/sampling", "hearing/table.py"),
+    *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
-    *("perceptual/distances.py", "weights/importing.py", "packs/pack.py", "packs/files.py"),
+    *(
+        "paper/perceptual/distances.py",
+        "paper/weights/importing.py",
+        "paper/packs/pack.py",
+        "models/pack.py",
+    ),
 )
 """What an edit through the page can reach; what else is wrong with models is for whoever runs the server."""
 NOT_REACHED = {
@@ -33,24 +38,27 @@ NOT_REACHED = {
     ),
     "web/app.py:listen": "the server does not start",
     "web/service.py:_lock_folder": "the server does not start",
-    "packs/files.py:find_pack": "the server does not start",
-    "packs/files.py:sound_classes": "the server's models",
+    "models/pack.py:find_pack": "the server does not start",
+    "models/pack.py:sound_classes": "the server's models",
     "web/jobs.py:_run": "a defect",
     "editing/editor.py": "arrays and arguments from Python",
-    "editing/ways.py": "the server names its models",
-    "settings_files.py:construct_mapping": "YAML is for files of the command line",
-    "settings_files.py:_table_with": "tables are for files of the command line",
-    "settings_files.py:load": "YAML is for files of the command line",
+    "editing/method.py:with_models": "the server names its models",
+    "base/settings_files.py:construct_mapping": "YAML is for files of the command line",
+    "base/settings_files.py:_table_with": "tables are for files of the command line",
+    "base/settings_files.py:load": "YAML is for files of the command line",
     "media/limits.py:value": "the server's environment",
+    "editing/arrays.py": "arrays from Python",
+    "scene/parser.py": "the server's models",
+    "media/mask_files.py": "a command",
     "media/layer.py": "layers are named by the server",
     "request/own_files.py": "outputs are named by the server",
-    "files.py:check_output": "outputs are named by the server",
-    "files.py:check_target": "outputs are named by the server",
-    "files.py:check_writable": "outputs are named by the server",
+    "base/files.py:check_output": "outputs are named by the server",
+    "base/files.py:check_target": "outputs are named by the server",
+    "base/files.py:check_writable": "outputs are named by the server",
     "jobs/job.py:find_job": "jobs are named on the command line",
     "jobs/moved.py": "the server keeps the inputs of its jobs",
-    "weights/importing.py:import_folder": "a command",
-    "weights/importing.py:make_random": "a command",
+    "paper/weights/importing.py:import_folder": "a command",
+    "paper/weights/importing.py:make_random": "a command",
 }
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.cli.files import check_picture
-from soundini.cli.options import Force, Table, format_shares, option, shown, table_text
+from soundini.cli.options import Force, Table, option, shown, table_text
 from soundini.errors import ConfigError
 
 if TYPE_CHECKING:
@@ -59,6 +59,7 @@ class Hear:
         from soundini.media.notes import input_notes
         from soundini.media.sound import load_sound
         from soundini.soundtrack.hearing import hear
+        from soundini.soundtrack.passages import sound_doubts
 
         listener = load_listener(self.models)
         if listener is None:
@@ -74,8 +75,8 @@ class Hear:
             print(_json_line(path, heard) if self.json else _table(path, heard), flush=True)
             for note in input_notes(path, pictures=False):
                 print(f"warning: {shown(note)}", file=sys.stderr)
-            if doubt := _doubt(path, heard):
-                print(f"warning: {doubt}", file=sys.stderr)
+            for doubt in sound_doubts(heard):
+                print(f"warning: {path}: {shown(doubt)}", file=sys.stderr)
             if self.plot is not None:
                 found.append((path.name, heard))
         if self.plot is not None:
@@ -85,13 +86,15 @@ class Hear:
 
 
 def _table(path: Path, heard: SoundTrack) -> str:
-    from soundini.soundtrack.hearing import stretches
+    from soundini.soundtrack.passages import format_shares, passages
 
     lines = [f"{path}: {format_shares(heard.summary)} ({heard.aligned.duration:.1f} s)"]
-    for begin, end, moments in stretches(heard):
-        (name, share), *others = heard.heard[moments].mean.items()
-        also = heard.tags[moments].mean if heard.table else dict(others)
-        span = f"{begin:.1f} to {end:.1f} s"
+    for each in passages(heard):
+        name = each.effect
+        others = each.track.heard.mean
+        share = others.pop(name)
+        also = each.track.tags.mean if heard.table else others
+        span = f"{each.begin:.1f} to {each.end:.1f} s"
         line = f"  {span:>16}  {name:<12} {share:>4.0%}  {format_shares(also, _LEAST_SHOWN)}"
         lines.append(line.rstrip())
     if heard.phrase:
@@ -118,14 +121,6 @@ def _columns(classes: Classes, least: float) -> dict[str, list[float]]:
     return {name: [round(v, 4) for v in column] for name, column in columns if max(column) >= least}
 
 
-def _doubt(path: Path, heard: SoundTrack) -> str:
-    """Describe why an edit by the sound may show something else, or return an empty text."""
-    from soundini.soundtrack.hearing import sound_warning
-
-    doubt = sound_warning(heard)
-    return f"{path}: {shown(doubt)}" if doubt is not None else ""
-
-
 def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
     """Draw the waveform, the envelope and the shares of the classes of some sounds below each other, as a PNG."""
     try:
@@ -137,6 +132,7 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
     from soundini.base.files import write_whole
     from soundini.effects.registry import all_effects
     from soundini.media.loudness import peaks
+    from soundini.soundtrack.passages import format_shares
 
     colours = {name: effect.color for name, effect in all_effects().items()} | {"none": "#d6d3d1"}
     figure = Figure(figsize=(10, _HEIGHT * len(sounds)), layout="constrained")

@@ -13,7 +13,7 @@ from rich.console import Console
 
 from soundini.base.generators import finish
 from soundini.cli.files import check_curve, write_curve
-from soundini.cli.options import format_shares, print_warning, shown
+from soundini.cli.options import print_warning, shown
 from soundini.cli.progress import (
     EditProgress,
     PreviewFile,
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from soundini.jobs.job import Job
     from soundini.models.pack import Pack
     from soundini.request.edit import EditRequest
+
+_LISTED_PASSAGES = 12
 
 
 def chosen(request: EditRequest) -> EditRequest:
@@ -201,14 +203,39 @@ def _watch(
 
 def print_sounds(edit: FileEdit) -> None:
     """Print the detected sounds and warnings, before the work starts. Several sounds are named."""
-    for one, request in zip(edit.passes, edit.request.each, strict=True):
+    requests = edit.request.each
+    for number, (one, request) in enumerate(zip(edit.passes, requests, strict=True)):
         is_named = len(edit.passes) > 1 and request.sound
         name = f"{request.sound_path}: " if is_named else ""
         print(f"{name}{describe_sound(one)}", flush=True)
-        for warning in (*one.doubts, *one.silences):
+        if request.recipe.sound.passages == "all":
+            _print_timeline(one, is_shared=any(other.completes(request) for other in requests))
+        for warning in edit.warnings_of(number):
             print_warning(f"{name}{shown(warning)}")
     for note in edit.notes:
         print_warning(note)
+
+
+def _print_timeline(one: Pass, *, is_shared: bool) -> None:
+    """Print what becomes of each passage of a sound, if it has several."""
+    from soundini.hearing.listener import NO_EFFECT
+    from soundini.soundtrack.hearing import is_drawn
+    from soundini.soundtrack.passages import passages, short_name
+
+    found = passages(one.track)
+    for each in found[:_LISTED_PASSAGES] if len(found) > 1 else ():
+        name, method = short_name(each.name), one.method
+        if each.effect == NO_EFFECT:
+            name, method = "speech or silence", "unchanged"
+        elif is_shared and each.is_sampled:
+            method = "sampled"
+        elif not each.weight or (method != "sampled" and not is_drawn(each.effect)):
+            method = "unchanged"
+        began = one.track.aligned.began
+        span = f"{began + each.begin:.1f} to {began + each.end:.1f} s"
+        print(f"  {span:>16}  {name + '?' * (not each.is_clear):<18} {method}")
+    if len(found) > _LISTED_PASSAGES:
+        print(f"  and {len(found) - _LISTED_PASSAGES} more; soundini hear lists all")
 
 
 def _print_way(edit: FileEdit, console: Console) -> None:
@@ -224,6 +251,8 @@ def _print_way(edit: FileEdit, console: Console) -> None:
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     """Describe the detected sound, what the user says it is, and when it ends if that is early."""
+    from soundini.soundtrack.passages import format_shares
+
     track = one.track
     until = one.heard_until if with_end else None
     ends = f", and ends after {until:.1f} s" if until is not None else ""

@@ -5,9 +5,8 @@ from __future__ import annotations
 import dataclasses
 import json
 import os
-import re
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -323,12 +322,6 @@ def _refuse_output(output: Path, recipe: Path) -> None:
 def shown(message: Message | str) -> str:
     """Format a message in English, with options such as ``--heard-as rain`` or ``--set sampling.steps=8``."""
     return message.text(_typed) if isinstance(message, Message) else message
-
-
-def format_shares(shares: Mapping[str, float], least: float = 0.0) -> str:
-    """Name the three likeliest of some classes, each by the first of its names in AudioSet."""
-    best = [(name, share) for name, share in list(shares.items())[:3] if share >= least]
-    return ", ".join(f"{re.split(r',| [(]', name)[0].lower()} {share:.0%}" for name, share in best)
 
 
 def print_warning(message: Message | str, width: int = 12) -> None:

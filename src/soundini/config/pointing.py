@@ -1,10 +1,13 @@
-"""Parse where and when the user wants an effect: its place, and the times of its hits.
+"""Parse where and when the user wants an effect: its place, its time in the film, and the times of its hits.
 
 Every parser raises a ``ValueError`` with one sentence if it cannot read the text.
 """
 
+import math
+import re
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 
@@ -13,6 +16,8 @@ from soundini.config.written import parse_moment, parse_time
 from soundini.errors import Message
 
 DETECTED = "auto"
+AT_TIMES = "times"
+"""Places a sound at each of the times of the hits."""
 NO_TIMES = "none"
 SAME_TIME = 0.0006
 """Seconds by which the start of a frame is missed when it is written in milliseconds."""
@@ -73,6 +78,38 @@ def parse_times(text: str) -> tuple[float, ...] | None:
         raise ValueError(
             Message("write times as seconds from 0 on, such as 1.5,3,1:10, or choose auto or none")
         ) from None
+
+
+def parse_during(text: str) -> tuple[tuple[float, float], ...]:
+    """Parse ``0s-3s,1:10-1:20,90-`` to rising spans of seconds. Those that overlap are joined, and an open end is infinite."""
+    spans: list[tuple[float, float]] = []
+    for begin, end in sorted(map(_span, filter(str.strip, re.split("[,;]", text)))):
+        if spans and begin <= spans[-1][1]:
+            spans[-1] = spans[-1][0], max(end, spans[-1][1])
+        else:
+            spans.append((begin, end))
+    return tuple(spans)
+
+
+def _span(text: str) -> tuple[float, float]:
+    with suppress(ValueError):
+        first, last = map(str.strip, re.split("[-\u2013]", text))
+        begin, end = float(parse_time(first or "0")), float(parse_time(last)) if last else math.inf
+        if begin < end:
+            return begin, end
+    raise ValueError(
+        Message(
+            "write from when to when in seconds, such as 0s-3s, or several, such as 0s-3s,1:10-1:20"
+        )
+    )
+
+
+def during_as_text(during: object) -> object:
+    """Write ``(begin, end)``, or several of them, as text."""
+    if (items := _items(during)) is None:
+        return "" if during is None else during
+    spans = [items] if items and all(isinstance(each, int | float) for each in items) else items
+    return ",".join("-".join(map(str, _items(each) or [each])) for each in spans)
 
 
 def place_as_text(place: object) -> object:

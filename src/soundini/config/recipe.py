@@ -11,7 +11,10 @@ from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from soundini.base.settings_files import parse_number
 from soundini.config.pointing import (
+    AT_TIMES,
     DETECTED,
+    during_as_text,
+    parse_during,
     parse_place,
     parse_times,
     place_as_text,
@@ -35,8 +38,9 @@ _PARSERS = {
     "heard_as": parse_heard_as,
     "begin": parse_time,
     "end": parse_time,
-    "at": parse_moment,
-    "loudest_at": parse_moment,
+    "at": lambda text: text == AT_TIMES or parse_moment(text),
+    "loudest_at": lambda text: text == AT_TIMES or parse_moment(text),
+    "during": parse_during,
     "envelope": parse_envelope,
     "band": parse_band,
     "envelope_points": parse_points,
@@ -223,10 +227,13 @@ class SoundConfig(Section):
     end: Written = ""
     """End of the part that is used."""
     at: Written = ""
-    """Start of the sound in the video: a time (``0:05``, ``5s``) or a frame (``120``). By default it starts with the edited
-    part, and the video's own sound stays with its pictures."""
+    """Start of the sound in the video: a time (``0:05``, ``5s``), a frame (``120``), or ``times`` for each of ``sound.times``.
+    By default it starts with the edited part, and the video's own sound stays with its pictures."""
     loudest_at: Written = ""
-    """Position of the sound's loudest moment in the video, as a time or a frame."""
+    """Position of the sound's loudest moment in the video, given like ``at``."""
+    during: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
+    """Seconds of the video in which the effect and its sound are there: ``0s-3s``, ``0s-3s,1:10-1:20``, or ``5s-`` to the end.
+    The sound starts with each, unless it is placed or the video's own."""
     offset: float = Field(default=0.0, ge=-86400, le=86400)
     """Seconds by which the sound starts later. A negative number skips its beginning."""
     gain: float = Field(default=1.0, ge=0, le=100)
@@ -235,6 +242,8 @@ class SoundConfig(Section):
     """Repeat a sound that is shorter than the video."""
     window: float = Field(default=0, ge=0, le=60)
     """Seconds of sound around a frame from which its class is recognised; 0 for the models' default (6)."""
+    passages: Literal["all", "undrawn"] = "all"
+    """``undrawn`` follows only the passages of the sound that are clear and that no effect draws."""
     typical: Share = 0.8
     """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
     envelope: Followed | Annotated[str, Field(max_length=200_000)] = "loudness"
@@ -272,6 +281,11 @@ class SoundConfig(Section):
     def _read_list(cls, value: object) -> object:
         return times_as_text(value)
 
+    @field_validator("during", mode="before")
+    @classmethod
+    def _read_spans(cls, value: object) -> object:
+        return during_as_text(value)
+
     @field_validator(*_PARSERS)
     @classmethod
     def _can_be_read(cls, value: str, info: ValidationInfo) -> str:
@@ -285,6 +299,8 @@ class SoundConfig(Section):
             raise ValueError(
                 Message("sound.at and sound.loudest_at both place the sound; give one of them")
             )
+        if AT_TIMES in (self.at, self.loudest_at) and not parse_times(self.times):
+            raise ValueError(Message("the sound is to play at each of sound.times; give these too"))
         if self.part[1] is not None and self.part[1] <= self.part[0]:
             raise ValueError(
                 Message(
@@ -498,8 +514,9 @@ class ComputeConfig(Section):
 class OutputConfig(Section):
     """The output file."""
 
-    audio: Literal["guide", "source", "mix", "none"] = "guide"
-    """Sound of the output: the guiding sound, the video's own, both, or none."""
+    audio: Literal["guide", "source", "mix", "synthetic", "none"] = "guide"
+    """Sound of the output: the guiding sound, the video's own, both, or none. ``synthetic`` is ``guide`` with a made-up sound
+    for each effect that has none."""
     pixel_format: Literal["auto", "source", "yuv420p"] = "auto"
     """``yuv420p`` plays everywhere. ``source`` keeps the source's format if H.264 supports it (4:2:2, 4:4:4, RGB, 10 bits).
     ``auto`` keeps only 4:2:2 and 10 bits, so that edits of GIFs and screen recordings play in browsers."""

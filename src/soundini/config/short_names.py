@@ -15,6 +15,7 @@ OF_EDIT = {
     "amount": "effect.amount",
     "place": "effect.place",
     "size": "effect.settings.size",
+    "during": "sound.during",
     "times": "sound.times",
     "strength": "guidance.strength",
     "text": "guidance.text",

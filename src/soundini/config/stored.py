@@ -37,6 +37,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "effect.settings", {}),
     (3, "effect.limit_flashes", False),
     (3, "sound.every", 1),
+    (3, "sound.during", ""),
+    (3, "sound.passages", "all"),
     (3, "effect.figures", "parsed"),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).

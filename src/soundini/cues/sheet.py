@@ -14,7 +14,7 @@ import numpy as np
 from soundini.config.recipe import DriftConfig, Recipe
 from soundini.cues.layouts import needs_layout, shot_layouts
 from soundini.cues.music import music_along
-from soundini.cues.strikes import earlier_strikes, lingering, strikes_along
+from soundini.cues.strikes import earlier_strikes, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
@@ -176,9 +176,10 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     effects = [all_effects()[name] for name in names if name in all_effects()]
     edges = np.array(footage.times, float)
     times = edges[:-1]
-    strength, onsets, struck = strikes_along(driver, times, effects, recipe)
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
-    strength = lingering(strength, times, shares @ np.array(lingers))
+    strength, onsets, struck = strikes_along(
+        driver, times, effects, recipe, shares @ np.array(lingers)
+    )
     runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
     highest = np.maximum(
         np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets]

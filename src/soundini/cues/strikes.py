@@ -10,6 +10,7 @@ from soundini.kit.effect import Effect
 from soundini.media.loudness import onset_times
 from soundini.soundtrack.align import GIVEN_STRENGTH, UNSEEN, AlignedSound
 from soundini.soundtrack.piece import strongest
+from soundini.soundtrack.timeline import presence
 
 FLASH_GAP = 0.385
 """Seconds between two flashes at least. WCAG 2.3.1 allows three in a second; the rest is room for the rounding to frames."""
@@ -38,14 +39,26 @@ def has_hits(effect: Effect) -> bool:
 
 
 def strikes_along(
-    driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
+    driver: AlignedSound,
+    times: np.ndarray,
+    effects: Sequence[Effect],
+    recipe: Recipe,
+    lingers: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that strike."""
+    """Return the strength of each frame, the frame that holds the last onset before it, or 0, and the second of that strike.
+
+    Args:
+        lingers: seconds for which the loudness of each frame is held. What the user has asked for is applied after that.
+    """
     starts = times - times[0]
-    envelope = driver.strength()[1]
     pulses = any(has_hits(effect) for effect in effects)
-    if pulses and not driver.follows_beat:
-        envelope = np.maximum(envelope, least_strength(driver))
+    least = least_strength(driver) * (pulses and not driver.follows_beat)
+    loudness = driver.loudness[1]
+    if driver.follows_loudness:
+        loudness = lingering(np.maximum(loudness, least), times, lingers)
+    envelope = np.maximum(driver.shaped(loudness), least)
+    if not pulses:  # a hit at the beginning of its time is not faded
+        envelope = np.minimum(envelope, presence(driver.during, driver.times))
     strength = scaled_strength(envelope, recipe)
     if recipe.effect.limit_flashes:
         strength = without_flicker(strength, starts, PAUSE * pulses)
@@ -77,7 +90,7 @@ def least_strength(driver: AlignedSound) -> np.ndarray:
     hits = np.array([-np.inf, *(() if driver.given_times is None else driver.given_times)])
     ages = driver.times - hits[np.searchsorted(hits, driver.times, "right") - 1]
     left = np.exp(-np.maximum(ages - GIVEN_HOLD, 0) / GIVEN_FADE)
-    return (GIVEN_STRENGTH * left).astype(np.float32)
+    return (GIVEN_STRENGTH * left).astype(np.float32) * presence(driver.during, driver.times, 0)
 
 
 def lingering(strength: np.ndarray, times: np.ndarray, seconds: np.ndarray) -> np.ndarray:
@@ -170,11 +183,13 @@ def _dips(strength: np.ndarray) -> Iterator[tuple[int, int, int]]:
 def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     """Return the seconds at which effects strike: on the beat if they follow one, and otherwise where the level leaps up.
 
-    Within a gap, the loudest onset remains, or the beat that counts most in its bar.
+    Within a gap, the loudest onset remains, or the beat that counts most in its bar. Without a sound, an effect strikes
+    when its time in the film begins.
     """
     if not driver.follows_beat or not len(beats := driver.beats()):
         sound, envelope = driver.strength()
-        onsets = np.array(onset_times(sound) if sound else [])
+        begins = [begin for begin, _ in driver.during if 0 <= begin < driver.duration]
+        onsets = np.array(onset_times(sound) if sound else begins)
         return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]
     piece = driver.piece
     counts = piece.counts[np.isin(piece.beats + driver.config.offset, beats)]

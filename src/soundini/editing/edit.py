@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
@@ -10,6 +10,7 @@ import numpy as np
 
 from soundini.drawing.change import change_in, loudness_correlation
 from soundini.drawing.stream import Frame, Stream
+from soundini.editing.doubts import doubts, silences
 from soundini.editing.passes import Pass
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
@@ -126,12 +127,21 @@ class FileEdit:
     @property
     def doubts(self) -> tuple[Message, ...]:
         """Why the edit may show something other than the sound, one line each."""
-        return tuple(doubt for one in self.passes for doubt in one.doubts)
+        return tuple(doubt for number in range(len(self.passes)) for doubt in self._doubts(number))
+
+    def _doubts(self, number: int) -> Iterator[Message]:
+        alone = self.request.each[number]
+        is_shared = any(other.completes(alone) for other in self.request.each)
+        return doubts(self.passes[number], is_shared=is_shared)
+
+    def warnings_of(self, number: int) -> list[Message]:
+        """Return the warnings of one sound."""
+        return [*self._doubts(number), *silences(self.passes[number])]
 
     @property
     def warnings(self) -> tuple[Message, ...]:
-        silences = (message for one in self.passes for message in one.silences)
-        return tuple(dict.fromkeys((*self.notes, *self.doubts, *silences)))
+        silent = (message for one in self.passes for message in silences(one))
+        return tuple(dict.fromkeys((*self.notes, *self.doubts, *silent)))
 
     def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
         """Read the frames of the video, with their samples in the pixel format ``planes``."""

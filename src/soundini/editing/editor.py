@@ -39,8 +39,9 @@ from soundini.request.edit import (
     recipe_of_next_sound,
 )
 from soundini.request.paths import sidecar_path
-from soundini.soundtrack.align import PlacedSound, sound_start
+from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
+from soundini.soundtrack.timeline import plays_of
 
 if TYPE_CHECKING:
     from soundini.paper.packs.pack import ModelPack
@@ -50,8 +51,9 @@ P = ParamSpec("P")
 R = TypeVar("R")
 Place = str | Sequence[int | float | str]
 Marks = str | Sequence[int | float | str | Sequence[int | float]]
+During = str | Sequence[float] | Sequence[Sequence[float]]
 Times = str | Sequence[float]
-_OF_ONE_SOUND = ("effect", "amount", "strength", "heard_as", "place", "size", "times")
+_OF_ONE_SOUND = ("effect", "amount", "strength", "heard_as", "place", "size", "times", "during")
 
 
 @dataclass(frozen=True, eq=False)
@@ -165,6 +167,7 @@ class SoundEditor:
         place: Place | None = None,
         size: float | None = None,
         times: Times | None = None,
+        during: During | None = None,
     ) -> EditResult:
         """Edit a clip; see :meth:`stream` for the arguments.
 
@@ -188,6 +191,7 @@ class SoundEditor:
             place=place,
             size=size,
             times=times,
+            during=during,
         ):
             if isinstance(event, FrameDone):
                 out[event.index] = event.rgb
@@ -213,6 +217,7 @@ class SoundEditor:
         place: Place | None = None,
         size: float | None = None,
         times: Times | None = None,
+        during: During | None = None,
     ) -> Iterator[EditEvent]:
         """Edit a clip and yield typed events. Stop iterating to cancel.
 
@@ -230,7 +235,7 @@ class SoundEditor:
             heard_as: what the sound is (``"rain"``), see :attr:`soundini.config.recipe.SoundConfig.heard_as`; overrides the
                 recipe's.
             effect: name of the effect to draw, whatever the sound is. Then the sound may be left out.
-            place: where the effect stands; with ``size`` and ``times``, as in :func:`soundini.edit_file`.
+            place: where the effect stands; with ``size``, ``times`` and ``during``, as in :func:`soundini.edit_file`.
 
         Shape:
             ``frames``: ``[T, H, W, 3]``; ``sound`` array: ``[N]`` or ``[channels, N]``; ``mask``: ``[H, W]`` or ``[T, H, W]``.
@@ -251,10 +256,11 @@ class SoundEditor:
             place=place,
             size=size,
             times=times,
+            during=during,
         )
         _check_frames(frames)
         heard = None if sound is None else _as_sound(sound, sample_rate)
-        placed = _placed(heard, settings, frame_rate)
+        placed = _placed(heard, settings, len(frames), frame_rate)
         pack = (
             self.pack
             if self.terms or settings.guidance.words or is_sampled(settings, models)
@@ -329,12 +335,12 @@ def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: st
         return load_pack(name, device=chosen, dtype=arithmetic, flow=flow, sound_encoder=encoder)
 
 
-def _placed(sound: Sound | None, recipe: Recipe, frame_rate: float) -> PlacedSound:
+def _placed(sound: Sound | None, recipe: Recipe, count: int, frame_rate: float) -> PlacedSound:
     config = recipe.sound
     used = sound and sound.within(*config.part)
     loudest = full_level(used).loudest if used and config.loudest_at else 0.0
-    start = sound_start(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
-    return PlacedSound(used, config, start)
+    plays = plays_of(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
+    return PlacedSound.playing(used, config, plays, count / frame_rate)
 
 
 def _check_frames(frames: np.ndarray) -> None:
@@ -415,6 +421,7 @@ def edit_file(
     place: Place | None = None,
     size: float | None = None,
     times: Times | None = None,
+    during: During | None = None,
     driven_by: str | Path | None = None,
     models: str | Path | None = None,
     paths: Sequence[str | Path] = (),
@@ -455,13 +462,15 @@ def edit_file(
         size: factor on the size of the effect; overrides ``effect.settings.size``.
         times: seconds of the video at which the effect hits, in place of the hits or beats that are heard; ``[]`` for no hit.
             Overrides ``sound.times``.
+        during: seconds of the video in which the effect and its sound are there: ``(0, 3)``, ``[(0, 3), (5, 8)]`` or
+            ``"0s-3s"``. Overrides ``sound.during``.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
         models: the name or the folder of a pack. By default, the embedded one draws, and ``"paper-cpu"`` samples sounds that
             no effect draws.
         paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
             this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``place``, ``size``,
-            ``times`` and one way to say where.
+            ``times``, ``during`` and one way to say where.
 
     Returns:
         The path of the recipe, which is written next to the output.
@@ -493,6 +502,7 @@ def edit_file(
         place=place,
         size=size,
         times=times,
+        during=during,
     )
     first = _effect(
         settings,

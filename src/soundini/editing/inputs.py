@@ -15,6 +15,7 @@ import numpy as np
 
 from soundini.base.resize import size_within
 from soundini.config.recipe import Recipe
+from soundini.editing.doubts import misses
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
 from soundini.editing.sounds import load_sounds, sound_notes
@@ -94,7 +95,7 @@ def reading_edit(
             unless_done.callback(spools[-1].close)
             reading_pass = _read_pass(alone, part, load, spools[-1], notes, bool(request.also))
             passes.append((yield from reading_pass))
-            notes += passes[-1].misses() if reading.excerpt is None else ()
+            notes += misses(passes[-1]) if reading.excerpt is None else ()
         unless_done.pop_all()
     reading.known[part.key] = plain or passes[0].footage
     times = [Fraction(time) for time in passes[0].footage.times]

@@ -1,6 +1,7 @@
 """Choose between drawing and sampling: first the models of an edit, by what is heard, and then the method of each pass."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from importlib.util import find_spec
 from typing import Literal
 
 from soundini.config.presets import differing
@@ -9,53 +10,64 @@ from soundini.config.section import with_values
 from soundini.cues.sheet import shown_classes
 from soundini.editing.overview import Overview
 from soundini.effects.registry import all_effects
-from soundini.errors import ConfigError, ModelError, Option, needing_torch
+from soundini.errors import ConfigError, ModelError, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import CLIP, Pack
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK, converted_file
 from soundini.paper.joint.protocol import KnowsSoundClasses
 from soundini.paper.packs import with_prior
-from soundini.request.edit import EditRequest, drawing_preset, is_sampled, preset_for
+from soundini.request.edit import AddedSound, EditRequest, drawing_preset, is_sampled, preset_for
 from soundini.soundtrack.hearing import SoundTrack, is_drawn, listen
+from soundini.soundtrack.passages import Passage, passages
 
 PassMethod = Literal["drawn", "refined", "sampled"]
 """How a pass makes its picture. What is refined is drawn first, and sampled from there."""
 
-LEAST_SAMPLED = 0.2
-"""Share of a sound that no effect draws, below which it is not sampled: a cough in a speech changes nothing."""
-
 
 def with_models(request: EditRequest, offer: Callable[[], object] | None = None) -> EditRequest:
-    """Hear the sounds of a request that names no models, and return it so that those are sampled that no effect draws.
+    """Hear the sounds of a request that names no models, and return it so that what no effect draws is sampled.
 
-    No picture is decoded.
+    A sound that is partly drawn gets a second entry for its other passages. Without CLIP, they are left as they are. No picture
+    is decoded.
 
     Args:
         offer: called if CLIP is missing, to get it.
 
     Raises:
-        SoundiniError: an input cannot be used, or CLIP is missing.
+        SoundiniError: an input cannot be used, or CLIP is missing and nothing can be drawn.
     """
     recipes = request.recipes
     is_asked = any(is_sampled(recipe, request.models) for recipe in recipes)
     if is_asked or request.models != EMBEDDED or not any(map(_is_open, request.each)):
         return request
     overview = Overview.of(request)
-    tracks = [
-        listen(sound, embedded_tagger()) if _is_open(alone) else None
+    heard = [
+        passages(listen(sound, embedded_tagger())) if _is_open(alone) else None
         for alone, (sound, _) in zip(request.each, overview.sounds(), strict=True)
     ]
-    sampled = [track if track and _needs_sampling(track) else None for track in tracks]
-    if (first := next(filter(None, sampled), None)) is None:
+    found = [each for own in heard for each in own or ()]
+    if not (sampled := [each for each in found if each.is_sampled]):
         return request
-    _require_clip(first, offer)
-    recipes = [
-        _for_sampling(recipe) if track else recipe.replace(method="drawn")
-        for recipe, track in zip(recipes, sampled, strict=True)
+    if (missing := _missing_clip(offer)) is not None:
+        if None in heard or any(each.weight and is_drawn(each.effect) for each in found):
+            return request
+        raise ModelError(
+            "the sound is heard as {name}, which no effect draws, and sampling it needs CLIP; "
+            "choose an effect with {option}, which needs no download, or {remedy}",
+            name=max(sampled, key=lambda each: each.weight).name,
+            option=Option("effect.name"),
+            remedy=missing,
+        )
+    own = [_recipes_for(recipe, each or []) for recipe, each in zip(recipes, heard, strict=True)]
+    request = request.with_recipes([first for first, *_ in own])
+    added = [
+        AddedSound(sound=alone.sound, driven_by=alone.driven_by, mask=alone.mask, recipe=recipe)
+        for alone, (_, *more) in zip(request.each, own, strict=True)
+        for recipe in more
     ]
-    return request.with_recipes(recipes).model_copy(update={"models": LIGHT_PACK})
+    return request.model_copy(update={"models": LIGHT_PACK, "also": (*request.also, *added)})
 
 
 def _is_open(request: EditRequest) -> bool:
@@ -65,24 +77,23 @@ def _is_open(request: EditRequest) -> bool:
     return bool(request.sound) and recipe.method != "drawn" and not is_said
 
 
-def _needs_sampling(track: SoundTrack) -> bool:
-    heard = (item for item in track.mean_meant.items() if item[0] != NO_EFFECT)
-    name, share = next(heard, (NO_EFFECT, 0.0))
-    return not is_drawn(name) and share >= LEAST_SAMPLED
+def _recipes_for(recipe: Recipe, heard: Sequence[Passage]) -> list[Recipe]:
+    """Return the settings that draw a sound, or that sample it, or both if its passages differ."""
+    drawn = recipe.replace(method="drawn")
+    if not any(each.is_sampled for each in heard):
+        return [drawn]
+    if all(each.is_sampled or each.effect == NO_EFFECT or not each.weight for each in heard):
+        return [_for_sampling(recipe)]
+    return [drawn, _for_sampling(recipe).replace(sound__passages="undrawn")]
 
 
-def _require_clip(track: SoundTrack, offer: Callable[[], object] | None) -> None:
-    with needing_torch():
-        from soundini.paper.weights.importing import converted_file
-
+def _missing_clip(offer: Callable[[], object] | None) -> str | None:
+    """Return how to get CLIP, or None if it can be used."""
+    if not find_spec("torch"):
+        return 'in your clone of soundini, run: pip install ".[paper]"'
     if offer is not None and not converted_file(CLIP).is_file():
         offer()
-    if not converted_file(CLIP).is_file():
-        raise ModelError(
-            "the sound is heard as {name}, which no effect draws, and sampling it needs CLIP; "
-            "run: soundini weights fetch paper-cpu",
-            name=heard.name if (heard := track.main_class) else "",
-        )
+    return None if converted_file(CLIP).is_file() else "run: soundini weights fetch paper-cpu"
 
 
 def _for_sampling(recipe: Recipe) -> Recipe:

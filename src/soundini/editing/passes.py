@@ -10,10 +10,8 @@ from typing import TYPE_CHECKING, cast
 import numpy as np
 
 from soundini.base.boxes import Box
-from soundini.config.pointing import SAME_TIME, parse_place
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
-from soundini.cues.hits import hits_along
 from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
@@ -22,11 +20,9 @@ from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
 from soundini.effects.registry import all_effects, find_effect
-from soundini.errors import ConfigError, Message, Option
+from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
-from soundini.hearing.listener import NO_EFFECT
 from soundini.models.pack import Pack
-from soundini.models.store import LIGHT_PACK
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.film import like_the_film
 from soundini.paper.sampling.store import Progress
@@ -36,11 +32,11 @@ from soundini.soundtrack.hearing import (
     Classes,
     SoundTrack,
     beside_speech,
-    is_drawn,
     listen,
-    sound_warning,
 )
 from soundini.soundtrack.names import described_kind
+from soundini.soundtrack.passages import undrawn_times
+from soundini.soundtrack.timeline import presence
 
 if TYPE_CHECKING:
     from soundini.paper.packs.pack import Encoders
@@ -128,125 +124,10 @@ class Pass:
     def heard_until(self) -> float | None:
         """The second after which the part is silent; None if the sound lasts or repeats."""
         sound = self.track.sound
-        if sound is None or self.recipe.sound.loop:
+        if sound is None or self.recipe.sound.loop or self.recipe.sound.during:
             return None
         until = sound.audible_until
         return until if sound.duration - until >= SHORTER_BY else None
-
-    @property
-    def doubts(self) -> Iterator[Message]:
-        """Why the pass may show something other than the sound."""
-        yield from self._unused()
-        track = self.track
-        meant = track.mean_meant
-        name = next(iter(meant), NO_EFFECT)
-        if self.sampler and self.sampler.pack.reads_texts:
-            if meant and name == NO_EFFECT and self.sampler.look and not self.recipe.guidance.words:
-                yield Message("the sound is heard as speech or silence, which change nothing")
-            return
-        if (doubt := sound_warning(track)) is not None:
-            yield doubt
-        elif (heard := track.main_class) and name != NO_EFFECT and not is_drawn(name):
-            yield Message(
-                "the sound is heard as {name}, which no effect draws; {option} samples it",
-                {"name": heard.name, "option": Option("models", LIGHT_PACK)},
-            )
-        if self.recipe.guidance.words and meant and not track.is_said:
-            yield Message(
-                "the text describes no effect that can be drawn, so the sound chooses the effect; "
-                "choose it yourself with {option}",
-                {"option": Option("sound.heard_as", next(iter(meant)))},
-            )
-        if self.cues.effects and not self.recipe.effect.limit_flashes:
-            yield Message(
-                "the effect may flash more than three times a second, which can cause seizures; "
-                "warn your viewers, or use {option}",
-                {"option": Option("effect.limit_flashes", "true")},
-            )
-        drawn = self.drawing.settings.values() if self.drawing else ()
-        for name in self.recipe.effect.settings:
-            if not any(name in type(settings).model_fields for settings in drawn):
-                yield Message(
-                    "{setting} changes nothing: no effect that is drawn has this setting",
-                    {"setting": f"effect.settings.{name}"},
-                )
-
-    def _unused(self) -> Iterator[Message]:
-        """Say why the place or the times that the user gave change nothing."""
-        place = {"option": Option("effect.place")}
-        if self.recipe.effect.place and not self.has_place:
-            names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
-            yield Message(
-                "{option} changes nothing: this effect has no place; these have one: {names}",
-                {**place, "names": names},
-            )
-        elif self.recipe.effect.place and self.has_region:
-            yield Message(
-                "{option} changes nothing: the effect goes into the chosen region; give one of the two",
-                place,
-            )
-        if self.driver.given_times is not None and not self.follows_times:
-            yield Message(
-                "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
-                {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
-            )
-
-    def misses(self) -> Iterator[Message]:
-        """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
-        cues = self.cues
-        edges = [*cues.times, cues.times[-1] + cues.durations[-1]]
-        frames = range(cues.frames[0], cues.frames[-1] + 1)
-        part = {"begin": float(edges[0]), "end": float(edges[-1])}
-        points = [each for each in parse_place(self.recipe.effect.place) if each.moment is not None]
-        if any(not 0 <= point.frame_in(frames, edges) < len(frames) for point in points):
-            yield Message(
-                "{option} names a moment outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
-                "the nearest frame is taken",
-                {"option": Option("effect.place"), **part},
-            )
-        given = self.driver.given_times
-        if given is None or not self.follows_times:
-            return
-        inside = np.count_nonzero((given > -SAME_TIME) & (given < self.driver.duration))
-        if inside < len(given):
-            yield Message(
-                "{option}: times outside the edited part, {begin:.1f} to {end:.1f} s of the video, are left out",
-                {"option": Option("sound.times"), **part},
-            )
-        used = hits_along(self.driver, cues.times, list(cues.effects.values()), self.recipe)
-        if used is not None and len(used) < inside and self.recipe.effect.limit_flashes:
-            yield Message(
-                "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "
-                "move them apart, or use {limit}",
-                {"option": Option("sound.times"), "limit": Option("effect.limit_flashes", "false")},
-            )
-
-    @property
-    def silences(self) -> Iterator[Message]:
-        """When the sound ends early, or why no frame is edited."""
-        frames = self.cues.frames
-        covered = frames[[box is not None for box in self.region.bounds]].tolist()
-        audible = frames[np.flatnonzero(self.cues.strength)].tolist()
-        follows_sound = not self.is_driven and self.driver.given_times is None
-        yield from self.cues.standstills([box is not None for box in self.region.bounds])
-        if not audible:
-            yield Message(
-                "no frame is edited: the sound is too quiet along the part; "
-                "raise sound.gain or sound.envelope_range, or use sound.envelope=off"
-            )
-        elif covered and not self.edited_frames:
-            yield Message(
-                "no frame is edited: the mask covers frames {first} to {last}, "
-                "and the sound is heard in frames {begin} to {end}; "
-                "move the mask, or see sound.offset and sound.loop",
-                {"first": covered[0], "last": covered[-1], "begin": audible[0], "end": audible[-1]},
-            )
-        elif follows_sound and (until := self.heard_until) is not None:
-            yield Message(
-                "nothing is heard after {until:.1f} s of {total:.1f} s, and the rest is unchanged; "
-                "sound.loop=true repeats a short sound",
-                {"until": until, "total": float(self.cues.durations.sum())},
-            )
 
     @property
     def needs_mattes(self) -> np.ndarray:
@@ -344,6 +225,7 @@ def plan_pass(
             cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
     else:
         cues = write_cues(footage, track.meant, driving, recipe)
+    cues = replace(cues, strength=cues.strength * _followed(track))
     sampler = drawing = None
     if method != "drawn":
         from soundini.paper.sampling.choice import plan_sampling
@@ -394,7 +276,15 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         described = described_kind(
             recipe.guidance.words, cast("Encoders", pack).text_space.embed_text
         )
-    return replace(listen(sound, listener, said or described), described=described)
+    track = replace(listen(sound, listener, said or described), described=described)
+    return replace(track, strength=track.strength * _followed(track))
+
+
+def _followed(track: SoundTrack) -> np.ndarray:
+    """Return how far each frame is in a passage that ``sound.passages`` leaves to a pass."""
+    if track.aligned.config.passages == "all":
+        return np.ones_like(track.strength)
+    return presence(undrawn_times(track), track.aligned.times)
 
 
 def _settings(cues: Cues, recipe: Recipe) -> dict[str, Section]:

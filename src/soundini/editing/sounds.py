@@ -18,7 +18,8 @@ from soundini.media.opening import contents_of, open_input
 from soundini.media.sound import load_sound, require_audible
 from soundini.media.video import Video
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.soundtrack.align import PlacedSound, sound_start
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.timeline import Span, plays_of
 
 LONGEST_WINDOW = 10
 """Seconds of sound around a frame that the models with the longest window use."""
@@ -39,36 +40,48 @@ def load_sounds(
         span: seconds at which the frames that are read begin and end.
     """
     config = request.recipe.sound
-    sound = _load(request.sound, config, reader, part_start, span)
+    plays = _plays(request.sound, config, reader, part_start)
+    sound = _load(request.sound, config, reader, plays, span)
     if request.driven_by is None:
         return sound, None
+    config = driver_config(request)
+    if request.driven_by == SELF or request.sound in (SELF, NO_SOUND):
+        plays = _plays(request.driven_by, config, reader, part_start)
+    return sound, _load(request.driven_by, config, reader, plays, span)
+
+
+def driver_config(request: EditRequest) -> SoundConfig:
+    """Return the settings of the sound that a request is driven by."""
     changes: dict[str, object] = {"track": 0}
-    if not _are_cut_alike(request):
+    if not are_one_recording(request):
         changes |= {"begin": "", "end": ""}
     if request.driven_by == SELF:
         changes |= {"at": "", "loudest_at": "", "offset": 0.0, "loop": False}
-    elif request.sound not in (SELF, NO_SOUND):
-        changes |= {"at": "", "loudest_at": "", "offset": 0.0}
-        part_start = sound.start
-    config = config.model_copy(update=changes)
-    return sound, _load(request.driven_by, config, reader, part_start, span)
+    return request.recipe.sound.model_copy(update=changes)
+
+
+def _plays(name: str, config: SoundConfig, reader: Video, part_start: float) -> list[Span]:
+    def loudest() -> float:
+        if name == NO_SOUND:
+            return 0.0
+        path = reader.info.path if name == SELF else Path(name)
+        return full_level(load_sound(path, end=0.0, track=config.track, part=config.part)).loudest
+
+    return plays_of(config, part_start, lambda n: _time_of(reader, n), loudest, own=name == SELF)
 
 
 def _load(
-    name: str, config: SoundConfig, reader: Video, part_start: float, span: tuple[float, float]
+    name: str, config: SoundConfig, reader: Video, plays: list[Span], span: Span
 ) -> PlacedSound:
     """Load the part of a sound that the frames need, and all of it if it repeats."""
     own = name == SELF
     path = reader.info.path if own else Path(name)
     used = {"track": config.track, "part": config.part}
-
-    def loudest() -> float:
-        return 0.0 if name == NO_SOUND else full_level(load_sound(path, end=0.0, **used)).loudest
-
-    start = sound_start(config, part_start, lambda n: _time_of(reader, n), loudest, own=own)
+    start = plays[0][0]
     if name == NO_SOUND:
         return PlacedSound(None, config, start)
-    if not config.loop:
+    repeats = config.loop or len(plays) > 1
+    if not repeats:
         begin, end = span
         around = max(config.window, LONGEST_WINDOW) / 2
         around = min(around, max(0.0, (SOUND_SECONDS.value - (end - begin)) / 2))
@@ -79,17 +92,14 @@ def _load(
     sound = load_sound(path, **used)
     named = Message("sound track {track} of {file}", {"track": config.track, "file": path})
     require_audible(sound, named if config.track else path)
-    return PlacedSound(
-        sound, config, start, None if config.loop else partial(load_sound, path, **used)
-    )
+    if repeats:
+        return PlacedSound.playing(sound, config, plays, span[1] + LONGEST_WINDOW)
+    return PlacedSound(sound, config, start, partial(load_sound, path, **used))
 
 
-def _are_cut_alike(request: EditRequest) -> bool:
-    """Return whether a part of the sound is used, and the driver is another file of the same length."""
-    config = request.recipe.sound
-    if {SELF, NO_SOUND} & {request.sound, request.driven_by or SELF} or not (
-        config.begin or config.end
-    ):
+def are_one_recording(request: EditRequest) -> bool:
+    """Return whether the driver is another file of the same length as the sound, and so taken for one of its tracks."""
+    if {SELF, NO_SOUND} & {request.sound, request.driven_by or SELF}:
         return False
     files = (request.sound_path, Path(request.driven_by or ""))
     lengths = [contents_of(path).seconds or 0 for path in files]
@@ -102,7 +112,8 @@ def sound_notes(request: EditRequest) -> Iterator[Message]:
         return
     if request.sound != SELF:
         yield from input_notes(request.sound_path, pictures=False)
-    if _are_cut_alike(request):
+    config = request.recipe.sound
+    if (config.begin or config.end) and are_one_recording(request):
         yield Message(
             "{file}: is as long as {sound}, so it is taken for a track of the same recording, and the same part is used",
             {"file": Path(request.driven_by or ""), "sound": Path(request.sound)},

@@ -7,15 +7,16 @@ from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path
 
-from soundini.config.pointing import parse_times
+from soundini.config.pointing import parse_during, parse_times
 from soundini.config.written import parse_moment
+from soundini.editing.sounds import driver_config
 from soundini.media.file_cache import once_per_file
 from soundini.media.loudness import full_level
 from soundini.media.photograph import FRAME_RATE, Photograph, is_photograph
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
-from soundini.request.edit import NO_SOUND, SELF, EditRequest
-from soundini.soundtrack.align import sound_start
+from soundini.request.edit import SELF, EditRequest
+from soundini.soundtrack.timeline import plays_of
 
 SILENT_SECONDS = 5
 """Length of a photograph's film if the effect has no sound."""
@@ -36,10 +37,8 @@ def open_source(request: EditRequest) -> Video:
     first = _frames_before(request.start or "0")
     Photograph(request.video, first)  # its errors come before those of the sounds
     ends = [end for alone in request.each for end in _ends(alone, float(first / FRAME_RATE))]
-    if not ends:
-        hits = [time for each in request.recipes for time in parse_times(each.sound.times) or ()]
-        ends = [first / FRAME_RATE + SILENT_SECONDS, *(time + AFTER_LAST_HIT for time in hits)]
-    return Photograph(request.video, max(first + 1, math.ceil(round(max(ends) * FRAME_RATE, 3))))
+    last = max([end for end, is_own in ends if is_own] or [end for end, _ in ends])
+    return Photograph(request.video, max(first + 1, math.ceil(round(last * FRAME_RATE, 3))))
 
 
 def _frames_before(text: str) -> int:
@@ -50,15 +49,29 @@ def _frames_before(text: str) -> int:
     return bound if isinstance(bound, int) else math.ceil(bound * FRAME_RATE)
 
 
-def _ends(request: EditRequest, part_start: float) -> Iterator[float]:
-    """Yield the second of the film at which the sound of a request ends, if it has one."""
-    name = request.sound or request.driven_by or NO_SOUND
-    if name == NO_SOUND:
-        return
+def _ends(request: EditRequest, part_start: float) -> Iterator[tuple[float, bool]]:
+    """Yield the seconds of the film at which the sounds or the effect of a request end, and whether that end is their own.
+
+    What repeats, or has no sound, goes on for as long as anything else does.
+    """
     config = request.recipe.sound
-    path = request.video if name == SELF else Path(name)
-    seconds, loudest = _measured(path, config.track if request.sound else 0, config.part)
-    yield seconds + sound_start(config, part_start, lambda n: n / FRAME_RATE, lambda: loudest)
+    times = parse_during(config.during)
+    last = times[-1][1] if times else math.inf
+    if last < math.inf:
+        yield last, True
+        return
+    sounds = [(request.sound, config), (request.driven_by, driver_config(request))]
+    for number, (name, own) in enumerate(each for each in sounds if each[0]):
+        path = request.video if name == SELF else Path(name or "")
+        seconds, loudest = _measured(path, own.track, own.part)
+        plays = plays_of(own, part_start, lambda n: n / FRAME_RATE, lambda at=loudest: at)
+        yield plays[-1][0] + seconds, number > 0 or not config.loop
+    if not (request.sound or request.driven_by):
+        usual = (times[-1][0] if times else part_start) + SILENT_SECONDS
+        hits = parse_times(config.times)
+        yield usual, False
+        if hits:
+            yield max(usual, hits[-1] + AFTER_LAST_HIT), True
 
 
 @once_per_file()

@@ -25,8 +25,8 @@ _CANCELLED = 0.25
 """Channels cancel each other if their mean has less than this fraction of their power."""
 _CANCEL_CHECK = 0.25
 """Seconds between two checks whether the channels cancel each other."""
-_CROSSFADE = 0.02
-"""Seconds by which two rounds of a loop overlap, so that the seam does not click."""
+_SEAM = 0.003
+"""Seconds in which the end of a loop is bent towards its beginning, so that the seam does not click."""
 
 
 @dataclass(frozen=True)
@@ -299,7 +299,7 @@ def fit_sound(
 
     Output time t plays sound time ``t - offset_s``. So with a positive offset the sound starts later, after silence, and with a
     negative one its beginning is skipped. With ``loop``, the sound repeats without end before and after that time, and each
-    round fades into the next one over 20 ms. The gain is applied last. Nothing is clipped here, but by the encoder.
+    round is as long as the sound. The gain is applied last. Nothing is clipped here, but by the encoder.
     """
     if duration_s < 0:
         raise ValueError(f"duration_s must be at least 0, not {duration_s}")
@@ -309,16 +309,6 @@ def fit_sound(
     first = -round(offset_s * sound.sample_rate)
     laid = _looped(sound, first, count) if loop else _padded(sound, first, count)
     return Sound((laid * float(gain)).astype(np.float32), sound.sample_rate)
-
-
-def loop_seconds(sound: Sound) -> float:
-    """Return the seconds after which a looped sound repeats: its duration without the overlap of two rounds."""
-    length = sound.samples.shape[1]
-    return (length - _overlap(sound, length)) / sound.sample_rate
-
-
-def _overlap(sound: Sound, length: int) -> int:
-    return min(round(_CROSSFADE * sound.sample_rate), length // 2)
 
 
 def _padded(sound: Sound, first: int, count: int) -> np.ndarray:
@@ -333,20 +323,12 @@ def _padded(sound: Sound, first: int, count: int) -> np.ndarray:
 
 def _looped(sound: Sound, first: int, count: int) -> np.ndarray:
     """Return samples ``first`` to ``first + count`` of the endless repetition."""
-    length = sound.samples.shape[1]
-    overlap = _overlap(sound, length)
-    # One period is the length without the overlap. At its end the sound fades out under the next round's beginning.
-    period = sound.samples[:, : length - overlap].copy()
-    if overlap:
-        ramp = (np.arange(overlap, dtype=np.float32) + 0.5) / overlap
-        tail = sound.samples[:, length - overlap :]
-        period[:, :overlap] = period[:, :overlap] * ramp + tail * (1 - ramp)
-    at = np.arange(first, first + count)
-    out = period[:, at % period.shape[1]]
-    # The very first round has no earlier one to fade from.
-    opening = (at >= 0) & (at < overlap)
-    out[:, opening] = sound.samples[:, at[opening]]
-    return out
+    period = sound.samples.copy()
+    seam = min(round(_SEAM * sound.sample_rate), period.shape[1] // 2)
+    if seam:
+        step = period[:, :1] - period[:, -1:]
+        period[:, -seam:] += step * np.linspace(0, 1, seam + 1, dtype=np.float32)[1:]
+    return period[:, np.arange(first, first + count) % period.shape[1]]
 
 
 def in_band(sound: Sound, low: float, high: float) -> Sound:

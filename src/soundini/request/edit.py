@@ -186,6 +186,11 @@ class EditRequest(Section):
             paths += [keyed_path(text)[1] for text in effect.mask.paths]
         return paths
 
+    def completes(self, drawn: EditRequest) -> bool:
+        """Return whether this request by one sound takes the passages of another's that no effect draws."""
+        undrawn = drawn.recipe.sound.model_copy(update={"passages": "undrawn"})
+        return self.sound == drawn.sound and self.recipe.sound == undrawn != drawn.recipe.sound
+
     def with_recipes(self, recipes: Sequence[Recipe]) -> EditRequest:
         """Return the same request with other settings for each sound."""
         first, *others = recipes

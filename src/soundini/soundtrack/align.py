@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from fractions import Fraction
 from functools import cached_property
 from typing import Protocol
 
 import numpy as np
 
-from soundini.config.pointing import parse_times
+from soundini.config.pointing import parse_during, parse_times
 from soundini.config.recipe import SoundConfig
-from soundini.config.written import parse_band, parse_envelope, parse_moment, parse_points
+from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.errors import UnheardError
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import envelope, full_level
@@ -22,11 +21,11 @@ from soundini.media.sound import (
     Stretch,
     fit_sound,
     in_band,
-    loop_seconds,
     require_audible,
     resample,
 )
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
+from soundini.soundtrack.timeline import CUT, Span, presence, repeated
 
 UNSEEN = 0.01
 """Strength of an effect that changes no pixel by more than two or three of 255 levels."""
@@ -50,36 +49,13 @@ class Loader(Protocol):
     def __call__(self, *, start: float, end: float) -> Sound: ...
 
 
-def sound_start(
-    config: SoundConfig,
-    part_start: float,
-    time_of: Callable[[int], float | Fraction],
-    loudest: Callable[[], float],
-    *,
-    own: bool = False,
-) -> float:
-    """Return the second of the video at which a sound begins. It is the same for every excerpt of the edit.
-
-    Args:
-        part_start: second of the video at which the edited part begins.
-        time_of: returns the second of a frame of the video.
-        loudest: returns the second of the sound at which its loudest moment begins.
-        own: whether the sound is the video's own, which stays with its pictures unless it is moved.
-    """
-    if place := config.at or config.loudest_at:
-        moment = parse_moment(place)
-        start = float(time_of(moment) if isinstance(moment, int) else moment)
-        return config.offset + start - (loudest() if config.loudest_at else 0.0)
-    return config.offset + (float(config.part[0]) if own else part_start)
-
-
 @dataclass(frozen=True, eq=False)
 class PlacedSound:
     """A sound on the clock of a video.
 
     Args:
         sound: None for an effect without a sound, which is as strong as its curve says.
-        start: second of the video at which the recording begins, see :func:`sound_start`.
+        start: second of the video at which the recording begins.
         load: loads more of the recording, if ``sound`` is only a part of it.
     """
 
@@ -92,6 +68,16 @@ class PlacedSound:
     def alone(cls, sound: Sound, config: SoundConfig) -> PlacedSound:
         """Place a sound that has no video by its offset."""
         return cls(sound, config, config.offset)
+
+    @classmethod
+    def playing(
+        cls, sound: Sound | None, config: SoundConfig, plays: Sequence[Span], until: float
+    ) -> PlacedSound:
+        """Place a whole recording at its :func:`~soundini.soundtrack.timeline.plays_of`, up to a second of the video."""
+        if sound is not None and len(plays) > 1:
+            sound = repeated(sound, plays, until, loop=config.loop)
+            config = config.model_copy(update={"loop": False})
+        return cls(sound, config, plays[0][0])
 
     def along(self, times: Sequence[float] | np.ndarray, span: tuple[float, float]) -> AlignedSound:
         """Align the sound with moments of the video.
@@ -141,7 +127,7 @@ class AlignedSound:
     def moments(self) -> np.ndarray:
         """Seconds into the sound at each of the times."""
         moments = self.times - self.config.offset
-        return moments % loop_seconds(self.sound) if self.sound and self.config.loop else moments
+        return moments % self.sound.duration if self.sound and self.config.loop else moments
 
     @cached_property
     def piece(self) -> Piece:
@@ -173,6 +159,12 @@ class AlignedSound:
         followed = piece.every(self.config.every) & (piece.clarity >= CLEAR_BEAT)
         return piece.beats[followed] + self.config.offset
 
+    @cached_property
+    def during(self) -> list[Span]:
+        """``sound.during`` in seconds like ``times``. What is there when the video begins does not fade in."""
+        spans = parse_during(self.config.during) or [(0.0, math.inf)]
+        return [((begin or -math.inf) - self.began, end - self.began) for begin, end in spans]
+
     def strength(self) -> tuple[Sound | None, np.ndarray]:
         """Return the sound as it is heard along the frames, and its strength at each time, in [0, 1].
 
@@ -182,14 +174,26 @@ class AlignedSound:
             MediaError: the sound is silent.
             UnheardError: the sound is silent along the frames.
         """
-        return self._strength
+        heard, loudness = self.loudness
+        return heard, self.shaped(loudness)
 
     @cached_property
-    def _strength(self) -> tuple[Sound | None, np.ndarray]:
-        heard = None
-        strength = np.ones(len(self.times), np.float32)
-        if self.sound is not None:
-            heard, strength = self._envelope(self.sound)
+    def loudness(self) -> tuple[Sound | None, np.ndarray]:
+        """The same before it is :meth:`shaped`."""
+        if self.sound is None:
+            return None, np.ones(len(self.times), np.float32)
+        heard, loudness = self._envelope(self.sound)
+        if self.config.during:
+            times = np.arange(heard.samples.shape[1]) / heard.sample_rate
+            heard = replace(heard, samples=heard.samples * presence(self.during, times, CUT))
+        return heard, loudness
+
+    @property
+    def follows_loudness(self) -> bool:
+        return parse_envelope(self.config.envelope)[0] == "loudness"
+
+    def shaped(self, strength: np.ndarray) -> np.ndarray:
+        """Apply what the user has asked for to a strength: the beat, a curve, added points, and its time in the film."""
         followed, curve = parse_envelope(self.config.envelope)
         if followed == "beat":
             strength = self._pulsed(strength)
@@ -199,7 +203,7 @@ class AlignedSound:
         if points := parse_points(self.config.envelope_points):
             added = np.interp(self.moments, *zip(*points, strict=True), left=0, right=0)
             strength = np.clip(strength + added, 0, 1).astype(np.float32)
-        return heard, strength
+        return strength * presence(self.during, self.times, 0)
 
     def _envelope(self, sound: Sound) -> tuple[Sound, np.ndarray]:
         require_audible(sound)

@@ -1,16 +1,14 @@
-"""Classify a sound over time, and warn if its kind is doubtful."""
+"""Classify a sound over time."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from itertools import groupby
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
 from soundini.effects.registry import all_effects
-from soundini.errors import Message, Option
 from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED, SoundClass
 from soundini.hearing.tagger import Tagger
@@ -21,9 +19,6 @@ from soundini.soundtrack.names import labelled_shares, named_classes, sayable, s
 NAMED_EVERY = 0.25
 """Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
 MAX_MOMENTS = 480
-UNSURE = 0.6
-"""Probability of the likeliest class below which there is a warning: between 0.5 and 0.6, half of the recordings are of
-another."""
 UNNAMED_WEIGHT = 0.03
 """Weight of effects that the sound's name does not mention, if it mentions one."""
 NO_EFFECT_WEIGHT = 0.3
@@ -111,21 +106,24 @@ class SoundTrack:
         row = self.main_class
         return row.phrases[0] if row and row.effect != NO_EFFECT else ""
 
+    def at(self, frames: list[int]) -> SoundTrack:
+        """Return what is known of some frames. The samples stay whole."""
+        return replace(
+            self,
+            aligned=replace(self.aligned, times=self.aligned.times[frames]),
+            strength=self.strength[frames],
+            heard=self.heard[frames],
+            tags=self.tags[frames],
+            meant=self.meant[frames],
+        )
+
     def picked(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
         """Return the track of some frames, which last from one second of the track to another."""
         sound = self.sound
         if sound is not None:
             begin, end = (round(second * sound.sample_rate) for second in span)
             sound = Sound(sound.samples[:, begin:end].copy(), sound.sample_rate)
-        return replace(
-            self,
-            aligned=replace(self.aligned, times=self.aligned.times[frames]),
-            sound=sound,
-            strength=self.strength[frames],
-            heard=self.heard[frames],
-            tags=self.tags[frames],
-            meant=self.meant[frames],
-        )
+        return replace(self.at(frames), sound=sound)
 
 
 def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> SoundTrack:
@@ -156,11 +154,21 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
             shares = _weighted_by_name(shares, listener.effects, named)
         tags = Classes(listener.classes, shares)
         heard = Classes(effects, shares @ (np.array(listener.effects)[:, None] == effects))
-    meant = heard
+    meant = _without_guesses(heard, tags, table) if SAMPLED in heard.names and table else heard
     if said:
         names = sayable(heard.names)
         meant = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
     return SoundTrack(aligned, sound, strength, heard, tags, meant, named, bool(said), table)
+
+
+def _without_guesses(heard: Classes, tags: Classes, table: Mapping[str, SoundClass]) -> Classes:
+    """Take out the classes that no effect draws where an effect is likelier than each of them. Many guesses add up to none."""
+    undrawn = tags.shares[:, [table[name].effect == SAMPLED for name in tags.names]].max(1)
+    drawn = heard.shares[:, [*map(is_drawn, heard.names)]].max(1, initial=0)
+    shares = heard.shares.copy()
+    column = heard.names.index(SAMPLED)
+    shares[(drawn > undrawn) & (shares.argmax(1) == column), column] = 0
+    return Classes(heard.names, shares / shares.sum(1, keepdims=True))
 
 
 def effects_of(listener: Listener) -> tuple[str, ...]:
@@ -186,15 +194,6 @@ def hear(sound: Sound, listener: Listener | None, config: SoundConfig) -> SoundT
     return listen(PlacedSound.alone(sound, config).along(times, (0, sound.duration)), listener)
 
 
-def stretches(track: SoundTrack) -> list[tuple[float, float, list[int]]]:
-    """Join neighbouring moments with the same likeliest effect, and return the start, end and moments of each run."""
-    times = track.aligned.times
-    borders = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), track.aligned.duration]
-    likeliest = track.heard.shares.argmax(1)
-    runs = [list(run) for _, run in groupby(range(len(times)), likeliest.__getitem__)]
-    return [(borders[run[0]], borders[run[-1] + 1], run) for run in runs]
-
-
 def beside_speech(heard: Classes) -> np.ndarray:
     """Return 0 for each moment of speech or silence, 1 for other sounds, and values between where it is not clear."""
     return np.clip(1.5 - 2 * heard.shares[:, heard.names.index(NO_EFFECT)], 0, 1)
@@ -202,30 +201,3 @@ def beside_speech(heard: Classes) -> np.ndarray:
 
 def is_drawn(effect: str) -> bool:
     return effect in all_effects()
-
-
-def sound_warning(track: SoundTrack) -> Message | None:
-    """Return a warning if the edit may show something other than the sound, otherwise None."""
-    said = track.is_said
-    name, share = next(iter(track.mean_meant.items()), ("", 1.0))
-    percent = round(100 * share)
-    if name == NO_EFFECT and said:
-        return Message("the sound is said to have no effect, so nothing will change")
-    if name == NO_EFFECT and track.table:
-        return Message(
-            "the sound is heard as speech or silence ({share}%), which change nothing; "
-            "if it is something else, say so, such as {option}",
-            {"share": percent, "option": Option("sound.heard_as", "rain")},
-        )
-    if name == NO_EFFECT:
-        return Message(
-            "the sound is heard as none of the known kinds ({share}%), so little will change; "
-            "say what it is, such as {option}",
-            {"share": percent, "option": Option("sound.heard_as", "rain")},
-        )
-    if share < UNSURE and not said and (is_drawn(name) or not track.table):
-        return Message(
-            "it is not clear what the sound is ({name} {share}%); say what it is, such as {option}",
-            {"name": name, "share": percent, "option": Option("sound.heard_as", name)},
-        )
-    return None

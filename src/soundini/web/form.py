@@ -33,6 +33,7 @@ FIELD_SETTINGS = {
     "effect": "effect.name",
     "place": "effect.place",
     "times": "sound.times",
+    "during": "sound.during",
 }
 """Fields of a form that are settings of a recipe; one that is None, empty or ``auto`` leaves the preset's value."""
 _OF_ONE_SOUND = ("sound.", "effect.name", "effect.place", "effect.settings")
@@ -51,7 +52,7 @@ class PaintedMask(Section):
 class FurtherSound(Section):
     """One more sound of an edit, and where it acts. Its fields are those of :class:`EditForm`."""
 
-    sound: FileId | Literal["self"]
+    sound: FileId | Literal["self", ""] = ""
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     region: str | None = Field(default=None, max_length=100)
     object: str | None = Field(default=None, max_length=2000)
@@ -61,6 +62,7 @@ class FurtherSound(Section):
     effect: str = Field(default="", max_length=100)
     place: str = Field(default="", max_length=20_000)
     times: str = Field(default="auto", max_length=200_000)
+    during: str = Field(default="", max_length=20_000)
     description: str | None = Field(default=None, max_length=500)
     material: FileId | Literal[""] = ""
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
@@ -109,6 +111,8 @@ class EditForm(Section):
     """Where a fire, an explosion or a bolt stands, as ``effect.place``: ``0.3,0.8``, or ``0.3,0.8@48`` in frame 48."""
     times: str = Field(default="auto", max_length=200_000)
     """Seconds of the video at which the effect hits, as ``sound.times``: ``1.5,3``, ``none``, or ``auto`` as heard."""
+    during: str = Field(default="", max_length=20_000)
+    """Seconds of the video in which the effect and its sound are there, as ``sound.during``: ``0s-3s,5s-8s``."""
     description: str | None = Field(default=None, max_length=500)
     """Words for a picture that ``paper-cpu`` samples in place of an effect. If they are empty, it shows the sound."""
     material: FileId | Literal[""] = ""
@@ -208,7 +212,7 @@ def refuse_gaps(form: EditForm) -> None:
         if not form.video:
             raise ConfigError("choose a video first")
     with about("sound"):
-        if not (form.sound or form.effect):
+        if not all(alone.sound or alone.effect for alone in form.each):
             raise ConfigError("choose a sound first, or the video's own")
 
 

@@ -161,7 +161,13 @@ def _further_sound(
         != MaskRequest()
     )
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
-    if not sound or drawn or others or effect.driven_by or not all(file for _, file in masks):
+    if (
+        (effect.sound and not sound)
+        or drawn
+        or others
+        or effect.driven_by
+        or not all(file for _, file in masks)
+    ):
         return {}
     return {
         "sound": sound,

@@ -11,8 +11,10 @@ from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
-from soundini.soundtrack.align import PlacedSound, sound_start
-from soundini.soundtrack.hearing import listen, sound_warning
+from soundini.soundtrack.align import PlacedSound
+from soundini.soundtrack.hearing import listen
+from soundini.soundtrack.passages import sound_doubts
+from soundini.soundtrack.timeline import plays_of
 from soundini.web.views import Heard
 
 _PEAKS = 600
@@ -45,8 +47,8 @@ def analyse_sound(
     sound = load_sound(sound_file, track=config.track, part=config.part)
     seconds = part[1] - part[0]
     loudest = full_level(sound).loudest
-    start = sound_start(config, part[0], lambda n: n / frame_rate, lambda: loudest, own=own)
-    placed = PlacedSound(sound, config, start)
+    plays = plays_of(config, part[0], lambda n: n / frame_rate, lambda: loudest, own=own)
+    placed = PlacedSound.playing(sound, config, plays, part[1])
     times = (np.arange(_TIMES) + 0.5) * seconds / _TIMES
     try:
         aligned, strength = placed.along(part[0] + times, part).strength()
@@ -66,7 +68,7 @@ def analyse_sound(
         mean = _drawable(track.mean_heard)
         if (heard := track.main_class) is not None and heard.effect == SAMPLED:
             undrawn = heard.name
-        sure = next(iter(mean), None) != NO_EFFECT and sound_warning(track) is None
+        sure = next(iter(mean), None) != NO_EFFECT and not any(sound_doubts(track))
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),

@@ -6,7 +6,14 @@ They are mono, have a peak of 0.9, and depend only on the seed.
 import numpy as np
 
 from soundini.media.sound import Sound
-from soundini.media.synthetic.sounds import RATE, add_event, band_noise, normalised, sample_times
+from soundini.media.synthetic.sounds import (
+    RATE,
+    Hits,
+    add_event,
+    band_noise,
+    normalised,
+    sample_times,
+)
 
 _CLAPPERS = 45
 _CRICKETS = 5
@@ -60,12 +67,13 @@ def night(seconds: float, seed: int = 0) -> Sound:
     return normalised(_echoed(rng, samples, 0.03, 0.2))
 
 
-def fireworks(seconds: float, seed: int = 0) -> Sound:
+def fireworks(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
     """Synthesise bangs that echo between houses, and stars that crackle after them."""
     rng = np.random.default_rng(seed)
     samples = 0.012 * band_noise(rng, round(seconds * RATE), RATE, 40, 3000)
     time = sample_times(1.5)
-    start = 0.1
+    given = iter(hits or ())
+    start = 0.1 if hits is None else next(given, seconds)
     while start < seconds:
         bang = np.zeros_like(time)
         for low, high, level, decay in _BANG:
@@ -77,7 +85,7 @@ def fireworks(seconds: float, seed: int = 0) -> Sound:
             pop = band_noise(rng, 800, RATE, 500, 7000) * np.exp(-np.arange(800) / 80)
             add_event(bang, 0.6 * rng.random() ** 3 * pop, delay)
         add_event(samples, rng.uniform(0.7, 1) * bang, start)
-        start += rng.uniform(0.6, 1.1)
+        start = start + rng.uniform(0.6, 1.1) if hits is None else next(given, seconds)
     return normalised(np.tanh(0.7 * _echoed(rng, samples, 0.3, 0.25)))
 
 

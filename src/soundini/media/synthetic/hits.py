@@ -8,6 +8,7 @@ import numpy as np
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import (
     RATE,
+    Hits,
     add_event,
     band_noise,
     normalised,
@@ -43,26 +44,26 @@ def gust(seconds: float, seed: int = 0) -> Sound:
     return normalised(swell * (howl / howl.std() + 0.3 * buffets + 0.2 * swell * leaves))
 
 
-def explosion(seconds: float, seed: int = 0) -> Sound:
+def explosion(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
     """Synthesise blasts, each with a bright front and a long, low tail."""
     rng = np.random.default_rng(seed)
     samples = np.zeros(round(seconds * RATE))
     time = sample_times(3.0)
-    for start in np.arange(0.2, seconds, 3.0):
+    for start in np.arange(0.2, seconds, 3.0) if hits is None else hits:
         front = band_noise(rng, len(time), RATE, 200, 8000) * np.exp(-time / 0.12)
         tail = _sloped(rng, len(time), 90) * np.exp(-time / 0.6)
         add_event(samples, np.tanh(0.5 * front + tail / tail.std() / 3), start)
     return normalised(samples)
 
 
-def impact(seconds: float, seed: int = 0) -> Sound:
+def impact(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
     """Synthesise knocks on a wooden door, in threes, in a small room."""
     rng = np.random.default_rng(seed)
     samples = np.zeros(round(seconds * RATE))
     time = sample_times(0.4)
     gaps = np.resize(_KNOCK_GAPS, int(seconds / min(_KNOCK_GAPS)))
     starts = min(_FIRST_HIT, seconds / 2) + np.append(0, gaps.cumsum())
-    for start in starts[starts < seconds]:
+    for start in starts[starts < seconds] if hits is None else hits:
         knock = 0.8 * _sloped(rng, len(time), 1500) * np.exp(-time / 0.005)
         knock += 0.12 * _sloped(rng, len(time), 500) * np.exp(-time / 0.07)
         for pitch, decay, level in _DOOR_MODES:
@@ -71,13 +72,14 @@ def impact(seconds: float, seed: int = 0) -> Sound:
     return normalised(samples)
 
 
-def shatter(seconds: float, seed: int = 0) -> Sound:
+def shatter(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
     """Synthesise panes that break: a thud and a crash, then shards that ring as they land, ever fewer."""
     rng = np.random.default_rng(seed)
     samples = np.zeros(round(seconds * RATE))
     time = sample_times(1.0)
     short = sample_times(0.25)
-    for start in np.arange(min(_FIRST_HIT, seconds / 2), seconds, _PANE_SECONDS):
+    usual = np.arange(min(_FIRST_HIT, seconds / 2), seconds, _PANE_SECONDS)
+    for start in usual if hits is None else hits:
         crash = band_noise(rng, len(time), RATE, 1500, 13000) * np.exp(-time / 0.11)
         thud = _sloped(rng, len(time), 600) * np.exp(-time / 0.025)
         add_event(samples, 0.6 * crash + thud, start)

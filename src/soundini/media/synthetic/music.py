@@ -3,7 +3,7 @@
 import numpy as np
 
 from soundini.media.sound import Sound
-from soundini.media.synthetic.sounds import RATE, band_noise, normalised
+from soundini.media.synthetic.sounds import RATE, Hits, band_noise, normalised
 
 TEMPO = 124.0
 """Beats a minute. The first beat is at second 0."""
@@ -14,8 +14,11 @@ A = 220.0  # Hz
 HARMONICS = 8
 
 
-def music(seconds: float, seed: int = 0) -> Sound:
-    """Synthesise house music: two bars of drums, bass and chords, two that build up, and a drop."""
+def music(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
+    """Synthesise house music: two bars of drums, bass and chords, two that build up, and a drop.
+
+    Given hits are played by drums and bass, over held chords.
+    """
     rng = np.random.default_rng(seed)
     beat = 60 / TEMPO
     samples = np.zeros(max(2, round(seconds * RATE)))
@@ -36,6 +39,8 @@ def music(seconds: float, seed: int = 0) -> Sound:
         first = 4 * bar
         for note in chord:
             play(0.07 * _tone(note, 4 * beat, fade=3.0), first)
+        if hits is not None:
+            continue
         for step in range(0, 16, 1 if part == "drop" else 2):
             play(0.11 * _tone(chord[tune[step]] + 12, beat, fade=0.12), first + step / 4)
         if part == "build":
@@ -48,6 +53,12 @@ def music(seconds: float, seed: int = 0) -> Sound:
                 play(level * (kick + count % 2 * clap), count)
                 play(level * hat, count + 0.5)
                 play(0.3 * level * _tone(chord[0] - 24, beat / 2, fade=0.2), count + 0.5)
+    for count, hit in enumerate(hits or ()):
+        play(kick + count % 2 * clap, hit / beat)
+        play(
+            0.3 * _tone(CHORDS[int(hit / (4 * beat)) % len(CHORDS)][0] - 24, beat, fade=0.2),
+            hit / beat,
+        )
     return normalised(samples)
 
 

@@ -4,6 +4,7 @@ They are mono, have a peak of 0.9, and depend only on the seed.
 """
 
 import wave
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
@@ -18,6 +19,10 @@ _DROPS_PER_SECOND = 900.0
 _BUBBLES_PER_SECOND = 150.0
 _MIN_BUBBLE_HZ = 200.0
 _MAX_BUBBLE_HZ = 2000.0
+
+
+Hits = Sequence[float] | None
+"""Seconds at which a sound hits, or None for its own rhythm."""
 
 
 def band_noise(
@@ -36,8 +41,8 @@ def sample_times(seconds: float) -> np.ndarray:
 
 
 def normalised(samples: np.ndarray) -> Sound:
-    """Scale samples ``[N]``, not all 0, to a sound with a peak of 0.9."""
-    return Sound((0.9 * samples / np.abs(samples).max()).astype(np.float32)[None], RATE)
+    """Scale samples ``[N]`` to a sound with a peak of 0.9. Silence stays."""
+    return Sound((0.9 * samples / (np.abs(samples).max() or 1)).astype(np.float32)[None], RATE)
 
 
 def crackle(seconds: float, sample_rate: int = 44100, seed: int = 0) -> Sound:
@@ -103,18 +108,15 @@ def add_event(samples: np.ndarray, event: np.ndarray, start: float) -> None:
     samples[first : first + len(part)] += part
 
 
-def thunder(seconds: float, seed: int = 0) -> Sound:
+def thunder(seconds: float, seed: int = 0, hits: Hits = None) -> Sound:
     """Synthesise a thunderstorm: rain, and claps with a low rumble."""
     rng = np.random.default_rng(seed)
-    count = round(seconds * RATE)
-    samples = 0.12 * shower(seconds, seed).samples[0, :count].astype(float)
-    time = np.arange(count) / RATE
-    for start in np.arange(0.15, seconds, 1.6):
-        since = np.clip(time - start, 0, None)
-        begun = time >= start
-        roll = band_noise(rng, count, RATE, 25, 180) * np.exp(-since / 0.9)
-        crack = band_noise(rng, count, RATE, 100, 3000) * np.exp(-since / 0.12)
-        samples += begun * (0.8 * roll + 0.5 * crack)
+    samples = 0.12 * shower(seconds, seed).samples[0, : round(seconds * RATE)].astype(float)
+    time = sample_times(6.0)
+    for start in np.arange(0.15, seconds, 1.6) if hits is None else hits:
+        roll = band_noise(rng, len(time), RATE, 25, 180) * np.exp(-time / 0.9)
+        crack = band_noise(rng, len(time), RATE, 100, 3000) * np.exp(-time / 0.12)
+        add_event(samples, 0.8 * roll + 0.5 * crack, start)
     return normalised(samples)
 
 

@@ -1,8 +1,9 @@
 """A synthetic sound for each built-in effect, for people who have no recording at hand."""
 
+from collections.abc import Sequence
 from typing import Protocol
 
-from soundini.media.sound import Sound
+from soundini.media.sound import Sound, fit_sound
 from soundini.media.synthetic import ambiences, hits, sounds
 from soundini.media.synthetic.music import music
 
@@ -33,6 +34,27 @@ SYNTHETIC: dict[str, Synthesiser] = {
     "smoke": ambiences.smoke,
     "sparks": hits.sparks,
 }
+
+
+_HITTING = {
+    "explosion": hits.explosion,
+    "thunderstorm": sounds.thunder,
+    "fireworks": ambiences.fireworks,
+    "impact": hits.impact,
+    "music": music,
+    "shatter": hits.shatter,
+}
+_LONGEST = 30.0
+"""Seconds after which a sound without hits repeats."""
+
+
+def sound_of(effect: str, seconds: float, times: Sequence[float], seed: int) -> Sound:
+    """Synthesise the sound of an effect. If it is one that hits, it does so at some seconds."""
+    if effect in _HITTING:
+        return _HITTING[effect](max(seconds, 1.0), seed, times)
+    return fit_sound(
+        SYNTHETIC[effect](min(max(seconds, 1.0), _LONGEST), seed=seed), seconds, loop=True
+    )
 
 
 def file_name(effect: str) -> str:

@@ -1,0 +1,175 @@
+"""Warn that a pass may not do what its user expects, one line each."""
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from soundini.config.pointing import AT_TIMES, SAME_TIME, parse_place
+from soundini.cues.hits import hits_along
+from soundini.editing.passes import Pass
+from soundini.effects.registry import all_effects
+from soundini.errors import Message, Option
+from soundini.hearing.listener import NO_EFFECT
+from soundini.media.loudness import onset_times
+from soundini.models.store import LIGHT_PACK
+from soundini.soundtrack.hearing import is_drawn
+from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
+from soundini.soundtrack.timeline import presence
+
+MOST_NAMED = 3
+"""Passages of a sound that get a warning of one kind."""
+ONE_HIT = 6.0
+"""Seconds that a recording of one hit lasts at most."""
+ON_TIME = 0.25
+"""Seconds by which a hit may be heard beside its time."""
+
+
+def doubts(one: Pass, *, is_shared: bool) -> Iterator[Message]:
+    """Say why a pass may show something other than its sound. If that is shared, another pass samples what is not drawn."""
+    yield from _unused(one)
+    track = one.track
+    meant = track.mean_meant
+    if one.sampler and one.sampler.pack.reads_texts:
+        is_heard = one.sampler.look and not one.recipe.guidance.words
+        yield from sound_doubts(track) if is_heard and one.recipe.sound.passages == "all" else ()
+        return
+    yield from sound_doubts(track)
+    if not is_shared:
+        yield from _undrawn(one)
+    if one.recipe.guidance.words and meant and not track.is_said:
+        yield Message(
+            "the text describes no effect that can be drawn, so the sound chooses the effect; "
+            "choose it yourself with {option}",
+            {"option": Option("sound.heard_as", next(iter(meant)))},
+        )
+    if one.cues.effects and not one.recipe.effect.limit_flashes:
+        yield Message(
+            "the effect may flash more than three times a second, which can cause seizures; "
+            "warn your viewers, or use {option}",
+            {"option": Option("effect.limit_flashes", "true")},
+        )
+    drawn = one.drawing.settings.values() if one.drawing else ()
+    for name in one.recipe.effect.settings:
+        if not any(name in type(settings).model_fields for settings in drawn):
+            yield Message(
+                "{setting} changes nothing: no effect that is drawn has this setting",
+                {"setting": f"effect.settings.{name}"},
+            )
+
+
+def _undrawn(one: Pass) -> Iterator[Message]:
+    found = passages(one.track) if one.track.table else []
+    left = [each for each in found if each.is_clear and not is_drawn(each.effect)]
+    left = [e for e in left if e.effect != NO_EFFECT and (e.is_sampled or e.weight >= NOTICED)]
+    for each in sorted(left, key=lambda passage: -passage.weight)[:MOST_NAMED]:
+        undrawn = Message(
+            "the sound is heard as {name}, which no effect draws; {option} samples it",
+            {"name": each.name, "option": Option("models", LIGHT_PACK)},
+        )
+        values = {"doubt": undrawn, "option": Option("effect.name")}
+        yield timed(
+            Message("{doubt}; {option} draws something else, without a download", values),
+            each,
+            found,
+        )
+
+
+def _unused(one: Pass) -> Iterator[Message]:
+    """Say why the place or the times that the user gave change nothing."""
+    place = {"option": Option("effect.place")}
+    if one.recipe.effect.place and not one.has_place:
+        names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
+        yield Message(
+            "{option} changes nothing: this effect has no place; these have one: {names}",
+            {**place, "names": names},
+        )
+    elif one.recipe.effect.place and one.has_region:
+        yield Message(
+            "{option} changes nothing: the effect goes into the chosen region; give one of the two",
+            place,
+        )
+    if one.driver.given_times is not None and not one.follows_times:
+        yield Message(
+            "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
+            {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
+        )
+
+
+def misses(one: Pass) -> Iterator[Message]:
+    """Say which of the user's moments are outside the part, or too close together. The pass must hold all of the part."""
+    cues = one.cues
+    edges = [*cues.times, cues.times[-1] + cues.durations[-1]]
+    frames = range(cues.frames[0], cues.frames[-1] + 1)
+    part = {"begin": float(edges[0]), "end": float(edges[-1])}
+    points = [each for each in parse_place(one.recipe.effect.place) if each.moment is not None]
+    if any(not 0 <= point.frame_in(frames, edges) < len(frames) for point in points):
+        yield Message(
+            "{option} names a moment outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
+            "the nearest frame is taken",
+            {"option": Option("effect.place"), **part},
+        )
+    given = one.driver.given_times
+    if given is None or not one.follows_times:
+        return
+    inside = np.count_nonzero((given > -SAME_TIME) & (given < one.driver.duration))
+    if inside < len(given):
+        yield Message(
+            "{option}: times outside the edited part, {begin:.1f} to {end:.1f} s of the video, are left out",
+            {"option": Option("sound.times"), **part},
+        )
+    if _is_heard_apart(one, given):
+        yield Message(
+            "the recording has one hit, which is not heard at each of the times; {option} plays it there",
+            {"option": Option("sound.loudest_at", AT_TIMES)},
+        )
+    used = hits_along(one.driver, cues.times, list(cues.effects.values()), one.recipe)
+    if used is not None and len(used) < inside and one.recipe.effect.limit_flashes:
+        yield Message(
+            "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "
+            "move them apart, or use {limit}",
+            {"option": Option("sound.times"), "limit": Option("effect.limit_flashes", "false")},
+        )
+
+
+def _is_heard_apart(one: Pass, times: np.ndarray) -> bool:
+    sound, config = one.driver.sound, one.driver.config
+    if sound is None or sound.duration > ONE_HIT or config.loop or config.at or config.loudest_at:
+        return False
+    hits = onset_times(sound) if sound.stretch is None or not sound.stretch.begin else []
+    return len(hits) == 1 and bool((np.abs(times - hits[0] - config.offset) > ON_TIME).any())
+
+
+def silences(one: Pass) -> Iterator[Message]:
+    """Say when the sound ends early, or why no frame is edited."""
+    frames = one.cues.frames
+    covered = frames[[box is not None for box in one.region.bounds]].tolist()
+    audible = frames[np.flatnonzero(one.cues.strength)].tolist()
+    follows_sound = not one.is_driven and one.driver.given_times is None
+    yield from one.cues.standstills([box is not None for box in one.region.bounds])
+    if not presence(one.driver.during, one.driver.times, 0).any():
+        yield Message(
+            "no frame is edited: {option} is outside the edited part, {begin:.1f} to {end:.1f} s of the video",
+            {
+                "option": Option("sound.during"),
+                "begin": one.driver.began,
+                "end": one.driver.began + one.driver.duration,
+            },
+        )
+    elif not audible:
+        yield Message(
+            "no frame is edited: the sound is too quiet along the part; "
+            "raise sound.gain or sound.envelope_range, or use sound.envelope=off"
+        )
+    elif covered and not one.edited_frames:
+        yield Message(
+            "no frame is edited: the mask covers frames {first} to {last}, "
+            "and the sound is heard in frames {begin} to {end}; "
+            "move the mask, or see sound.offset and sound.loop",
+            {"first": covered[0], "last": covered[-1], "begin": audible[0], "end": audible[-1]},
+        )
+    elif follows_sound and (until := one.heard_until) is not None:
+        yield Message(
+            "nothing is heard after {until:.1f} s of {total:.1f} s, and the rest is unchanged; "
+            "sound.loop=true repeats a short sound",
+            {"until": until, "total": float(one.cues.durations.sum())},
+        )

@@ -1,0 +1,164 @@
+"""Divide a sound into passages of one kind each, and say where it is doubtful or changes nothing."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from itertools import groupby
+
+import numpy as np
+
+from soundini.errors import Message, Option
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.table import SAMPLED
+from soundini.soundtrack.hearing import SoundTrack, is_drawn
+
+UNSURE = 0.6
+"""Probability of the likeliest effect below which a passage is unclear: between 0.5 and 0.6, half of the recordings are of
+another."""
+UNSURE_CLASS = 0.2
+"""Probability of the likeliest class below which there is only a heap of guesses to sample."""
+SHORTEST_SAMPLED = 1.0
+"""Seconds that a sound must last to be sampled unasked. A cough in a speech changes nothing."""
+NOTICED = 0.1
+"""Fraction of a sound's strength from which a passage is worth a doubt."""
+
+
+@dataclass(frozen=True, eq=False)
+class Passage:
+    """Neighbouring moments with the same likeliest effect.
+
+    Args:
+        begin: with ``end``, seconds from the first frame.
+        track: the sound at its moments.
+        weight: its fraction of the strength of the whole sound.
+    """
+
+    begin: float
+    end: float
+    track: SoundTrack
+    weight: float
+
+    @property
+    def effect(self) -> str:
+        return next(iter(self.track.meant.mean))
+
+    @property
+    def name(self) -> str:
+        """Its effect, or its likeliest class if no effect draws it."""
+        heard = self.track.main_class if self.effect == SAMPLED else None
+        return heard.name if heard else self.effect
+
+    @property
+    def is_clear(self) -> bool:
+        track = self.track
+        if track.is_said or not self.weight:
+            return True
+        if self.effect == SAMPLED and track.summary.get(self.name, 0) < UNSURE_CLASS:
+            return False
+        shares = track.mean_heard
+        return max(shares.values(), default=1) >= UNSURE
+
+    @property
+    def is_sampled(self) -> bool:
+        """Whether it is to be sampled although nobody asked for that."""
+        sound = self.track.aligned.sound
+        seconds = min(self.end - self.begin, sound.duration if sound else 0)
+        is_there = self.weight > 0 and seconds >= SHORTEST_SAMPLED
+        return self.effect == SAMPLED and is_there and self.is_clear
+
+
+def passages(track: SoundTrack) -> list[Passage]:
+    """Divide a sound, or return nothing if its kinds are unknown."""
+    if not track.meant.names:
+        return []
+    times = track.aligned.times
+    borders = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), track.aligned.duration]
+    likeliest = track.meant.shares.argmax(1)
+    runs = [list(run) for _, run in groupby(range(len(times)), likeliest.__getitem__)]
+    total = max(float(track.strength.sum()), 1e-9)
+    return [
+        Passage(
+            borders[run[0]],
+            borders[run[-1] + 1],
+            track.at(run),
+            float(track.strength[run].sum()) / total,
+        )
+        for run in runs
+    ]
+
+
+def undrawn_times(track: SoundTrack) -> list[tuple[float, float]]:
+    """Return the seconds from the first frame between which a sound is sampled unasked. Its ends are open."""
+    last = track.aligned.duration
+    return [
+        (each.begin or -np.inf, each.end if each.end < last else np.inf)
+        for each in passages(track)
+        if each.is_sampled
+    ]
+
+
+def sound_doubts(track: SoundTrack) -> Iterator[Message]:
+    """Say where a sound is unclear, or that none of it changes anything."""
+    found = passages(track)
+    heard = [each for each in found if each.weight and each.effect != NO_EFFECT]
+    if found and not heard:
+        yield _no_effect(track)
+    for each in heard:
+        if each.weight >= NOTICED and not each.is_clear:
+            yield timed(_unclear(each), each, found)
+
+
+def timed(message: Message, passage: Passage, among: list[Passage]) -> Message:
+    """Add the seconds of a passage to what is said of it, unless it is the only one."""
+    if len(among) == 1:
+        return message
+    begin, end = (passage.track.aligned.began + time for time in (passage.begin, passage.end))
+    values = {"begin": begin, "end": end, "message": message}
+    return Message("from {begin:.1f} to {end:.1f} s, {message}", values)
+
+
+def _no_effect(track: SoundTrack) -> Message:
+    if track.is_said:
+        return Message("the sound is said to have no effect, so nothing will change")
+    share = round(100 * track.mean_meant.get(NO_EFFECT, 1.0))
+    values = {"share": share, "option": Option("sound.heard_as", "rain")}
+    if track.table:
+        return Message(
+            "the sound is heard as speech or silence ({share}%), which change nothing; "
+            "if it is something else, say so, such as {option}",
+            values,
+        )
+    return Message(
+        "the sound is heard as none of the known kinds ({share}%), so little will change; "
+        "say what it is, such as {option}",
+        values,
+    )
+
+
+def _unclear(passage: Passage) -> Message:
+    shares = passage.track.summary
+    (name, share), *others = shares.items()
+    drawn = next(filter(is_drawn, shares), name)
+    doubt = Message(
+        "it is not clear what the sound is ({name} {share}%); say what it is, such as {option}",
+        {
+            "name": short_name(name),
+            "share": round(100 * share),
+            "option": Option("sound.heard_as", drawn),
+        },
+    )
+    values = {"doubt": doubt, "others": format_shares(dict(others[:2]))}
+    return Message("{doubt}; the runners-up are {others}", values) if others else doubt
+
+
+def short_name(name: str) -> str:
+    """Return the first of a class's names in AudioSet."""
+    return re.split(r",| [(]", name)[0].lower()
+
+
+def format_shares(shares: Mapping[str, float], least: float = 0.0) -> str:
+    """Name the three likeliest of some classes."""
+    best = [(name, share) for name, share in list(shares.items())[:3] if share >= least]
+    return ", ".join(f"{short_name(name)} {share:.0%}" for name, share in best)

@@ -33,7 +33,7 @@ def pictures(seed=0, count=FRAMES):
 
 @pytest.fixture
 def ball(tmp_path):
-    return make.write_pictures(tmp_path / "ball.mp4", pictures())
+    return make.write_video(tmp_path / "ball.mp4", pictures())
 
 
 def overlap(mask, frame):
@@ -92,7 +92,7 @@ def test_a_wrong_mark_gets_one_line(run, ball, out, marks, words):
 
 def test_a_shot_without_a_mark_is_named(run, tmp_path):
     other = [make.texture(HEIGHT, WIDTH, 9)] * FRAMES
-    video = make.write_pictures(tmp_path / "cut.mp4", [*pictures(), *other])
+    video = make.write_video(tmp_path / "cut.mp4", [*pictures(), *other])
     _, printed, _ = run("mask", "export", video, "--object", "50,48", "-o", tmp_path / "masks")
     assert "not seen at 0.5-1.0 s" in printed
     assert not np.any(exported(tmp_path / "masks")[FRAMES:])

@@ -174,7 +174,7 @@ def test_the_method_is_chosen_before_a_frame_is_read(
 def fire_then_patter(tmp_path):
     samples = np.concatenate([crackle(4.0).samples, shower(4.0).samples], 1)
     write_wav(tmp_path / "both.wav", Sound(samples, RATE))
-    video = make.write_pictures(tmp_path / "slow.mp4", [make.texture(64, 96)] * 40, rate=5)
+    video = make.write_video(tmp_path / "slow.mp4", [make.texture(64, 96)] * 40, fps=5)
     return video, "-s", tmp_path / "both.wav"
 
 

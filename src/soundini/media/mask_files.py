@@ -8,9 +8,10 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import check_output, files_in, read_at
+from soundini.base.files import check_output, files_in
 from soundini.errors import ConfigError, Message, Option
 from soundini.media.color import ColorTags
+from soundini.media.containers import read_at
 from soundini.media.layer import check_layer, is_film, picture_notes, writing_pictures
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter

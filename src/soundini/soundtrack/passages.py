@@ -63,9 +63,14 @@ class Passage:
     @property
     def is_sampled(self) -> bool:
         """Whether it is to be sampled although nobody asked for that."""
-        sound = self.track.aligned.sound
-        seconds = min(self.end - self.begin, sound.duration if sound else 0)
-        is_there = self.weight > 0 and seconds >= SHORTEST_SAMPLED
+        aligned = self.track.aligned
+        lasts = self.end - self.begin >= min(SHORTEST_SAMPLED, aligned.duration)
+        is_there = (
+            self.weight > 0
+            and lasts
+            and aligned.sound is not None
+            and aligned.sound.duration >= SHORTEST_SAMPLED
+        )
         return self.effect == SAMPLED and is_there and self.is_clear
 
 
@@ -103,7 +108,7 @@ def sound_doubts(track: SoundTrack) -> Iterator[Message]:
     """Say where a sound is unclear, or that none of it changes anything."""
     found = passages(track)
     heard = [each for each in found if each.weight and each.effect != NO_EFFECT]
-    if found and not heard:
+    if not heard and any(each.weight for each in found):
         yield _no_effect(track)
     for each in heard:
         if each.weight >= NOTICED and not each.is_clear:

@@ -1,5 +1,6 @@
 """No effect flashes more than three times a second (WCAG 2.3.1), unless the user lifts the limit."""
 
+from dataclasses import replace
 from functools import cache
 
 import cv2
@@ -16,7 +17,14 @@ from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.effects import registry
 from soundini.kit import Settings, effect
-from soundini.kit.testing import TINY, check_effect, flashes_a_second, sample_scene
+from soundini.kit.scene import Moment
+from soundini.kit.testing import (
+    TINY,
+    check_effect,
+    detailed_picture,
+    flashes_a_second,
+    sample_scene,
+)
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
@@ -83,6 +91,19 @@ def test_a_plug_in_is_limited_until_the_limit_is_lifted(monkeypatch):
     monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"whiteout": whiteout})
     assert 2 <= flashes("whiteout", drums(), sound__envelope="onset") <= 3
     assert flashes("whiteout", drums(), sound__envelope="onset", effect__limit_flashes=False) >= 5
+
+
+@pytest.mark.parametrize(
+    ("distance", "roll", "fade"), [(13, 0.9, None), (39, 2.7, None), (30, 0, 0.3), (18, 0, 0.5)]
+)
+def test_a_shaking_camera_moves_a_detailed_picture_without_flashing(distance, roll, fade):
+    shake = effect("shake")(lambda scene, canvas: canvas.shake(distance, roll=roll, fade=fade))
+    picture = detailed_picture()
+    scene = replace(STREET, picture=picture, matte=np.ones(TINY, np.float32))
+    moments = [Moment(frame / 30, age=frame / 30 % 2) for frame in range(180)]
+    pictures = [shake(replace(scene, moment=moment)) for moment in moments]
+    assert flashes_a_second(pictures, 30) <= 3
+    assert max(np.abs(each - picture).mean() for each in pictures) > 0.05
 
 
 class Pace(Settings):

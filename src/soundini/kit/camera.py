@@ -5,13 +5,18 @@ from dataclasses import dataclass, field
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
+from soundini.base.pixels import blur, grey, smoothstep
 from soundini.kit.scene import Scene
 
 GUST_SPEED = 450.0  # at which gusts cross the picture, units per second
 TREE_HEIGHT = 0.25  # from which plants bend fully, picture heights
 SHAKE_PERIOD = 0.06  # seconds from one position of a shaking camera to the next
 ROLL_PERIOD = 0.11  # the same for its angle
+SWAY_PERIOD = (
+    0.22  # the same for both where shaking would flash: too slow for three flashes a second
+)
+SAFE_SWING = 0.07  # of the luminance of a large area, to either side; a flash needs 0.1 from one side to the other
+FIRST_JOLTS = 0.2  # seconds after a hit that are too few for three flashes
 SMEAR_PASSES = 3  # of a zoom blur; each doubles the number of copies
 FRINGE = 0.14  # how much further a shock wave bends blue than green, and green than red
 
@@ -30,6 +35,17 @@ class Move:
     roll: float = 0.0
     zoom: np.ndarray = field(default_factory=lambda: np.eye(3))
 
+    def shake(
+        self, scene: Scene, picture: np.ndarray, pixels: float, roll: float, fade: float | None
+    ) -> None:
+        """Add as much of a shake as the picture bears without flashing, and the rest as a slow sway."""
+        lasting = np.exp(-FIRST_JOLTS / fade) if fade else 1
+        reach = lasting * (abs(pixels) + np.radians(abs(roll)) * max(scene.size) / 3)
+        quick = SAFE_SWING / max(SAFE_SWING, float(reach * _steepest(picture)))
+        for share, least in ((quick, 0), (1 - quick, SWAY_PERIOD)):
+            self.shift += share * pixels * _tremor(scene, "shake", max(SHAKE_PERIOD, least), fade)
+            self.roll += share * roll * _tremor(scene, "roll", max(ROLL_PERIOD, least), fade)[0]
+
     def applied(self, picture: np.ndarray) -> np.ndarray:
         """Return the moved picture, mirrored beyond its border."""
         height, width = picture.shape[:2]
@@ -46,7 +62,14 @@ def warp(picture: np.ndarray, rows: np.ndarray, columns: np.ndarray) -> np.ndarr
     return cv2.remap(picture, columns, rows, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
 
-def tremor(scene: Scene, name: str, period: float, fade: float | None) -> np.ndarray:
+def _steepest(picture: np.ndarray) -> float:
+    """Return the most by which the luminance of an area of a sixth of each side changes if the picture moves by a pixel."""
+    small = cv2.resize(picture, (96, 96)).clip(0, 1)
+    areas = cv2.blur(grey(small**2.2), (16, 16))[8:-7:4, 8:-7:4]
+    return float(np.hypot(*np.gradient(areas, *np.divide(picture.shape[:2], 24))).max())
+
+
+def _tremor(scene: Scene, name: str, period: float, fade: float | None) -> np.ndarray:
     """Return two numbers in [-1, 1] that take new values in every period. See :meth:`Canvas.shake` for ``fade``."""
     left = 1.0 if fade is None else float(np.exp(-scene.moment.age / fade))
     number, fraction = divmod(scene.moment.time / period, 1)

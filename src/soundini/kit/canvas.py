@@ -220,12 +220,9 @@ class Canvas:
             roll: degrees by which it tilts to either side.
         """
         scene = self._scene
-        if scene.is_masked:
-            return
-        jolt = camera.tremor(scene, "shake", camera.SHAKE_PERIOD, fade)
-        tilt = camera.tremor(scene, "roll", camera.ROLL_PERIOD, fade)
-        self._move.shift += self.amount * distance * scene.unit * jolt
-        self._move.roll += self.amount * roll * float(tilt[0])
+        if not scene.is_masked:
+            pixels = self.amount * distance * scene.unit
+            self._move.shake(scene, self._flattened(), pixels, self.amount * roll, fade)
 
     def zoom(
         self, growth: float, at: tuple[float, float] | None = None, *, smear: float = 0.0

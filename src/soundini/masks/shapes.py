@@ -1,5 +1,6 @@
 """Draws, grows, softens and measures masks, which are arrays ``[H, W]`` in [0, 1]."""
 
+import math
 import re
 from typing import Literal
 
@@ -8,6 +9,7 @@ import numpy as np
 
 from soundini.base.settings_files import parse_number
 from soundini.errors import MaskError
+from soundini.media.limits import MAX_PIXELS
 
 ShapeKind = Literal["box", "ellipse", "polygon"]
 
@@ -43,6 +45,9 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
     """
     pairs = read_numbers(kind, text, frame_size)
     height, width = frame_size
+    # The mask of a huge photograph is scaled down anyway, and would take gigabytes.
+    step = math.ceil(math.sqrt(height * width / MAX_PIXELS))
+    pairs, frame_size = pairs / step, (math.ceil(height / step), math.ceil(width / step))
     if kind == "ellipse":
         angles = np.linspace(0, 2 * np.pi, 256, endpoint=False)
         pairs = pairs[0] + pairs[1] * np.stack([np.cos(angles), np.sin(angles)], 1)

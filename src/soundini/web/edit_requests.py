@@ -16,7 +16,6 @@ from soundini.masks.masks import read_mask_image
 from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.media.photograph import Photograph
 from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest
 from soundini.web.form import EditForm
@@ -121,9 +120,7 @@ def _mask_request(
     video = files[form.video]
     assert video.facts is not None
     size = video.facts.size
-    if video.facts.is_photograph:  # masks have its own size, and not that of its film
-        taken = Photograph(video.path).as_taken().info
-        size = taken.height, taken.width
+    if video.facts.is_photograph:  # an uploaded mask may have its own size, and not that of its film
         painted = {frame: _resized(path, size) for frame, path in painted.items()}
     if drawn:
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])

@@ -135,10 +135,10 @@ def light(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Environment:
 
 
 @pytest.mark.long
-def test_the_light_installation_has_no_torch_and_takes_under_530_mb(light: Environment) -> None:
+def test_the_light_installation_has_no_torch_and_takes_under_500_mb(light: Environment) -> None:
     assert "No module named 'torch'" in light.run("python", "-c", "import torch", code=1)
     files = [path for path in light.packages.rglob("*") if path.is_file() and path.suffix != ".pyc"]
-    assert sum(path.stat().st_size for path in files) < 530e6
+    assert sum(path.stat().st_size for path in files) < 500e6
 
 
 @pytest.mark.long
@@ -181,7 +181,14 @@ def test_the_light_installation_says_what_sampling_needs(light: Environment) -> 
 def test_the_lowest_versions_hear_parse_and_draw(tmp_path: Path, wheel: Path) -> None:
     lowest = Environment(tmp_path / "lowest")
     install = sys.executable, "-m", "uv", "pip", "install", "--python", lowest.folder
-    lowest.run(*install, "--resolution=lowest-direct", "--only-binary=:all:", "-r", LIGHT)
+    lowest.run(
+        *install,
+        "--resolution=lowest-direct",
+        "--only-binary=:all:",
+        "-r",
+        LIGHT,
+        "pillow-heif>=1.1",
+    )
     lowest.run(*install, "--no-deps", wheel)
     from_pillow(Image.fromarray(make.field())).save(lowest.folder / "in.heic", tile_size=64)
     make.write_sound(lowest.folder / "x.wav", crackle(1.0).samples, 44_100)

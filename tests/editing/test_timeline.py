@@ -185,8 +185,8 @@ def test_a_sound_that_repeats_lasts_as_long_as_another_effect(wav):
 
 def test_a_loop_keeps_its_length():
     bar = Sound(make.clicks(2.0, [0.0]), make.RATE)
-    looped = fit_sound(bar, 14.0, loop=True).samples[0]
-    seventh = 11.5 + make.onset(looped[round(11.5 * make.RATE) :], make.RATE)
+    looped = fit_sound(bar, 14.0, loop=True).samples
+    seventh = 11.5 + make.onset(looped[:, round(11.5 * make.RATE) :], make.RATE)
     assert seventh == pytest.approx(12, abs=0.005)
 
 

@@ -50,6 +50,8 @@ NOT_REACHED = {
     "editing/arrays.py": "arrays from Python",
     "scene/parser.py": "the server's models",
     "media/mask_files.py": "a command",
+    "media/synthetic/__init__.py": "the server lists only the examples that it has",
+    "scene/objects/network.py": "the server's models",
     "media/layer.py": "layers are named by the server",
     "request/own_files.py": "outputs are named by the server",
     "base/files.py:check_output": "outputs are named by the server",

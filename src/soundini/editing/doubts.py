@@ -31,7 +31,10 @@ def doubts(one: Pass, *, is_shared: bool) -> Iterator[Message]:
     meant = track.mean_meant
     if one.sampler and one.sampler.pack.reads_texts:
         is_heard = one.sampler.look and not one.recipe.guidance.words
-        yield from sound_doubts(track) if is_heard and one.recipe.sound.passages == "all" else ()
+        if is_heard and next(iter(meant), "") == NO_EFFECT and len(passages(track)) == 1:
+            yield Message("the sound is heard as speech or silence, which change nothing")
+        elif is_heard and one.recipe.sound.passages == "all":
+            yield from sound_doubts(track)
         return
     yield from sound_doubts(track)
     if not is_shared:

@@ -15,7 +15,7 @@ from soundini.config.section import Section
 from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
-from soundini.drawing.draw import Drawing, only_leaves_out, region_size
+from soundini.drawing.draw import Drawing, only_leaves_out, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
@@ -245,6 +245,10 @@ def plan_pass(
         is_cut_out = only_leaves_out(region.masks[0], recipe.region)
         settings = _settings(cues, recipe)
         drawing = Drawing(recipe, settings, region.frame_size, size, is_cut_out, region.is_object)
+        if region.is_object:
+            drawing = replace(
+                drawing, velocities=velocities_of(region.bounds, region.frame_size, cues)
+            )
     return Pass(
         method=method,
         recipe=recipe,

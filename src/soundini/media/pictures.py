@@ -3,6 +3,7 @@
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from importlib.util import find_spec
 from pathlib import Path
 
 from av.stream import Disposition
@@ -19,6 +20,8 @@ _FORMATS = ("PNG", "JPEG", "BMP", "TIFF", "WEBP", "GIF", "PPM", "JPEG2000", "AVI
 _UNMARKED = {".tga", ".vda", ".icb", ".vst", ".png", ".upload"}
 """Suffixes of Targa pictures, which have no mark at their beginning, so all other formats are tried first."""
 _ANIMATED = {"GIF", "WEBP", "AVIF", "PNG", "TIFF"}
+_HEIC_HEAD = 2**16
+"""Bytes in which a HEIC lists its pictures."""
 
 if Image.MAX_IMAGE_PIXELS:  # Pillow refuses twice as many, and phones take 201 million
     Image.MAX_IMAGE_PIXELS = max(Image.MAX_IMAGE_PIXELS, 105_000_000)
@@ -28,11 +31,16 @@ if Image.MAX_IMAGE_PIXELS:  # Pillow refuses twice as many, and phones take 201 
 def open_picture(path: Path) -> Iterator[Image.Image]:
     """Open a picture with Pillow, whose errors are raised. For formats that it does not know, see :func:`decode_still`."""
     formats = [*_FORMATS, *["TGA"] * (path.suffix.lower() in _UNMARKED)]
-    if read_at(path, 4, 4) == b"ftyp":
+    if read_at(path, 4, 4) == b"ftyp" and find_spec("pillow_heif"):
         from pillow_heif import register_heif_opener
 
         register_heif_opener()
         formats.append("HEIF")
+    elif read_at(path, 4, 7) == b"ftyphei" and b"grid" in read_at(path, 0, _HEIC_HEAD):
+        raise MediaError(
+            "{file}: the light installation reads no HEIC of several tiles; convert it to JPEG, or run: pip install pillow-heif",
+            file=path,
+        )
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # of large pictures, and of damaged metadata
         with Image.open(path, formats=formats) as image:

@@ -120,7 +120,9 @@ def _mask_request(
     video = files[form.video]
     assert video.facts is not None
     size = video.facts.size
-    if video.facts.is_photograph:  # an uploaded mask may have its own size, and not that of its film
+    if (
+        video.facts.is_photograph
+    ):  # an uploaded mask may have its own size, and not that of its film
         painted = {frame: _resized(path, size) for frame, path in painted.items()}
     if drawn:
         shapes = np.maximum.reduce([shape_mask(kind, text, size) for kind, text in drawn.items()])

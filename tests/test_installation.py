@@ -118,7 +118,7 @@ def test_the_light_requirements_are_those_of_the_package_and_the_web_app_without
     wanted = map(Requirement, [*project["dependencies"], *project["optional-dependencies"]["web"]])
     listed = [line for line in LIGHT.read_text().splitlines() if line and line[0] != "#"]
     assert set(map(Requirement, listed)) == {
-        need for need in wanted if need.name not in {"soundini", *TORCH_PACKAGES}
+        need for need in wanted if need.name not in {"soundini", "pillow-heif", *TORCH_PACKAGES}
     }
 
 
@@ -171,7 +171,7 @@ def test_the_light_installation_reports(light: Environment, command: str, word: 
 
 @pytest.mark.long
 def test_the_light_installation_says_what_sampling_needs(light: Environment) -> None:
-    command = "edit in.mp4 --sound x.wav --preset quality -o sampled.mp4"
+    command = "edit in.mp4 --sound x.wav --method soundini -o sampled.mp4"
     (line,) = light.run("soundini", *command.split(), code=2).splitlines()
     assert "pip install" in line
     assert not (light.folder / "sampled.mp4").exists()

@@ -136,3 +136,10 @@ def test_what_cannot_be_decoded_is_not_told_to_be_a_video(tmp_path):
     for path in (cut, write_tiff(tmp_path / "doubles.tif", PICTURE / 255)):
         with pytest.raises(SoundiniError, match="its picture cannot be decoded"):
             shown(path)
+
+
+def test_a_light_installation_says_what_tiles_need(tmp_path, monkeypatch):
+    Image.fromarray(PICTURE).save(tmp_path / "phone.heic", tile_size=64)
+    monkeypatch.setattr("soundini.media.pictures.find_spec", lambda _: None)
+    with pytest.raises(SoundiniError, match="pip install pillow-heif"):
+        shown(tmp_path / "phone.heic")

@@ -6,7 +6,7 @@ from soundini.config.recipe import SoundConfig
 from soundini.media.sound import Sound
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.sampling.targets import embed_track, typical_targets
-from soundini.soundtrack.align import sound_start
+from soundini.soundtrack.timeline import plays_of
 
 
 def heard(sound, times, seconds, config):
@@ -90,4 +90,6 @@ def test_a_sound_that_is_long_enough_is_not_repeated(hiss):
 )
 def test_a_sound_starts_with_the_part_unless_it_is_placed_or_the_videos_own(settings, own, start):
     config = SoundConfig(**settings)
-    assert sound_start(config, 10.0, lambda frame: frame / 24, lambda: 1.5, own=own) == start
+    assert plays_of(config, 10.0, lambda frame: frame / 24, lambda: 1.5, own=own) == [
+        (start, np.inf)
+    ]

@@ -29,7 +29,6 @@ def test_every_new_effect_has_a_class():
     ("text", "why"),
     [
         ("name,effect\nDog,\n", "no column class"),
-        ("class,effects\nDog,fireworks\n", "no column effect;"),
         (HEAD + ",fire,fur,ground,still\n", "line 2 has no class"),
         (HEAD + "Dog,,fur,moon,still\n", "'moon' is none of sky, ground"),
         (HEAD + "Dog,,fur,ground,jump\n", "'jump' is none of still"),

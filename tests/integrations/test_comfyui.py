@@ -163,7 +163,7 @@ def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
     comfy.cancelled = True
     for keep_loaded in (True, False, True):
         with pytest.raises(StoppedError):
-            edit(nodes, *inputs, preset="quality", keep_loaded=keep_loaded)
+            edit(nodes, *inputs, text="a fire", keep_loaded=keep_loaded)
     assert comfy.freed == [(4 * 2**30, "cpu")] * 3
     assert comfy.emptied == 3
     assert comfy.loaded == [("embedded", "cpu")] * 2, "loaded again once they were let go"

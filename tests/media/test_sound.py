@@ -175,11 +175,10 @@ def test_a_positive_offset_starts_later(ramp):
 def test_a_loop_repeats_without_a_click():
     tone = Sound(np.sin(np.arange(730) / 30, dtype=np.float32)[None], SLOW)
     out = fit_sound(tone, 5.0, loop=True).samples[0]
-    period = 730 - 20
-    assert np.array_equal(out[:period], tone.samples[0, :period])
+    period = 730
     assert np.allclose(out[2 * period : 3 * period], out[period : 2 * period])
-    assert np.array_equal(out[period + 20 : 2 * period], tone.samples[0, 20:period])
-    # A seam without the crossfade would jump by the difference of the two ends.
+    assert np.array_equal(out[period : 2 * period - 20], tone.samples[0, :-20])
+    # A seam that is not bent would jump by the difference of the two ends.
     assert np.abs(np.diff(out)).max() < 0.15
     assert np.abs(tone.samples[0, 0] - tone.samples[0, -1]) > 0.5
 

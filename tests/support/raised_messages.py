@@ -13,6 +13,7 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
+    "models/store.py",
     *("cues", "drawing", "effects", "kit", "scene", "paper/sampling", "hearing/table.py"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
@@ -52,6 +53,7 @@ NOT_REACHED = {
     "media/mask_files.py": "a command",
     "media/synthetic/__init__.py": "the server lists only the examples that it has",
     "scene/objects/network.py": "the server's models",
+    "models/store.py:find_entry": "a command",
     "media/layer.py": "layers are named by the server",
     "request/own_files.py": "outputs are named by the server",
     "base/files.py:check_output": "outputs are named by the server",

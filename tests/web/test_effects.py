@@ -37,7 +37,7 @@ service.mask_overlay(me, form)
 service.try_example(me, "fire")
 assert list(service.play(me, form))
 ends = []
-for changes in ({}, {"preset": "quality"}, {"scope": "frame"}):
+for changes in ({}, {"method": "soundini"}, {"scope": "frame"}):
     job = service.submit(me, form.model_copy(update=changes))
     while not service.queue.news(me, job, 0)[1]:
         time.sleep(0.01)

@@ -268,11 +268,15 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
 
 
 def table_text(path: Path) -> str:
+    from soundini.soundtrack.hearing import check_table
+
     try:
-        return read_text(path)
+        text = read_text(path)
     except (OSError, ValueError) as error:
         why = error.strerror if isinstance(error, OSError) else message_of(error)
         raise ConfigError("cannot read the table {file}: {why}", file=path, why=why) from None
+    check_table(text)
+    return text
 
 
 def agreed(question: str) -> bool:

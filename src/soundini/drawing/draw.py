@@ -113,11 +113,12 @@ class Drawing:
             spent: called with the seconds that each group takes.
         """
         cues = cues.turned(self.region_size)
-        for start in range(0, len(cues), KEYFRAME_STEP):
+        starts = range(-int(cues.frames[0] % KEYFRAME_STEP), len(cues), KEYFRAME_STEP)
+        for start in starts:  # a group ends with a frame that is parsed
             began = time.perf_counter()
             drawn: list[Future[Frame]] = []
             with one_thread(), ThreadPoolExecutor(self.threads) as pool:
-                for row in range(start, min(len(cues), start + KEYFRAME_STEP)):
+                for row in range(max(0, start), min(len(cues), start + KEYFRAME_STEP)):
                     frames = yield from take(stream, 1)
                     if not frames or not self._is_visible(frames[0], cues, row):
                         drawn += [pool.submit(replace, frame) for frame in frames]

@@ -239,6 +239,8 @@ def plan_pass(
             region.frame_size,
             terms=terms,
             spills=bool(region.chosen),
+            is_thing=region.is_object,
+            driver=driving,
         )
     if method != "sampled":
         size = region_size(region.bounds, region.frame_size, recipe.region)

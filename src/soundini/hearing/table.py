@@ -123,6 +123,15 @@ def read_table(own: str = "", effect_named: Callable[[str], str] = str) -> Mappi
     return MappingProxyType(table)
 
 
+def check_columns(own: str) -> None:
+    """Refuse a column whose name is nearly one of :data:`COLUMNS`. Other columns may hold the user's notes."""
+    for _, cells in _rows(own):
+        for column in cells.keys() - COLUMNS:
+            for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
+                why = Message("it has no column {column}", {"column": meant})
+                raise ConfigError("the table of sounds cannot be read: {why}; correct it", why=why)
+
+
 def _rows(text: str) -> list[tuple[int, dict[str, str]]]:
     rows = parse_table(text, "class") if text else []
     if rows is None:
@@ -132,10 +141,6 @@ def _rows(text: str) -> list[tuple[int, dict[str, str]]]:
             raise ValueError(
                 Message("line {line} has no {column}", {"line": line, "column": "class"})
             )
-        # Other columns may hold the user's notes.
-        for column in cells.keys() - COLUMNS:
-            for meant in get_close_matches(column, set(COLUMNS) - cells.keys(), 1, 0.8):
-                raise ValueError(Message("it has no column {column}", {"column": meant}))
     return rows
 
 

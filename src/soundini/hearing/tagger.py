@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from copy import copy
 from dataclasses import dataclass
 from functools import cache
@@ -99,10 +99,10 @@ class Tagger:
     def effects(self) -> tuple[str, ...]:
         return tuple(row.effect for row in self.table.values())
 
-    def with_table(self, own: str) -> Tagger:
+    def with_table(self, own: str, effect_named: Callable[[str], str] = str) -> Tagger:
         """Return the same tagger with some rows of its table replaced, see :func:`soundini.hearing.table.read_table`."""
         other = copy(self)
-        other.table = self._ordered(read_table(own))
+        other.table = self._ordered(read_table(own, effect_named))
         return other
 
     def _ordered(self, table: Mapping[str, SoundClass]) -> dict[str, SoundClass]:

@@ -25,7 +25,7 @@ _CANCELLED = 0.25
 """Channels cancel each other if their mean has less than this fraction of their power."""
 _CANCEL_CHECK = 0.25
 """Seconds between two checks whether the channels cancel each other."""
-_SEAM = 0.003
+_SEAM = 0.008
 """Seconds in which the end of a loop is bent towards its beginning, so that the seam does not click."""
 
 

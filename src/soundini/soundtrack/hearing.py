@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 import numpy as np
 
 from soundini.config.recipe import SoundConfig
-from soundini.effects.registry import all_effects
+from soundini.effects.registry import all_effects, find_effect
+from soundini.errors import ConfigError
 from soundini.hearing.listener import NO_EFFECT, Listener
-from soundini.hearing.table import SAMPLED, SoundClass
+from soundini.hearing.table import SAMPLED, SoundClass, check_columns, read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
@@ -144,7 +146,7 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
         if isinstance(listener, Tagger):
-            listener = listener.with_table(aligned.config.table)
+            listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
         shares = listener(*aligned.for_network(listener.sample_rate, listener.window_seconds))
         effects = effects_of(listener)
@@ -169,6 +171,19 @@ def _without_guesses(heard: Classes, tags: Classes, table: Mapping[str, SoundCla
     column = heard.names.index(SAMPLED)
     shares[(drawn > undrawn) & (shares.argmax(1) == column), column] = 0
     return Classes(heard.names, shares / shares.sum(1, keepdims=True))
+
+
+def _effect_named(word: str) -> str:
+    """Return the name of an effect. An unknown one stays, so that a stored recipe with it still runs."""
+    with suppress(ConfigError):
+        return find_effect(word).name
+    return word
+
+
+def check_table(text: str) -> None:
+    """Refuse a user's table that has a misspelt column, class or effect."""
+    read_table(text, lambda word: find_effect(word).name)
+    check_columns(text)
 
 
 def effects_of(listener: Listener) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from soundini.paper.sampling.targets import embed_track
 from soundini.paper.surfaces.looks import Materials
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
+from soundini.soundtrack.timeline import presence
 
 STEADIED = 1.5
 """Seconds over which the sound is averaged for a material."""
@@ -61,6 +62,7 @@ class MaterialCourse:
         is_free = parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
         if is_free:
             strength = lingering(strength, cues.times, np.full(len(cues), LINGERS))
+            strength = np.minimum(strength, presence(driver.during, driver.times))
         cover = np.minimum(strength / COVERED, 1)
         if is_free:
             spread = (cues.times - cues.times[0]) / SPREADING

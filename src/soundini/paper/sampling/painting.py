@@ -15,6 +15,8 @@ import torch
 from soundini.base.boxes import Box
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
+from soundini.hearing.table import SAMPLED
+from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
@@ -25,19 +27,30 @@ from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, Window
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
 from soundini.paper.sampling.tiling import Tiler
 from soundini.paper.surfaces.body import outlines_thing
-from soundini.scene.layers import PARTS
+from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
 MAX_VIEWS = 64
 """Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
 LEAST_CHOSEN = 0.035
 """Smallest share of the video that a part must fill to be chosen for an edit."""
+LITTLE_GROUND = 0.2
+"""Share of ground and water below which a subject is chosen instead."""
 
 
 def suited_region(
     track: SoundTrack, pack: ModelPack, words: str, parts: Iterable[np.ndarray]
 ) -> str:
-    """Name those of the parts of a few frames that suit an edit's text, or else its sound."""
+    """Name those of the parts of a few frames that suit an edit's text, or else its sound.
+
+    A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
+    """
+    parts = list(parts)
+    shares = dict(zip(PARTS, _shares(parts), strict=True))
+    is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
+    has_subject = max(shares[part] for part in FOREGROUND) >= LEAST_CHOSEN
+    if is_undrawn and has_subject and shares["ground"] + shares["water"] < LITTLE_GROUND:
+        return SUBJECT
     materials = embed_materials(track, pack, words)
     suited = materials.looks[materials.main_look(track.strength)].parts
     regions = ["ground,water" if part == "ground" else part for part in suited]
@@ -46,11 +59,15 @@ def suited_region(
 
 def first_seen(regions: Iterable[str], parts: Iterable[np.ndarray]) -> str:
     """Return the first region that is large enough in the parts of some frames to be edited, or else the background."""
-    shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
+    shares = _shares(parts)
     for region in regions:
         if sum(shares[PARTS.index(part)] for part in region.split(",")) >= LEAST_CHOSEN:
             return region
     return BACKGROUND
+
+
+def _shares(parts: Iterable[np.ndarray]) -> np.ndarray:
+    return np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

@@ -188,8 +188,8 @@ class EditRequest(Section):
 
     def completes(self, drawn: EditRequest) -> bool:
         """Return whether this request by one sound takes the passages of another's that no effect draws."""
-        undrawn = drawn.recipe.sound.model_copy(update={"passages": "undrawn"})
-        return self.sound == drawn.sound and self.recipe.sound == undrawn != drawn.recipe.sound
+        passages = self.recipe.sound.passages, drawn.recipe.sound.passages
+        return self.sound == drawn.sound and passages == ("undrawn", "all")
 
     def with_recipes(self, recipes: Sequence[Recipe]) -> EditRequest:
         """Return the same request with other settings for each sound."""

@@ -53,6 +53,8 @@ _GUESS_WEIGHT = 0.25
 """Weight of the odds that the flow has carried."""
 _STRAYING = 0.7
 """Log odds that each pixel of distance from the carried mask takes away, so that it does not spread to neighbours."""
+_MISSED = 0.15
+"""Probability that a pixel in a box belongs to its figure although the parser does not see it."""
 _LIKENESS = 0.6
 """Bhattacharyya's coefficient of two histograms below which they are not of one object."""
 
@@ -79,7 +81,8 @@ class ParsedPicture:
         found = [_filled(_connected(_opened(distance < t), row, column)) for t in _TOLERANCES]
         areas = np.array([piece.mean() for piece in found])
         least, most = _PIECE_AREA
-        most = min(most, _PIECE_SHARE * float((self.at(x, y) > 0).mean()))
+        if (parsed := float((self.at(x, y) > 0).mean())) >= least:  # a speck is no object
+            most = min(most, _PIECE_SHARE * parsed)
         for number in range(_STEADY_STEPS, len(found)):
             is_steady = areas[number] <= _STEADY_GROWTH * areas[number - _STEADY_STEPS]
             if is_steady and least <= areas[number] <= most and _is_solid(found[number]):
@@ -175,7 +178,7 @@ class ColourSeeker:
             mask = parsed.smaller_at(prompt.x, prompt.y)
             is_whole = part in FOREGROUND and (prompt.adds or not mask.any())
             if is_whole or (part not in SCENERY and not mask.any()):
-                mask = parsed.at(prompt.x, prompt.y)
+                mask = np.maximum(mask, parsed.at(prompt.x, prompt.y))
             named = pasted(_odds_of(mask > 0), whole(picture.shape), picture.shape)
             odds = np.maximum(odds, named) if prompt.adds else np.minimum(odds, -named)
         inside = odds > 0
@@ -194,7 +197,7 @@ def _in_box(picture: np.ndarray, figures: np.ndarray, prompt: Prompt) -> np.ndar
     cut(boxed, box)[:] = 1
     spanned = bounds(figures * boxed > 0.5)
     is_figure = spanned and 2 * spanned.width * spanned.height > box.width * box.height
-    likely = boxed * (figures if is_figure else 0.55)
+    likely = boxed * (np.maximum(figures, _MISSED) if is_figure else 0.55)
     prior = _logit(shrink(cut(likely, window), small.shape[1::-1]))
     prior[shrink(cut(boxed, window), small.shape[1::-1]) < 0.5] = _FAR_LOGIT
     bins, found = _bins(small), prior > 0

@@ -163,10 +163,10 @@ def test_sampling_asks_comfyui_for_memory_and_returns_it(nodes, comfy, inputs):
     comfy.cancelled = True
     for keep_loaded in (True, False, True):
         with pytest.raises(StoppedError):
-            edit(nodes, *inputs, text="a fire", keep_loaded=keep_loaded)
-    assert comfy.freed == [(4 * 2**30, "cpu")] * 3
+            edit(nodes, *inputs, models="debug", keep_loaded=keep_loaded)
+    assert comfy.freed == [(1e30, "cpu")] * 3
     assert comfy.emptied == 3
-    assert comfy.loaded == [("embedded", "cpu")] * 2, "loaded again once they were let go"
+    assert comfy.loaded == [("debug", "cpu")] * 2, "loaded again once they were let go"
 
 
 def test_hear_gives_a_value_for_each_frame(nodes, inputs, module, monkeypatch):

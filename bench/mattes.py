@@ -1,10 +1,11 @@
 """Measure the mattes of people, animals and vehicles against published masks, as an edit computes them along a clip.
 
-    python bench/mattes.py DAVIS [--frames 36] [--without CLIP ...]
+    python bench/mattes.py DAVIS [--frames 36] [--without CLIP ...] [--followed]
 
 DAVIS has the layout of davischallenge.org: JPEGImages/480p/CLIP and Annotations/480p/CLIP. "Lost" is the share of a mask that
 the matte does not cover. "Rim" is the matte's area within 16 pixels around the mask, as a share of the mask's area. It counts
-bystanders too, because the masks show only the main figure.
+bystanders too, because the masks show only the main figure. --followed measures effect.figures=followed, which the
+preset quality uses, and needs: soundini weights fetch objects.
 """
 
 from __future__ import annotations
@@ -16,8 +17,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from soundini.base.generators import finish
+from soundini.editing.arrays import array_reader
+from soundini.scene.followed import follow_figures
 from soundini.scene.layers import Layers
-from soundini.scene.mattes import matte_source
 
 RIM = 16
 
@@ -28,15 +31,18 @@ def errors(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:
     return 1 - matte[mask].mean(), matte[~mask & (distance <= RIM)].sum() / mask.sum()
 
 
-def measure(davis: Path, clip: str, count: int) -> tuple[float, float, float]:
+def measure(davis: Path, clip: str, count: int, is_followed: bool) -> tuple[float, float, float]:
     """Return the mean errors on the first frames of a clip, and the processor time of a frame in milliseconds."""
     paths = sorted((davis / "JPEGImages" / "480p" / clip).glob("*.jpg"))[:count]
     frames = [cv2.cvtColor(cv2.imread(str(path)), cv2.COLOR_BGR2RGB) for path in paths]
     pictures = [frame.astype(np.float32) / 255 for frame in frames]
     begun = time.process_time()
+    reader = array_reader(np.stack(frames), 24, "embedded")
+    if is_followed:
+        finish(follow_figures(reader, "cpu"))
     mattes = [
-        Layers(m.parts, p).front
-        for m, p in zip(matte_source().follow(frames), pictures, strict=True)
+        Layers(m.parts, p, figures=m.figures).front
+        for m, p in zip(reader.mattes.follow(frames), pictures, strict=True)
     ]
     seconds = time.process_time() - begun
     folder = davis / "Annotations" / "480p" / clip
@@ -51,10 +57,15 @@ def main() -> None:
     parser.add_argument("davis", type=Path)
     parser.add_argument("--frames", type=int, default=36)
     parser.add_argument("--without", nargs="*", default=[], metavar="CLIP")
+    parser.add_argument("--followed", action="store_true")
     given = parser.parse_args()
     cv2.setNumThreads(1)
     clips = sorted(path.name for path in (given.davis / "JPEGImages" / "480p").iterdir())
-    rows = {c: measure(given.davis, c, given.frames) for c in clips if c not in given.without}
+    rows = {
+        c: measure(given.davis, c, given.frames, given.followed)
+        for c in clips
+        if c not in given.without
+    }
     rows["mean"] = tuple(np.mean(list(rows.values()), 0))
     print("| clip | lost | rim | ms a frame |\n|---|---:|---:|---:|")
     for name, (lost, rim, milliseconds) in rows.items():

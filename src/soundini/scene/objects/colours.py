@@ -204,7 +204,7 @@ def _in_box(picture: np.ndarray, figures: np.ndarray, prompt: Prompt) -> np.ndar
     for _ in range(_ROUNDS):
         better = _refined(bins, found, prior) > 0
         found = better if better.any() else found
-    return pasted(_odds_of(found), window, picture.shape)
+    return pasted(_odds_of(_filled(found)), window, picture.shape)
 
 
 def _odds_of(mask: np.ndarray) -> np.ndarray:

@@ -257,7 +257,8 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     until = one.heard_until if with_end else None
     ends = f", and ends after {until:.1f} s" if until is not None else ""
     if one.recipe.effect.name:
-        follows = "there is no sound" if track.sound is None else f"the sound is ready{ends}"
+        is_silent = track.sound is None and not one.is_driven
+        follows = "there is no sound" if is_silent else f"the sound is ready{ends}"
         return f"{follows}; the effect is {one.cues.names[0]}, as you say"
     if track.named:
         ends = f" (its name says {' and '.join(track.named)}){ends}"

@@ -98,7 +98,7 @@ class SoundTrack:
     @property
     def main_class(self) -> SoundClass | None:
         """The likeliest class of the likeliest effect, if the listener has a table."""
-        effect = next(iter(self.mean_heard), None)
+        effect = next(iter(self.mean_heard if self.is_said else self.mean_meant), None)
         rows = (self.table[name] for name in self.tags.weighted(self.strength) if self.table)
         return next((row for row in rows if row.effect == effect), None)
 

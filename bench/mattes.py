@@ -19,8 +19,8 @@ import numpy as np
 
 from soundini.base.generators import finish
 from soundini.editing.arrays import array_reader
-from soundini.scene.followed import follow_figures
 from soundini.scene.layers import Layers
+from soundini.scene.objects.followed import follow_figures
 
 RIM = 16
 

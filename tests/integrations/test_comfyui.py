@@ -11,7 +11,7 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini import MediaError, SoundEditor
+from soundini import MaskError, MediaError, SoundEditor
 from soundini.effects.registry import all_effects
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
@@ -193,3 +193,9 @@ def test_the_nodes_ask_no_package_index_for_soundini():
     about = tomllib.loads(NODES.with_name("pyproject.toml").read_text())
     assert about["project"]["dependencies"] == []
     assert not NODES.with_name("requirements.txt").exists()
+
+
+def test_an_object_is_marked_in_words(nodes, inputs):
+    images, audio = inputs[:2]
+    with pytest.raises(MaskError, match="the object 9000,5 is outside"):
+        edit(nodes, images, audio, object="9000,5")

@@ -8,12 +8,12 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, MaskError
 from soundini.masks.pictures import mask_png
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.web import footage, small_frames
-from soundini.web.form import EditForm
+from soundini.web.form import EditForm, FurtherSound
 from soundini.web.limits import Limits
 from soundini.web.objects import ObjectFinder
 from soundini.web.service import EditService
@@ -125,3 +125,19 @@ def test_a_small_thing_is_found_before_the_one_behind_it():
     assert found[cup].mean() > 0.9
     assert found.sum() < 1.2 * found[cup].size
     assert not finder.smaller_at(0.5, 0.1).any()
+
+
+def test_a_form_gives_each_effect_its_object_and_its_time(service, form, tmp_path):
+    more = FurtherSound(effect="rain", during="0.2s-0.4s")
+    marked = {
+        "box": None,
+        "masks": (),
+        "whole_frame": False,
+        "object": "0.5,0.5@3",
+        "also": (more,),
+    }
+    first, second = service.edit_request(ME, form.model_copy(update=marked), tmp_path).each
+    assert (first.mask.object, first.recipe.sound.during) == ("0.5,0.5@3", "")
+    assert (second.mask.object, second.recipe.sound.during) == (None, "0.2s-0.4s")
+    with pytest.raises(MaskError, match="outside the"):
+        service.submit(ME, form.model_copy(update={**marked, "object": "900,5"}))

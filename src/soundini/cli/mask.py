@@ -27,7 +27,7 @@ from soundini.errors import ConfigError
 from soundini.request.edit import EditRequest
 
 if TYPE_CHECKING:
-    from soundini.editing.inputs import ReadMasks
+    from soundini.masks.requested import ReadMasks
 
 
 @dataclass(frozen=True)

@@ -19,9 +19,9 @@ from soundini.masks.requested import check_one_way, edge_settings, refine_masks
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.video import VideoFrame
 from soundini.request.edit import MaskRequest
-from soundini.scene.followed import follow_figures
 from soundini.scene.footage import FootageReader
 from soundini.scene.mattes import matte_source
+from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import track_masks
 
 

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cache
 from itertools import islice, repeat
-from pathlib import Path
 
 import numpy as np
 
@@ -20,25 +19,25 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
-from soundini.errors import MediaError, Message, Option, SoundiniError
+from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.objects import SUBJECT, following_marks
-from soundini.masks.requested import MaskSpool, check_one_way, make_masks
+from soundini.masks.requested import MaskSpool, ReadMasks, check_one_way, make_masks
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
-from soundini.media.photograph import Photograph, is_photograph, open_again
-from soundini.media.video import Video, VideoFrame
+from soundini.media.photograph import Photograph, is_photograph
+from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
 from soundini.models.store import LIGHT_PACK
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.request.part import part_bounds
+from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
-from soundini.scene.followed import follow_figures
-from soundini.scene.footage import Footage, FootageReader
-from soundini.scene.mattes import MatteSource, matte_source
+from soundini.scene.footage import Footage, FootageReader, footage_reader, no_frame
+from soundini.scene.mattes import MatteSource
+from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 
@@ -46,10 +45,6 @@ HEARD_PER_SECOND = 4
 GLIMPSED_FRAMES = 49
 GLIMPSE_STEP = 16
 """A region is chosen by the sound at so many moments a second, and by every so many of the first frames."""
-
-
-FootageKey = tuple[Path, int, int | None]
-"""A video, the first frame of a part, and one past its last or None."""
 
 
 @dataclass(frozen=True)
@@ -112,17 +107,6 @@ def reading_edit(
     )
 
 
-@dataclass(frozen=True, eq=False)
-class ReadMasks:
-    """The masks of an edit, and the part that they lie on. Close ``masks`` to free their space on disk."""
-
-    info: VideoInfo
-    source: FootageReader
-    footage: Footage
-    masks: MaskSpool
-    notes: list[Message]
-
-
 def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
     """Make the masks of a request as its edit would, and read no sound. A photograph has one."""
     notes: list[Message] = []
@@ -133,41 +117,6 @@ def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
         yield from _spool_masks(request.mask, request.recipe, part, spool, notes)
         unless_done.pop_all()
     return ReadMasks(reader.info, part.source, part.source.read(FLOW_SIDE), spool, notes)
-
-
-def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
-    first, stop = part_bounds(reader, start, end)
-    # The length of a photograph's film depends on the sound.
-    return reader.info.path, first, len(reader) if reader.info.is_photograph else stop
-
-
-def footage_reader(
-    info: VideoInfo, key: FootageKey, models: str, known: Footage | None = None
-) -> FootageReader:
-    """Return the reader of a part of a file, with the mattes of some models."""
-    _, first, stop = key
-
-    def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
-        part = (first, stop) if rows is None else (first + rows.start, first + rows.stop)
-        began, seconds = None, 0.0
-        with open_again(info, side=side) as reader:
-            for frame in reader.frames(*part):
-                began = frame.time if began is None else began
-                seconds = float(frame.time + frame.duration - began)
-                yield frame
-        if began is None:
-            raise _no_frame(info.path, first)
-        if seconds > SOUND_SECONDS.value:
-            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
-            raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
-
-    return FootageReader(
-        decode,
-        matte_source(models),
-        pixel_aspect=float(info.sample_aspect_ratio),
-        is_still=info.is_photograph,
-        footage=known,
-    )
 
 
 @dataclass(frozen=True)
@@ -193,7 +142,7 @@ class _Part:
         if (excerpt := reading.excerpt) is not None:
             key = key[0], excerpt.start, excerpt.stop
             span = _span(request, reader, *key[1:])
-        source = footage_reader(reader.info, key, request.models, reading.known.get(key))
+        source = footage_reader(reader.info, *key[1:], request.models, reading.known.get(key))
         return cls(reader, reading, key, source, span, whole[0])
 
     @property
@@ -320,7 +269,7 @@ def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> 
         if stop is None or len(times) < stop - first:
             raise
     if not times:
-        raise _no_frame(request.video, request.start)
+        raise no_frame(request.video, request.start)
     begin = float(times[0])
     end = float(times[-1])
     if stop is None or len(times) <= stop - first:  # to the end of the last frame
@@ -358,12 +307,3 @@ def _video_notes(request: EditRequest, info: VideoInfo) -> Iterator[Message]:
             "and output.pixel_format=yuv420p writes what all of them play",
             {"file": request.video, "pixels": pixels, "source": info.pixel_format},
         )
-
-
-def _no_frame(video: Path, start: object) -> MediaError:
-    return MediaError(
-        "{file} has no frame at {start}; choose an earlier {option}",
-        file=video,
-        start=start,
-        option=Option("start"),
-    )

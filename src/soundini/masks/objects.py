@@ -10,8 +10,8 @@ from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, message_of
 from soundini.events import MaskMade
 from soundini.masks.shapes import read_numbers
-from soundini.scene.followed import FollowedObjects, following, subjects_of
 from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.objects.followed import FollowedObjects, following, subjects_of
 from soundini.scene.objects.following import READ_SIDE, load_network
 from soundini.scene.objects.prompts import Prompt
 

@@ -3,6 +3,7 @@
 import tempfile
 import zlib
 from collections.abc import Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass
 from typing import get_args
 
 import numpy as np
@@ -15,10 +16,12 @@ from soundini.masks.masks import Masks, listed
 from soundini.masks.parts import masks_of_parts
 from soundini.masks.shapes import ShapeKind, dilate, feather, shape_mask
 from soundini.media.video import Video
+from soundini.media.video_info import VideoInfo
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
-from soundini.scene.followed import FollowedObjects
+from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.mattes import MatteSource
+from soundini.scene.objects.followed import FollowedObjects
 from soundini.scene.tracking import track_masks
 
 WEAK_MASK = 0.5
@@ -289,3 +292,14 @@ class MaskSpool:
     def close(self) -> None:
         """Free the disk space."""
         self._file.close()
+
+
+@dataclass(frozen=True, eq=False)
+class ReadMasks:
+    """The masks of an edit, and the part that they lie on. Close ``masks`` to free their space on disk."""
+
+    info: VideoInfo
+    source: FootageReader
+    footage: Footage
+    masks: MaskSpool
+    notes: list[Message]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import takewhile
+from pathlib import Path
 
 from soundini.base.settings_files import parse_seconds
 from soundini.config.written import parse_moment
@@ -12,6 +13,9 @@ from soundini.media.video import Video
 QUICK_FRAMES = 900
 QUICK_PIXELS = 10**9
 """Pixels of all frames that are read in a few seconds."""
+
+FootageKey = tuple[Path, int, int | None]
+"""A video, the first frame of a part, and one past its last or None."""
 
 
 def is_quick_to_read(frames: int, width: int, height: int) -> bool:
@@ -57,3 +61,9 @@ def _bound(reader: Video, text: str, name: str) -> int:
     if isinstance(bound, int):
         return bound
     return sum(1 for _ in takewhile(lambda time: time < bound, reader.times()))
+
+
+def key_of(reader: Video, start: str | None, end: str | None) -> FootageKey:
+    first, stop = part_bounds(reader, start, end)
+    # The length of a photograph's film depends on the sound.
+    return reader.info.path, first, len(reader) if reader.info.is_photograph else stop

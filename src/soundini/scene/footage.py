@@ -8,13 +8,18 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import groupby, islice
+from pathlib import Path
 
 import numpy as np
 
+from soundini.errors import MediaError, Message, Option
+from soundini.media.limits import SOUND_SECONDS
+from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
+from soundini.media.video_info import VideoInfo
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
-from soundini.scene.mattes import Mattes, MatteSource
+from soundini.scene.mattes import Mattes, MatteSource, matte_source
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 
@@ -107,6 +112,43 @@ class FootageReader:
             deque(self.frames(side), 0)
         assert self.footage is not None
         return self.footage
+
+
+def footage_reader(
+    info: VideoInfo, first: int, stop: int | None, models: str, known: Footage | None = None
+) -> FootageReader:
+    """Return the reader of a part of a file, with the mattes of some models."""
+
+    def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
+        part = (first, stop) if rows is None else (first + rows.start, first + rows.stop)
+        began, seconds = None, 0.0
+        with open_again(info, side=side) as reader:
+            for frame in reader.frames(*part):
+                began = frame.time if began is None else began
+                seconds = float(frame.time + frame.duration - began)
+                yield frame
+        if began is None:
+            raise no_frame(info.path, first)
+        if seconds > SOUND_SECONDS.value:
+            what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
+            raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
+
+    return FootageReader(
+        decode,
+        matte_source(models),
+        pixel_aspect=float(info.sample_aspect_ratio),
+        is_still=info.is_photograph,
+        footage=known,
+    )
+
+
+def no_frame(video: Path, start: object) -> MediaError:
+    return MediaError(
+        "{file} has no frame at {start}; choose an earlier {option}",
+        file=video,
+        start=start,
+        option=Option("start"),
+    )
 
 
 @dataclass(frozen=True)

@@ -6,11 +6,11 @@ from collections.abc import Generator
 from itertools import islice
 
 from soundini.cues.layouts import shot_layouts
-from soundini.editing.inputs import FootageKey, footage_reader
 from soundini.effects.registry import all_effects
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo
-from soundini.scene.footage import Footage, FootageReader
+from soundini.request.part import FootageKey
+from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.mattes import MatteSource
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
@@ -38,7 +38,7 @@ def reading(
     _, first, stop = key
     ends = [end for end in (stop, info.frame_count) if end is not None]
     total = max(1, min(ends, default=first) - first)
-    reader = footage_reader(info, key, models)
+    reader = footage_reader(info, first, stop, models)
     for done, frame in enumerate(reader.frames(FLOW_SIDE), 1):
         kept.keep(info, frame.index, frame.rgb)
         if done % _REPORTED_FRAMES == 0:

@@ -12,13 +12,14 @@ from soundini.base.resize import size_within
 from soundini.config.recipe import SoundConfig
 from soundini.editing.edit import FileEdit
 from soundini.editing.files import preparing_edit
-from soundini.editing.inputs import FootageKey, Reading, key_of
+from soundini.editing.inputs import Reading
 from soundini.editing.replanning import ReadEdit
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects
 from soundini.media.video import VideoFrame
 from soundini.models.pack import Pack
 from soundini.request.edit import NO_SOUND, EditRequest
+from soundini.request.part import FootageKey, key_of
 from soundini.scene.footage import Footage
 from soundini.scene.mattes import matte_source
 from soundini.web.footage import still_footage

@@ -13,7 +13,6 @@ from PIL import Image
 
 from soundini.base.generators import finish
 from soundini.config.recipe import RegionConfig
-from soundini.editing.inputs import footage_reader
 from soundini.editing.source import open_source
 from soundini.errors import MaskError
 from soundini.masks.objects import following_marks
@@ -24,6 +23,7 @@ from soundini.media.video import VideoFrame
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_bounds
+from soundini.scene.footage import footage_reader
 from soundini.web.form import EditForm
 from soundini.web.views import OverlayProgress
 
@@ -100,7 +100,7 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 yield frame.rgb
 
         of_masks = reader.as_taken() if isinstance(reader, Photograph) else reader
-        source = footage_reader(info, (info.path, first, stop), request.models)
+        source = footage_reader(info, first, stop, request.models)
         objects = None
         if marks := request.mask.object:
             size = of_masks.info.height, of_masks.info.width

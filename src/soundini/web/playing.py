@@ -20,7 +20,6 @@ from PIL import Image
 from soundini.base.files import write_whole
 from soundini.base.generators import finish
 from soundini.editing.edit import FileEdit
-from soundini.editing.inputs import key_of
 from soundini.editing.marks import handle_of, markers_of
 from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
@@ -29,6 +28,7 @@ from soundini.events import FrameDone
 from soundini.media.video import Video
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
+from soundini.request.part import key_of
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.web.footage import reading
 from soundini.web.form import EditForm

@@ -1,6 +1,7 @@
 """Following with SAM: a tiny random one, and the published one if it has been fetched."""
 
 from contextlib import closing
+from dataclasses import replace
 from types import SimpleNamespace
 
 import numpy as np
@@ -76,9 +77,21 @@ def test_memories_act_as_in_the_predictor_of_the_library(model, sam):
         points = [] if frame else [(0.25, 0.25, 2), (0.75, 0.5, 3)]
         proposals = sam.propose(encoded, points, memories[:1], memories[:0:-1])
         best = max(proposals, key=lambda proposal: proposal.quality)
-        memories.append(sam.remember(encoded, best, not frame))
+        hard = replace(best, odds=1e6 * best.odds)
+        memories.append(sam.remember(encoded, best if frame else hard))
         theirs = model(session, frame).pred_masks[0, 0].numpy()
         assert np.abs(best.odds - theirs).max() < 0.01 * np.abs(theirs).max()
+
+
+def test_bfloat16_gives_nearly_the_same_masks(sam, make_film, monkeypatch):
+    def odds():
+        encoded = sam.encode(make_film().picture(0))
+        memory = sam.remember(encoded, sam.propose(encoded, [(0.2, 0.3, 1)])[0])
+        return sam.propose(encoded, [], [memory], [memory])[0].odds
+
+    exact = odds()
+    monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
+    assert 0 < np.abs(odds() - exact).mean() < 0.05 * np.abs(exact).mean()
 
 
 def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
@@ -116,5 +129,15 @@ def test_the_published_network_follows_one_of_two_balls_behind_a_post(make_film,
         assert overlap(mattes[frame], film.mask(frame)) > 0.9
     assert not any((matte & film.mask(n, lower=True)).any() for n, matte in enumerate(mattes))
     assert [13 in frames for frames in followed.lost] == [True]
+    short = make_film(count=3, scale=3)
+    prompts = [
+        Prompt(0, *short.centre(0)),
+        Prompt(1, *short.centre(1, lower=True)),
+        Prompt(2, *short.centre(2), adds=False),
+    ]
+    corrected = finish(follow(short, prompts, parse, FETCHED))
+    both, other = (corrected.matte(frame, short.picture(frame)) > 0.5 for frame in (1, 2))
+    assert overlap(both, short.mask(1) | short.mask(1, lower=True)) > 0.9
+    assert overlap(other, short.mask(2, lower=True)) > 0.9
     with pytest.raises(MaskError, match="there is no object at"):
         finish(follow(make_film(1, scale=3), [Prompt(0, 0.6, 0.1)], parse, FETCHED))

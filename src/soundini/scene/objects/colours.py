@@ -140,6 +140,8 @@ class ColourSeeker:
         prompts: Sequence[Prompt],
     ) -> Sighting:
         """Fit the odds ``guess`` to the figures and the colours around them. If there are none, look for the colours."""
+        if any(prompt.is_box for prompt in prompts):
+            return self.pick(picture, prompts)
         window = window_around(bounds(guess) or whole(picture.shape), picture.shape)
         small = fit_within(cut(picture, window), _WINDOW_SIDE)
         bins, known = _bins(small), anchor[1:]

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
 
-_METHOD = 1
+_METHOD = 2
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
@@ -112,8 +112,8 @@ def follow(
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
-    A prompt on another frame corrects the object from there on, away from the first. Results are stored as they come, so the
-    same call later goes on where this one ended.
+    A prompt on another frame holds from there on, away from the first: a point corrects the object, and a box names it anew.
+    Results are stored as they come, so the same call later goes on where this one ended.
 
     Args:
         pictures: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.

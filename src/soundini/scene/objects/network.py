@@ -117,22 +117,23 @@ class Sam:
                 multimask_output=len(points) < 2,
                 high_resolution_features=picture.maps[:2],
             )[:4]
-        is_seen = presence.item() > 0 or any(label for _, _, label in points)
+        is_seen = bool(points) or presence.item() > 0
         return [
             Proposal(mask.float().cpu().numpy(), quality.item() * is_seen, token)
             for mask, quality, token in zip(masks[0, 0], qualities[0, 0], tokens[0, 0], strict=True)
         ]
 
-    def remember(self, picture: Encoded, proposal: Proposal, is_prompted: bool) -> np.ndarray:
-        """Return the memory of an object in a picture: a row for each place, and then the rows of its pointer."""
+    def remember(self, picture: Encoded, proposal: Proposal) -> np.ndarray:
+        """Return the memory of an object in a picture: a row for each place, and then the rows of its pointer.
+
+        The library hardens the mask of a frame with prompts. A soft one lets the parts in doubt come back.
+        """
         model = self._model
         with self._running():
             odds = F.interpolate(
                 self._tensor(proposal.odds)[None, None], self._side, mode="bilinear"
             )
-            mask = (
-                odds > 0 if is_prompted else odds.sigmoid()
-            ) * model.config.sigmoid_scale_for_mem_enc
+            mask = odds.sigmoid() * model.config.sigmoid_scale_for_mem_enc
             places, _ = model.memory_encoder(
                 picture.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
             )

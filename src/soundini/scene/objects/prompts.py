@@ -66,10 +66,10 @@ def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...])
 
 
 def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) -> list[Prompt]:
-    """Return boxes around the main subjects of a shot, the best first. There may be none.
+    """Return a prompt for each of the main subjects of a shot, the best first. There may be none.
 
     A subject is large and near the middle. It is a figure, or a thing whose colours the border of the frame does not have.
-    All boxes are in one frame, so no two are the same subject.
+    All prompts are in one frame, so no two are the same subject.
 
     Args:
         pictures: a few frames of the shot, ``uint8``, by their number in it.
@@ -79,7 +79,7 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     if not found:
         return []
     typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
-    return [box for weight, box in typical[:most] if weight > _MINOR * typical[0][0]]
+    return [prompt for weight, prompt in typical[:most] if weight > _MINOR * typical[0][0]]
 
 
 def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float, Prompt]]:
@@ -97,14 +97,15 @@ def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float,
             if not _SMALLEST <= area / mask.size < LARGEST:
                 continue
             inside = labels == label
-            if are_figures:
-                weight = (central * figures)[inside].sum()
+            if are_figures:  # it may be a crowd, of which a point takes one figure and a box all
+                depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
+                row, column = divmod(int((depth[1:-1, 1:-1] * central).argmax()), width)
+                point = Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)
+                found.append((float((central * figures)[inside].sum()), point))
             elif (figures[inside] > 0.5).mean() < 0.25:
                 weight = _THING_WEIGHT * central[inside].sum() * area / (wide * high)
-            else:
-                continue
-            box = Prompt(frame, left / width, top / height, wide / width, high / height)
-            found.append((float(weight), box))
+                box = Prompt(frame, left / width, top / height, wide / width, high / height)
+                found.append((float(weight), box))
     return sorted(found, key=lambda weighed: -weighed[0])
 
 

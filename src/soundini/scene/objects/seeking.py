@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import reduce
 from typing import TYPE_CHECKING
 
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 _CONVINCING = 0.8
 """Quality from which a mask is surely of one thing."""
 _AGREED = 0.6
-"""Overlap from which the network and the parser see the same figure."""
+"""Overlap from which two masks are of the same thing."""
 _LOOSE = (0.25, 0.5)
 """Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
 _BACKDROP_BORDER = (0.33, 0.1)
@@ -62,10 +63,17 @@ class NetworkSeeker:
         box = reduce(Box.union, boxes + adding)
         window = window_around(box, shape)
         encoded = self._sam.encode(cut(picture, window))
-        (best,) = self._sam.propose(encoded, _corners(box, window) + _points(points, window, shape))
+        inside = [_point(point.x, point.y, 1, window) for point in adding]
+        (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
+        # Found again by its own memory, the mask is as whole as in the frames that follow.
+        again = _surest(self._sam.propose(encoded, anchors=[self._sam.remember(encoded, first)]))
+        best = again if _is_seen(again) else first
+        for point in points:
+            if not point.adds:
+                best = self._corrected(best, encoded, point, window, shape)
         if not _is_seen(best):
             return Sighting(nowhere(shape))
-        return Sighting(pasted(best.odds, window, shape), self._sam.remember(encoded, best, True))
+        return Sighting(pasted(best.odds, window, shape), self._sam.remember(encoded, best))
 
     def find(
         self,
@@ -75,14 +83,14 @@ class NetworkSeeker:
         recent: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Find the object again, near the odds ``guess`` or else anywhere."""
+        """Find the object again, near the odds ``guess`` or else anywhere. A box, or a point where it is lost, names it anew."""
         shape = picture.shape
+        if any(prompt.is_box for prompt in prompts):
+            return self.pick(picture, prompts)
 
         def look(window: Box) -> tuple[Box, Encoded, Proposal]:
             encoded = self._sam.encode(cut(picture, window))
-            points = _points(prompts, window, shape)
-            proposals = self._sam.propose(encoded, points, [anchor], recent)
-            return window, encoded, max(proposals, key=lambda proposal: proposal.quality)
+            return window, encoded, _surest(self._sam.propose(encoded, [], [anchor], recent))
 
         expected = bounds(guess)
         if expected:
@@ -92,16 +100,31 @@ class NetworkSeeker:
             window, encoded, best = look(whole(shape))
         seen = bounds(pasted(best.odds, window, shape))
         if not _is_seen(best) or seen is None:
-            return Sighting(nowhere(shape))
+            return self.pick(picture, prompts) if prompts else Sighting(nowhere(shape))
         better = window_around(seen, shape)
-        is_far = window == whole(shape) and 3 * better.width * better.height < shape[0] * shape[1]
+        is_small = 3 * better.width * better.height < shape[0] * shape[1]
+        is_far = is_small and window == whole(shape) and not prompts
         if is_far or _is_cut_off(best, window, shape):
             again = look(better if is_far else better.union(window))
             if _is_seen(again[2]):
                 window, encoded, best = again
+        for point in prompts:
+            best = self._corrected(best, encoded, point, window, shape)
         is_memorable = bool(prompts) or best.quality > _MEMORABLE
-        memory = self._sam.remember(encoded, best, bool(prompts)) if is_memorable else None
+        memory = self._sam.remember(encoded, best) if is_memorable else None
         return Sighting(pasted(best.odds, window, shape), memory)
+
+    def _corrected(
+        self, mask: Proposal, picture: Encoded, point: Prompt, window: Box, shape: tuple[int, ...]
+    ) -> Proposal:
+        """Add the thing at a point to a mask, or take the part there away. Beside memories, the network would hardly heed it."""
+        clicked = _point(point.x * shape[1], point.y * shape[0], 1, window)
+        proposals = self._sam.propose(picture, [clicked])
+        if point.adds:
+            return replace(mask, odds=np.maximum(mask.odds, _surest(proposals).odds))
+        parts = [part for part in proposals if overlap(part.odds, mask.odds) < _AGREED]
+        with_rim = cv2.dilate(_surest(parts or proposals).odds, np.ones((3, 3), np.uint8))
+        return replace(mask, odds=np.minimum(mask.odds, -with_rim))
 
     def _thing_at(
         self, point: Box, picture: Encoded, shares: np.ndarray, shape: tuple[int, ...]
@@ -134,7 +157,7 @@ class NetworkSeeker:
 
 def _things(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
     """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
-    surest = max(proposals, key=lambda proposal: proposal.quality)
+    surest = _surest(proposals)
     border = _BACKDROP_BORDER[is_scenery]
     if _at_border(surest) > border or (is_scenery and surest.quality < _CONVINCING):
         return []
@@ -156,6 +179,10 @@ def _at_border(proposal: Proposal) -> float:
     return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
 
 
+def _surest(proposals: list[Proposal]) -> Proposal:
+    return max(proposals, key=lambda proposal: proposal.quality)
+
+
 def _is_seen(proposal: Proposal) -> bool:
     return proposal.quality > 0 and proposal.odds.max() > 0
 
@@ -174,14 +201,6 @@ def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool
 
 def _corners(box: Box, window: Box) -> list[Point]:
     return [_point(box.x, box.y, 2, window), _point(box.right, box.bottom, 3, window)]
-
-
-def _points(prompts: Sequence[Prompt], window: Box, shape: tuple[int, ...]) -> list[Point]:
-    """Express prompts as the network's points in a window. It takes one box, so several are joined."""
-    boxes = [prompt.box(shape) for prompt in prompts if prompt.is_box]
-    corners = _corners(reduce(Box.union, boxes), window) if boxes else []
-    points = [prompt for prompt in prompts if not prompt.is_box]
-    return corners + [_point(p.x * shape[1], p.y * shape[0], int(p.adds), window) for p in points]
 
 
 def _point(x: float, y: float, label: int, window: Box) -> Point:

@@ -96,7 +96,7 @@ def test_bfloat16_gives_nearly_the_same_masks(sam, make_film, monkeypatch):
 
 def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
     film, tiny = make_film(count=10), SimpleNamespace(fingerprint="tiny", sam=sam)
-    prompts = [Prompt(2, 0.1, 0.1, 0.3, 0.4), Prompt(8, 0.3, 0.3, adds=False)]
+    prompts = [Prompt(2, 0.1, 0.1, 0.3, 0.4), Prompt(8, 0.3, 0.3)]
 
     def mattes():
         followed = finish(follow(film, prompts, parse, tiny))

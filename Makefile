@@ -86,7 +86,7 @@ bench: $(VENV)/.installed-demo
 	$(BIN)/python bench/edit.py
 
 $(VENV)/.installed-demo: pyproject.toml constraints.txt | $(BIN)/python
-	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[demo,paper]'
+	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[demo,paper,objects]'
 	$(COMPILE)
 	@touch $@
 

@@ -37,7 +37,8 @@ from soundini.media.synthetic import demo_clip
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
-from soundini.web.objects import ObjectFinder
+from soundini.scene.objects.colours import ParsedPicture
+from soundini.scene.parser import load_parser
 
 NAMES = ("chromium", "chromium-browser", "google-chrome")
 SCREENS: dict[str, dict[str, Any]] = {
@@ -270,7 +271,9 @@ def clicks_on_things(folder: Path, every: int = 12) -> None:
                 depth = cv2.distanceTransform(mask.astype(np.uint8), cv2.DIST_L2, 5)
                 row, column = np.unravel_index(depth.argmax(), depth.shape)
                 began = time.perf_counter()
-                found = ObjectFinder(frame.rgb).at((column + 0.5) / size[0], (row + 0.5) / size[1])
+                found = ParsedPicture(frame.rgb, load_parser()).at(
+                    (column + 0.5) / size[0], (row + 0.5) / size[1]
+                )
                 seconds.append(time.perf_counter() - began)
                 thing = cv2.resize(found, size) > 127
                 overlaps.append((thing & mask).sum() / (thing | mask).sum())

@@ -12,10 +12,11 @@ from soundini.errors import ConfigError, MaskError
 from soundini.masks.pictures import mask_png
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from soundini.scene.objects.colours import ParsedPicture
+from soundini.scene.parser import load_parser
 from soundini.web import footage, small_frames
 from soundini.web.form import EditForm, FurtherSound
 from soundini.web.limits import Limits
-from soundini.web.objects import ObjectFinder
 from soundini.web.service import EditService
 
 from .conftest import ME, YOU, frames_of, wait
@@ -119,7 +120,7 @@ def test_a_small_thing_is_found_before_the_one_behind_it():
     height, width = frame.shape[:2]
     cup = np.s_[int(0.7 * height) : int(0.85 * height), int(0.4 * width) : int(0.48 * width)]
     frame[cup] = 200, 30, 40
-    finder = ObjectFinder(frame)
+    finder = ParsedPicture(frame, load_parser())
     finder.at = lambda x, y: np.full((height, width), 255, np.uint8)
     found = finder.smaller_at(0.44, 0.78) > 0
     assert found[cup].mean() > 0.9

@@ -11,7 +11,7 @@ from soundini.errors import ConfigError
 from soundini.web.uploads import Uploads
 
 if TYPE_CHECKING:
-    from soundini.web.objects import ObjectFinder
+    from soundini.scene.objects.colours import ParsedPicture
 
 _PARSED_SIDE = 512
 """Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
@@ -27,7 +27,7 @@ class FilePictures:
         self.models = models
         # If two threads import diffusers at once, one of them finds it half imported.
         self._loading = threading.Lock()
-        self._finders: dict[tuple[str, int], ObjectFinder] = {}
+        self._finders: dict[tuple[str, int], ParsedPicture] = {}
 
     def frame(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``."""
@@ -60,14 +60,16 @@ class FilePictures:
     def object_mask(
         self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
     ) -> np.ndarray:
-        """Return the mask of the object at a point of a frame, or of a small piece of it. See :mod:`soundini.web.objects`."""
-        from soundini.web.objects import ObjectFinder
+        """Return the mask of the object at a point of a frame, or of a small piece of it."""
+        from soundini.scene.objects.colours import ParsedPicture
+        from soundini.scene.parser import load_parser
 
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
         frame = file_id, index
         with self._loading:
             if frame not in self._finders:
-                finder = ObjectFinder(self.small_frame(owner, file_id, index, _PARSED_SIDE))
+                picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
+                finder = ParsedPicture(picture, load_parser(self.models))
                 self._finders = dict([*self._finders.items(), (frame, finder)][-_KEPT_FINDERS:])
             finder = self._finders[frame]
             return finder.smaller_at(x, y) if smaller else finder.at(x, y)

@@ -10,6 +10,7 @@ import numpy as np
 from soundini.config.recipe import Recipe
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
+from soundini.scene.objects.following import load_network
 from soundini.web.form import EditForm, steps_of
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ CODING = (0.0, 0.11)
 ENLARGING = (0.0, 0.06)
 PARSING = (0.015, 0.05)
 TRACKING = (0.05, 0.07)
+FOLLOWING = (0.5, 0.05)
 PAINTING = (0.07, 0.23)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
 VIEW_PRODUCTS = 62
@@ -92,6 +94,8 @@ class Pace:
             PLAYED_SECONDS,
         )
         costs = [CODING]
+        if load_network() and (recipe.effect.figures == "followed" or form.object):
+            costs.append(FOLLOWING)
         for alone in form.each:
             is_drawn = alone.description is None
             costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [PAINTING]

@@ -262,9 +262,9 @@ class TrainSoundEncoder(RunOptions):
         """Load CLIP's embeddings of the clips, computing missing ones."""
         from soundini.base.files import file_hash, home_folder
         from soundini.models.compute import pick_device
+        from soundini.models.store import ready_weights
         from soundini.paper.joint.paper import ClipTowers
         from soundini.paper.state_files import read_state
-        from soundini.paper.weights.importing import ready_weights
         from soundini_lab.sound_encoder import ClipTargetCache, find_files, read_manifest
 
         available, missing = find_files(

@@ -12,7 +12,14 @@ from soundini.errors import ModelError
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder, read_config
 from soundini.models.pack import VQGAN_FOLDER, find_pack, joint_folder
-from soundini.models.store import LIGHT_PACK, OWN_SOUND_ENCODER, PACKS, models_folder
+from soundini.models.store import (
+    LIGHT_PACK,
+    OWN_SOUND_ENCODER,
+    PACKS,
+    converted_file,
+    models_folder,
+    ready_weights,
+)
 from soundini.paper.arithmetic import pick_memory_format
 from soundini.paper.baselines.vqgan import OFFICIAL, WEIGHTS_FILE
 from soundini.paper.diffusion.adm import TIMESTEP_KEY, load_unet, unet_class
@@ -28,7 +35,7 @@ from soundini.paper.packs.debug import debug_pack
 from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
 from soundini.paper.state_files import loading
 from soundini.paper.surfaces.prior import MaterialDecoder, light_denoiser
-from soundini.paper.weights.importing import UNETS, converted_file, paper_weights, ready_weights
+from soundini.paper.weights.importing import UNETS, paper_weights
 
 _MAX_LAYERS = 32
 _MAX_LEVELS = 16

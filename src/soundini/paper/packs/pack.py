@@ -14,7 +14,7 @@ from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder
 from soundini.models.pack import CLIP, Pack, joint_folder
-from soundini.models.store import OWN_SOUND_ENCODER
+from soundini.models.store import OWN_SOUND_ENCODER, converted_file
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
@@ -26,7 +26,6 @@ from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.paper.state_files import read_state
 from soundini.paper.surfaces.looks import Looks
 from soundini.paper.surfaces.prior import MaterialDecoder
-from soundini.paper.weights.importing import converted_file
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from soundini.base.generators import map_events
 from soundini.base.resize import fit_within, shrink
 from soundini.errors import MaskError
 from soundini.events import MaskMade
-from soundini.scene.figures import Figure, FigureTracker, lowest_row
+from soundini.scene.figures import FIGURE_SHARE, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.mattes import Mattes, MatteSource
@@ -25,6 +25,7 @@ from soundini.scene.objects.following import (
     follow,
     load_network,
 )
+from soundini.scene.objects.odds import cut
 from soundini.scene.objects.prompts import Prompt, share_of, subjects
 from soundini.scene.picture import runs
 from soundini.scene.shot import ShotFootage
@@ -33,8 +34,6 @@ GLIMPSES = 5
 """Frames of a shot in which its subjects are looked for."""
 MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
-LEAST_FIGURE = 0.15
-"""Share of its box that people, animals and vehicles must fill for a subject to be a figure."""
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
 
@@ -71,7 +70,7 @@ class FollowedObjects:
 
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
-    """Return boxes around the main subjects of a shot, the best first."""
+    """Return prompts for the main subjects of a shot, the best first."""
     frames = list(shot.copies)
     glimpses = {frame: shot.copy(frame) for frame in frames[:: -(-len(frames) // GLIMPSES)]}
     return subjects(glimpses, mattes.parts, most)
@@ -121,9 +120,9 @@ def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, No
     footage = reader.read(READ_SIDE)
     prompts = {
         shot: [
-            [box]
-            for box in subjects_of(shot, footage.mattes, MAIN_FIGURES)
-            if _is_figure(box, shot, footage.mattes)
+            [prompt]
+            for prompt in subjects_of(shot, footage.mattes, MAIN_FIGURES)
+            if _is_figure(prompt, shot, footage.mattes)
         ]
         for shot in footage.camera.shots
     }
@@ -133,9 +132,8 @@ def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, No
 
 def _is_figure(prompt: Prompt, shot: ShotFootage, mattes: MatteSource) -> bool:
     picture = shot.copy(prompt.frame)
-    box = prompt.box(picture.shape)
     front = share_of(FOREGROUND, mattes.parts(picture), picture.shape)
-    return float(front[box.y : box.bottom, box.x : box.right].mean()) >= LEAST_FIGURE
+    return float(cut(front, prompt.box(picture.shape)).mean()) >= FIGURE_SHARE
 
 
 @dataclass(frozen=True, eq=False)

@@ -17,7 +17,7 @@ from soundini.kit.testing import SIZE, sample_scene
 
 STREET = sample_scene()
 FRAME = frame_of(np.rint(255 * STREET.picture).astype(np.uint8), parts=STREET.layers.shares)
-LIGHTS = ("fire", "explosion", "sparks", "fireworks", "siren", "music", "impact")
+LIGHTS = ("fire", "explosion", "sparks", "fireworks", "siren", "thunderstorm", "music", "impact")
 DARKS = ("night", "thunderstorm", "underwater", "rain", "smoke", "music", "fireworks")
 
 

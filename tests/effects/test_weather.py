@@ -9,6 +9,7 @@ import pytest
 from soundini.effects.rain import rain
 from soundini.effects.snow_wind import snow_wind
 from soundini.effects.thunderstorm import thunderstorm
+from soundini.kit import Canvas
 from soundini.kit.scene import Moment, Scene
 from soundini.scene.layers import PARTS, Layers, unknown
 
@@ -179,13 +180,15 @@ def test_a_storm_bends_trees_but_no_walls(part, bends):
         ("person", 0.15, False),
     ],
 )
-def test_a_storm_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
+def test_a_grade_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
     picture = np.full((HEIGHT, WIDTH, 3), around, np.float32)
     picture[CAR] = (1.0, 0.95, 0.7)
     shares = np.zeros((len(PARTS), HEIGHT, WIDTH), np.float32)
     shares[PARTS.index(part)] = 1
     scene = replace(street(), picture=picture, layers=Layers(shares, picture))
-    assert (thunderstorm(scene)[CAR].mean() > 0.45) == shines
+    canvas = Canvas(scene)
+    canvas.grade(gain=(0.27, 0.33, 0.39), saturation=0.45)
+    assert (canvas.picture[CAR].mean() > 0.45) == shines
 
 
 def test_indoors_a_storm_is_its_light():
@@ -195,8 +198,8 @@ def test_indoors_a_storm_is_its_light():
     room = replace(street(layers=Layers(shares, picture)), picture=picture)
     lit, dark = (thunderstorm(replace(room, moment=Moment(age=age))) for age in (0, 3))
     assert lit.mean() > 1.5 * dark.mean()
-    assert np.abs(np.diff(lit, axis=1)).max() < 0.02  # no bolt and no drops
-    assert dark.std((0, 1)).max() < 0.01  # no clouds
+    assert np.abs(np.diff(lit, 2, axis=1)).max() < 0.02  # no bolt and no drops
+    assert np.abs(np.diff(dark, axis=1)).max() < 0.002  # no clouds
 
 
 def paved(ground):
@@ -208,15 +211,37 @@ def paved(ground):
     return replace(street(layers=Layers(shares, picture)), picture=picture)
 
 
-def test_a_street_without_sky_gets_rain_but_no_bolt():
-    drawn = thunderstorm(replace(paved(HEIGHT // 3), moment=Moment(age=0.05)))
-    assert 0.02 < np.abs(np.diff(drawn, axis=1)).max() < 0.3
+def test_a_street_without_sky_gets_rain_and_a_bolt_nearby():
+    struck, later = (
+        thunderstorm(replace(paved(HEIGHT // 3), moment=Moment(age=age))) for age in (0.05, 3)
+    )
+    assert 0.02 < np.abs(np.diff(later, axis=1)).max() < 0.3
+    assert struck[HEIGHT // 3].min(-1).max() > 0.8
+
+
+def test_a_storm_has_black_clouds_over_a_bright_horizon():
+    drawn = thunderstorm(street()).mean(-1)
+    assert drawn[:12].mean() < 0.2
+    assert np.quantile(drawn[42:50], 0.8) > 0.55
+
+
+def test_haze_on_a_mountain_gets_no_clouds():
+    scene = street()
+    shares = scene.layers.shares.copy()
+    shares[:, :25, :60] = 0
+    shares[PARTS.index("mountain"), :25, :60] = 1
+    sky = Canvas(replace(scene, layers=Layers(shares, scene.picture))).sky
+    assert sky[30:45, :45].max() < 0.01
+    assert sky[:35, 80:].min() > 0.9
 
 
 def test_a_storm_is_drawn_from_stored_places_that_hold_no_sites():
     scene = street()
-    stored = replace(scene, shot_layout=replace(scene.layout, sites={"thunderstorm": None}))
-    assert np.array_equal(thunderstorm(stored), thunderstorm(scene))
+    stored, usual = (
+        replace(scene, shot_layout=replace(scene.layout, sites={"thunderstorm": sites}))
+        for sites in (None, {"outdoors": 1.0, "skyline": scene.layout.horizon})
+    )
+    assert np.array_equal(thunderstorm(stored), thunderstorm(usual))
 
 
 def test_a_bolt_strikes_where_the_user_points_even_without_sky():

@@ -68,7 +68,7 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> Iterator[Layer]:
     if scene.sites and settings.moon:
         row, column = (scene.size[0] * np.array(scene.sites) + scene.moment.camera[::-1]).tolist()
         moon(scene, canvas, row, column, settings.moon)
-    flies = _fireflies(scene, "far", *FAR) * scene.behind(0) + _fireflies(scene, "near", *NEAR)
+    flies = (_fireflies(scene, "far", *FAR) + _fireflies(scene, "near", *NEAR)) * scene.behind(0)
     around = glow(scene, flies, ((30, 34),))
     illuminate(scene, canvas, tint(around, canvas.amount * rgb(settings.color)))
     canvas.light(flies + scene.enlarged(glow(scene, flies, HALOS)), settings.color)

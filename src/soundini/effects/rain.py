@@ -8,6 +8,7 @@ from soundini.config.recipe import DriftConfig
 from soundini.kit import Canvas, Factor, Layer, Particles, Scene, Settings, Size, Wind, effect
 
 AIR = (0.95, 1.0, 1.04)
+KEY = (0.9, 0.94, 0.97)  # colour of the light on the subject
 DROPS = (
     Particles("far", 5.5, 16, 0.32, speed=0.45, opacity=0.24, hidden=0.95),
     Particles("middle", 15, 36, 0.45, speed=0.8, opacity=0.36, hidden=0.5),
@@ -45,6 +46,7 @@ def rain(scene: Scene[RainSettings], canvas: Canvas) -> Iterator[Layer]:
     canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
     canvas.wet_ground(settings.wetness, rings=True)
     canvas.fog(AIR, 0.22, brightness=0.6 * day)
+    canvas.key_light(KEY)
     yield "light"  # drops glint in the dark
     canvas.particles(
         DROPS,

@@ -26,6 +26,7 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
+from soundini.kit.layout import GRID_ROWS, Shot
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -39,11 +40,14 @@ from soundini.kit.water_light import (
     wet_bank,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
+from soundini.scene.layers import LIVING
 
 WATER = "#29b0f0"  # its natural colour
 DEEP = (0.07, 0.25, 0.29)  # deep water, relative to daylight
 CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crests
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
+BEHIND = 0.64  # fraction of a portrait that it fills behind people
+PORTRAIT = (0.15, 0.3)  # fraction of people at the picture's foot between which it is one
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
@@ -75,6 +79,12 @@ class SeaSettings(Settings):
     """Factor on the foam."""
 
 
+def _place(shot: Shot) -> list[float]:
+    """Judge how surely a shot is a portrait, in which the sea can rise high and hide nothing that matters."""
+    people = np.median([view.parts(*LIVING)[-GRID_ROWS // 5 :].mean() for view in shot.views])
+    return [float(smoothstep(float(people), *PORTRAIT))] * len(shot)
+
+
 @effect(
     "sea",
     words=("ocean", "wave", "waves", "surf", "beach", "seaside"),
@@ -85,12 +95,14 @@ class SeaSettings(Settings):
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",
+    place=_place,
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
     height = scene.size[0]
-    basin = water.find_basin(scene, EYE_LEVEL)
+    portrait = 0 if scene.has_region else scene.sites
+    basin = water.find_basin(scene, EYE_LEVEL, float(lerp(water.IN_FRONT, BEHIND, portrait)))
     first = basin.first
     count = height - first
     if count < 4:

@@ -35,6 +35,7 @@ HAZE = 0.18  # how fast things fade into the colour of the deep, over the same d
 FAR = 12.0  # distance of the sky and of mountains
 DEPTH = 1.0  # distance from the surface down to the scene
 CAUSTICS = 0.4
+KEY = (0.55, 0.92, 1.0)  # colour of the light on the subject
 PALETTE = (
     (0.01, 0.15, 0.26),  # the deep at the picture's foot
     (0.12, 0.50, 0.62),  # and at its upper end
@@ -101,6 +102,7 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> Iterator[Lay
     )
     above = slice(0, int(np.flatnonzero(sky.max(1) > 0.01).max(initial=0)) + 2)
     drawn[above] = blend(drawn[above], surface, amount * sky[above] * _surface(scene, above.stop))
+    canvas.key_light(recolor(np.array(KEY), WATER, settings.color))
     canvas.opacity = min(1.0, 6 * amount)
     yield "light"
     shine = tint(rays, amount * settings.rays * light * shafts)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, screen, tint
-from soundini.kit import camera, grade, particles, surfaces, volumes
+from soundini.kit import camera, grade, particles, subject, surfaces, volumes
 from soundini.kit.order import Layer
 from soundini.kit.region import EDGES, Edge
 from soundini.kit.scene import Scene
@@ -121,6 +121,15 @@ class Canvas:
         power = self.amount * (contrast - 1)
         self._picture = grade.graded(self._flattened(), self._scene, gain, fade, power)
 
+    def key_light(self, color: RGB = "white", *, side: float = 1.0) -> None:
+        """Keep a key and a rim light on the subject, once the scene is darkened: on the chosen thing, or on large figures.
+
+        Args:
+            side: where the light comes from, from -1 for the left to 1.
+        """
+        if self._scene.layers.has_solid_figures:  # release 0.4 had none, and no key light
+            subject.light_subject(self._own(), self._scene, self.amount, rgb(color), side)
+
     def fog(
         self, color: RGB, density: float, *, brightness: float = 1.0, gusts: float = 0.0
     ) -> None:
@@ -154,7 +163,7 @@ class Canvas:
         layers: Sequence[particles.Particles],
         color: RGB,
         *,
-        brightness: float = 1.0,
+        brightness: np.ndarray | float = 1.0,
         density: float = 1.0,
         size: float = 1.0,
         wind: float = 0.0,
@@ -164,7 +173,7 @@ class Canvas:
         """Draw drops, flakes or grains that move with the effect, in layers from far to near.
 
         Args:
-            brightness: see :meth:`fog`.
+            brightness: a field, see :meth:`fog`.
             density: factor on their number.
             size: factor on their length and width.
             wind: how far they are driven to the right for each step that they fall, in addition.
@@ -174,6 +183,8 @@ class Canvas:
         if density > 0:
             layers = [layer.scaled(density, size) for layer in layers]
             alpha = particles.falling(self._scene, layers, self.amount, wind, fall, sheets)
+            if isinstance(brightness, np.ndarray):
+                brightness = self._field(brightness, None)
             self.air(color).cover(alpha, brightness)
 
     def wet_ground(self, wetness: float = 1.0, *, rings: bool = False) -> None:

@@ -15,16 +15,17 @@ WOBBLE = 1.0  # deviation by which they are bent out of shape, pixels
 
 
 def heads_at(rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
-    """Return the tile at whole rows ``[R]`` and columns ``[W]``, as five fields ``[5, R, W]``.
+    """Return :func:`heads` at whole rows ``[R]`` and columns ``[W]``: ``[5, R, W]``."""
+    return heads().take(rows % TILE, 1).take(columns % TILE, 2)
+
+
+@cache
+def heads() -> np.ndarray:
+    """Return the tile as five fields.
 
     They are the height of the heads, the light from above on them and wisps of soot, each around 0 with a deviation of 1, and
     the slopes of the heads down and right.
     """
-    return _tile().take(rows % TILE, 1).take(columns % TILE, 2)
-
-
-@cache
-def _tile() -> np.ndarray:
     rng = np.random.default_rng(0)
     height = np.zeros((TILE, TILE), np.float32)
     for apart in HEADS:

@@ -15,7 +15,7 @@ from soundini.kit.settings import RGB, rgb
 
 FULL_DARK = 0.75  # amount from which it gets no darker
 DARK_ALREADY = 0.35  # brightness of a scene that needs no darkening
-FIGURE_LIGHT = 0.17  # fraction of the daylight that people keep
+KEY_TINT = 0.35  # power of the night's colour that the light on the subject has
 CONTRAST = 0.3  # that sunlight and shadow gain
 VIGNETTE = 0.5
 STARS = ((1500, 0.45, 0.55), (200, 0.65, 1.1), (22, 0.95, 1.5))  # in a square, radius, light
@@ -31,7 +31,7 @@ def darkness(amount: float) -> float:
 
 
 def darken(scene: Scene, canvas: Canvas, gain: RGB, saturation: float) -> None:
-    """Take the daylight away, as in filming day for night: least from people, and from a scene that is dark already.
+    """Take the daylight away, as in filming day for night: least from the subject, and from a scene that is dark already.
 
     Args:
         gain: factor on red, green and blue of a usual day.
@@ -45,8 +45,8 @@ def darken(scene: Scene, canvas: Canvas, gain: RGB, saturation: float) -> None:
     height, width = scene.size
     outside = (2 * rows / height - 0.9) ** 2 + (2 * columns / width - 1) ** 2
     pool = 1 + amount * (np.exp(-VIGNETTE * outside) - 1)
-    picture = scale(canvas.picture, scene.enlarged(pool))
-    canvas.picture = blend(picture, scene.picture, amount * FIGURE_LIGHT * scene.layers.front**2)
+    canvas.picture = scale(canvas.picture, scene.enlarged(pool))
+    canvas.key_light((needed / needed.max()) ** KEY_TINT)
 
 
 def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:

@@ -30,6 +30,9 @@ def illuminate(scene: Scene, canvas: Canvas, light: np.ndarray) -> None:
     day, now = (each[::8, ::8].mean((0, 1)) + 0.01 for each in (scene.filmed, picture))
     pale = (1 - PALE) * np.eye(3) + PALE * np.ones((3, 1)) * LUMA
     reflected = cv2.transform(picture, np.column_stack([pale * day / now, np.full(3, SHEEN)]))
+    cv2.min(
+        reflected, scene.filmed + np.float32(4 * SHEEN), reflected
+    )  # the subject is lit already
     sky = glow(scene, canvas.sky, ((1, 24),)) * (1 - figures(scene))
     cv2.multiply(reflected, scene.enlarged(scale(light, (1 - SKY_LIGHT) * sky - 1)), reflected)
     # The picture approaches white, so that strong light keeps the structure of what it falls on.

@@ -283,13 +283,16 @@ class Scene(Generic[SettingsT]):
         return self.thing.matte if self.thing else self.layers.front
 
     @cached_property
+    def subject_foot(self) -> float:
+        """The row on which the largest figure of the :attr:`subject` stands, or the picture's height if there is none."""
+        figures = self.layers.foreground
+        own = figures.labels[self.subject[:, :: self.layers.step] > 0.5]
+        return float(figures.bottom[np.bincount(own).argmax()] if len(own) else self.size[0])
+
+    @cached_property
     def at_thing(self) -> np.ndarray:
         """Where something that comes from the :attr:`thing` is seen: in front of it and of whoever holds it."""
-        assert self.thing is not None
-        figures = self.layers.foreground
-        own = figures.labels[(self.thing.matte[:, :: self.layers.step] > 0.5)]
-        foot = figures.bottom[np.bincount(own, minlength=1).argmax()]
-        return self.behind(float(foot - BESIDE[0] * self.size[0]))
+        return self.behind(self.subject_foot - BESIDE[0] * self.size[0])
 
     @cached_property
     def close_up(self) -> float:

@@ -14,6 +14,7 @@ from soundini.scene.layers import PARTS
 
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed
+BELOW_SLOPES = (0.12, 0.05)  # picture heights of land above a place that make it haze, not sky
 HEAD_SIZE = 2  # units for each pixel of their tile
 
 
@@ -55,10 +56,13 @@ def steady(amount: float) -> float:
 
 
 def open_sky(scene: Scene) -> np.ndarray:
-    """Return the sky without darker things in front of it that are too fine for the layers, such as twigs."""
+    """Return the sky without darker things in front of it that are too fine for the layers, such as twigs, or haze."""
     if scene.coverage("sky") < 0.001:
         return np.zeros(scene.size, np.float32)
     sky = scene.layers.sky
+    if scene.layers.has_solid_figures:
+        slopes = scene.coarse_parts("mountain", "ground")
+        sky = sky * scene.enlarged(smoothstep(np.cumsum(slopes, 0) / len(slopes), *BELOW_SLOPES))
     blue = cv2.extractChannel(scene.filmed, 2)
     size = scene.grid_size()
     small = shrink(blue, size)

@@ -64,11 +64,12 @@ class Basin:
         return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
-def find_basin(scene: Scene, eye_level: float = 0.3) -> Basin:
+def find_basin(scene: Scene, eye_level: float = 0.3, front: float = IN_FRONT) -> Basin:
     """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible.
 
     Args:
         eye_level: how far the horizon is above the end of water in front, picture heights.
+        front: see :data:`IN_FRONT`.
     """
     height = scene.size[0]
     own = _has_water(scene)
@@ -76,7 +77,7 @@ def find_basin(scene: Scene, eye_level: float = 0.3) -> Basin:
     end = 0.0
     if in_front:
         rows = scene.box[0]
-        line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
+        line = rows.stop - front * scene.amount * (rows.stop - rows.start)
         near = nearness_below(line - eye_level * height, height)
         first = min(max(0, int(line - ABOVE * height)), height - 1)
         end = line - first

@@ -100,6 +100,8 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     canvas.amount = scene.amount**0.5
     burst = burst_of(scene)
     row = burst.row if burst.row < scene.size[0] else 0
+    if not (scene.has_region or scene.thing or pointed(scene)):  # unasked, it covers nobody
+        row = min(row, scene.subject_foot)
     behind = scene.at_thing if scene.thing else scene.behind(row)
     burns = float(np.exp(-((age / BURNS) ** 1.5)))
     flash = float(np.exp(-age / FLASH))

@@ -39,7 +39,6 @@ PALETTES = {
 TWILIGHT = (0.25, 0.27, 0.42)
 ZENITH = (0.02, 0.025, 0.09)
 HORIZON = (0.26, 0.2, 0.38)
-FILL_LIGHT = (0.2, 0.15, 0.12)  # keeps faces from taking all the colour of a shell
 RADIUS = 0.4  # of a shell in an open sky, frame heights
 PLACED_SIZE = 0.8  # of a shell at the user's point, relative to that
 DISTANT_SIZE = 0.36
@@ -94,7 +93,7 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer
     stars = scale(sheet.astype(np.float32), backdrop * np.float32(amount / 255))
     air = glow(scene, stars, HALOS)
     solid = figures(scene)
-    light = tint(amount * solid**2, rgb(FILL_LIGHT))
+    light = np.zeros((*solid.shape, 3), np.float32)
     rows, columns = scene.grid(SPACING)
     far = shrink(backdrop, rows.shape[::-1])
     turned_away = 1 - 0.55 * solid

@@ -109,6 +109,6 @@ def _drop_rubble(
     outlines = places + np.stack([stones, tops])
     smear = scene.unit * speed * (0.5 + 3j)
     flying = (foot is None) | (np.imag(places[:, 0]) < height * lerp(foot or 1, 1.1, size))
-    visible = None if foot is None else scene.behind(0)
+    visible = 1 - scene.close_up * scene.subject if foot is None else scene.behind(0)
     faces = np.stack([0.6 * colors, 1.1 * colors])
     draw_fragments(canvas.picture, outlines[:, flying], faces[:, flying], smear, visible)

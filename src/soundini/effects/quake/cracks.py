@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, grey, scale, smoothstep, tint
+from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.ground import Plane, nearness
@@ -22,7 +23,8 @@ KINKS = 150  # of a main crack
 STRAIGHT = 8  # kinks over which a crack keeps its direction
 WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
-HAIRLINE = 0.2  # width of a crack in a wall, relative to one in the ground
+IN_WALLS = 0.6  # width of a crack in a wall, relative to one in the ground
+SPALLED = (0.075, 0.085)  # fraction of cracks around a place between which its plaster falls off
 DEPTH = 26.0  # to which the far side of a crack is lit, units
 EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
@@ -149,12 +151,16 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 
 
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
-    """Return a picture with thin cracks in its walls."""
+    """Return a picture whose walls are split, and have lost their plaster along the cracks."""
     height, wide = scene.size
     middle = complex(wide / 2, 0) + complex(*scene.moment.camera)
-    size = 0.5 * height
+    size = 0.42 * height
     tiles = _tiles_around(-complex(*scene.moment.camera) / size, range(-1, 2))
-    gaps = _gaps(scene, opening, HAIRLINE * width, tiles, lambda points: middle + size * points)
+    gaps = _gaps(scene, opening, IN_WALLS * width, tiles, lambda points: middle + size * points)
     walls = smoothstep(scene.layers.of("building"), 0.5, 0.9)
-    lip = np.roll(gaps, max(1, round(1.5 * scene.unit)), 0)
-    return scale(picture, 1 + walls * (0.12 * lip * (1 - gaps) - 0.75 * gaps))
+    flakes = scene.noise("flakes", 16 * scene.unit, scene.grid(3), octaves=2)
+    near = blur(shrink(gaps, flakes.shape[::-1]), 4)
+    bare = smoothstep(scene.enlarged(near * flakes), *SPALLED)
+    lip = np.roll(np.maximum(gaps, bare), max(1, round(2 * scene.unit)), 0)
+    kept = (1 - 0.85 * gaps) * (1 + 0.22 * lip - 0.5 * bare)
+    return scale(picture, 1 + walls * (kept - 1))

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+import cv2
 import numpy as np
 
+from soundini.base.pixels import grey, scale
 from soundini.config.recipe import DriftConfig
 from soundini.effects.thunderstorm.bolts import draw_bolt
+from soundini.effects.thunderstorm.sky import storm_sky
 from soundini.kit import (
     Canvas,
     Color,
@@ -19,16 +22,19 @@ from soundini.kit import (
     Shot,
     Size,
     Wind,
+    blend,
     blur,
     effect,
     lerp,
     rgb,
     smoothstep,
 )
+from soundini.kit.ground import vanishing_shift
+from soundini.kit.lamps import facing_right
 from soundini.kit.layout import Spot
-from soundini.kit.light import BOLT_FADE, HIGHEST_FOOT, flash_at, side_light, strike_column
+from soundini.kit.light import BOLT_FADE, HIGHEST_FOOT, SMALL_SKY, flash_at, strike_column
 from soundini.kit.pointing import pointed
-from soundini.kit.volumes import clouds, steady
+from soundini.kit.volumes import steady
 
 AIR = (0.84, 0.93, 1.10)
 DROPS = (
@@ -36,18 +42,22 @@ DROPS = (
     Particles("middle", 15, 49, 0.5, speed=0.9, opacity=0.24, hidden=0.75),
     Particles("near", 55, 99, 0.8, speed=1.3, opacity=0.27),
 )
-GLOOM = np.array([0.27, 0.33, 0.39])  # factors on the daylight
-FLASH = np.array([0.33, 0.35, 0.43])  # the same during a flash, which is whiter
+GLOOM = (0.37, 0.45, 0.53)  # factors on the daylight
+KEY = (0.86, 0.93, 1.0)  # colour of the light on the subject
 BOLT = np.array([0.9, 0.88, 1.1])
 BOLT_WIDTH = 0.4  # with its branches, picture heights
-CONTRAST = (1.55, 0.9)  # in the light from a window, and under clouds that hide the sun
-SHINE = 0.8  # light of a flash on the scene
-HAZE = 0.42  # of the rain, at the horizon
+CONTRAST = (1.6, 1.45)  # indoors and outdoors
+VIGNETTE = 0.6  # fraction of the light that is missing far from where the storm is open
+WET = 0.35  # fraction that wet ground absorbs, where it mirrors no light
+SHINE = 0.55  # light of a flash on the scene, in multiples of the daylight
+WITHIN = 0.8  # and in the clouds
+MIST = 0.4  # opacity of the rain, at the horizon
+LOW_CLOUDS = (0.5, 0.15)  # rows between which clouds hide mountains, picture heights
+PANE = (0.26, 0.34)  # width and height of a window pane's light on a wall, picture heights
 LINGERS = 0.6  # how far the weather outlasts a clap, from 0 to 1
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
 WINDOW_POWER = 16  # how much the brightest parts of a room count as its window
-NO_SKY = 0.005  # fraction of sky below which no bolt is seen
 OPEN_AIR = (0.03, 0.1)  # fraction of sky, nature and vehicles between which rain sets in
 STREET = (0.1, 0.2)  # the same for the ground
 WALLS = (0.15, 0.3)  # fraction of walls and furniture between which it stops
@@ -70,12 +80,20 @@ class StormSettings(Settings):
 
 
 def _place(shot: Shot) -> list[dict[str, float]]:
-    """Judge how surely a shot is outdoors, where rain falls: it shows nature, vehicles, or more ground than a room has."""
-    open_air = shot.coverage("sky", "plants", "water", "mountain", "vehicle")
+    """Find the row where a shot's sky ends, and judge how surely it is outdoors, where rain falls.
+
+    Outdoors it shows nature, vehicles, or more ground than a room has.
+    """
+    open_air = shot.coverage("sky", "water", "mountain", "vehicle")
+    open_air += 0.4 * shot.coverage("plants")  # rooms have some too
     indoors = smoothstep(shot.coverage("building", "other"), *WALLS)
     indoors *= 1 - smoothstep(open_air, *OPEN_AIR)
     indoors *= 1 - smoothstep(shot.layout.ground, *STREET)
-    return [{"outdoors": 1 - float(indoors)}] * len(shot)
+    ends = []
+    for view in shot.views:
+        above = np.cumsum(view.parts("sky").mean(1))
+        ends.append(np.searchsorted(above, 0.93 * above[-1]) / len(above) - view.camera[1])
+    return [{"outdoors": 1 - float(indoors), "skyline": float(np.median(ends))}] * len(shot)
 
 
 def _spot(scene: Scene[StormSettings]) -> Spot:
@@ -103,42 +121,49 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
     weather = min(1.0, scene.amount / max(scene.moment.decay, 0.01) ** LINGERS)
     amount = canvas.amount = steady(weather) ** 1.25
-    day = scene.brightness
-    outdoors = (scene.sites or {}).get("outdoors", 1.0)  # earlier releases stored no sites
-    canvas.grade(
-        gain=lerp(GLOOM, FLASH, flash),
-        saturation=0.45 + 0.2 * flash,
-        contrast=float(lerp(*CONTRAST, outdoors)) + 0.35 * flash,
-    )
-    canvas.wet_ground(outdoors)
-    canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
-    sky = canvas.sky
-    air = canvas.air(AIR)
+    sites = scene.sites or {}  # earlier releases stored fewer
+    outdoors = sites.get("outdoors", 1.0)
+    height, width = scene.size
+    right, down = scene.moment.camera
+    sun = width * (0.5 + scene.draws("sun").between(-0.25, 0.25)) + vanishing_shift(right, width)
+    sun = float(lerp(_window(scene), sun, outdoors))
     foot = _foot(scene)
-    glow = np.zeros((1, 1), np.float32)
-    if flash > 0:
-        lamp = lerp(_window(scene), foot.real, outdoors)
-        air.brighten(1 + SHINE * flash * side_light(scene, float(lamp)))
+    backlight = _around(scene, complex(sun, 0.45 * height), 0.55)
+
+    canvas.grade(
+        gain=np.divide(GLOOM, max(scene.brightness, 0.6) ** 0.7),
+        saturation=0.7,
+        contrast=float(lerp(*CONTRAST, outdoors)),
+    )
+    canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
+    wet = outdoors * (
+        _sheen(scene, complex(sun, 0.4 * height), 0.15) - WET * scene.coarse_parts("ground")
+    )
+    canvas.air(AIR).brighten(
+        scene.enlarged(1 + amount * (wet - VIGNETTE * (1 - backlight) * (1 + wet)))
+    )
     if outdoors:
-        canvas.fog(AIR, HAZE * outdoors, brightness=0.2 * day * (1 + 1.5 * flash), gusts=1.2)
-    if float(sky.max()) > 0.1:
-        glow = _glow(scene, foot) if flash > 0 else glow
-        # Edges in front of the old, bright sky are dark in front of this one, except for light that creeps around them.
-        edges = (1 - sky) * blur(sky, 1.5 * scene.unit)
-        air.brighten(1 - np.clip(1.5 * edges, 0, 0.55) * min(1, 3 * amount))
-        air.add(0.5 * flash * glow * edges)
-        air.cover(amount * sky, _storm_clouds(scene, sky, amount, flash, glow))
+        mist = scene.enlarged(amount * outdoors * _mist(scene))
+        canvas.air(AIR).cover(mist, scene.enlarged(0.08 + 0.6 * scene.brightness * backlight))
+    skyline = height * sites.get("skyline", scene.layout.horizon) + down
+    sky, through = _draw_sky(scene, canvas, skyline, sun)
+    canvas.key_light(KEY, side=float(np.tanh(8 * (sun / width - 0.5))))
+
     yield "light"
+    struck = _around(scene, complex(foot.real, 0.4 * foot.imag), 0.3)
+    if flash > 0:
+        light = SHINE * _flash_light(scene, foot, sun, outdoors) * (1 - sky)
+        light += WITHIN * through * scene.enlarged(0.1 + struck)
+        canvas.light(light, rgb(settings.color) * AIR, amount=flash)
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
-    if seen > 0 and (backdrop := _backdrop(scene, sky, foot)) is not None:
-        rng = scene.draws("bolt", scene.moment.strike).rng
-        bolt = draw_bolt(scene, foot, backdrop, settings.size, rng)
+    if seen > 0 and (backdrop := _backdrop(scene, canvas.sky, foot, outdoors)) is not None:
+        bolt = draw_bolt(scene, foot, backdrop, settings.size)
         canvas.light(bolt, rgb(settings.color) * BOLT, amount=1.1 * seen)
     canvas.particles(
         DROPS,
         AIR,
-        brightness=(0.5 + 0.5 * flash) * day,
+        brightness=0.2 + (0.25 + 0.4 * scene.brightness) * backlight + flash * (0.2 + struck),
         density=outdoors * settings.density,
         wind=settings.wind,
         fall=2.4,
@@ -147,23 +172,78 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     canvas.shake(6 * settings.shake, fade=0.5)
 
 
-def _storm_clouds(
-    scene: Scene, sky: np.ndarray, amount: float, flash: float, glow: np.ndarray
-) -> np.ndarray:
-    """Return how bright heavy clouds are. Rain veils them towards the horizon, and lightning lights them from within."""
-    thick, lit = clouds(scene, sky, roughness=0.75, spacing=4)
+def _around(scene: Scene, point: complex, reach: float) -> np.ndarray:
+    """Return a coarse field that falls from 1 at a point, column + i row. Its reach is in picture heights."""
+    rows, columns = scene.coarse_grid
+    far = np.square(rows - point.imag) + 0.6 * np.square(columns - point.real)
+    return np.exp(-far / (reach * scene.size[0]) ** 2)
+
+
+def _sheen(scene: Scene, source: complex, width: float) -> np.ndarray:
+    """Return how far wet ground mirrors a light above a point, a coarse field. The width is in picture heights."""
+    rows, columns = scene.coarse_grid
+    wide = width * scene.size[0] + 0.25 * np.abs(rows - source.imag)
+    ground = blur(scene.coarse_parts("ground", "water"), 1.5)
+    return ground * np.exp(-np.abs(columns - source.real) / wide)
+
+
+def _mist(scene: Scene) -> np.ndarray:
+    """Return the opacity of sheets of rain, which veil what is far: a coarse field."""
+    rows, columns = scene.coarse_grid
+    horizon = max(scene.layout.horizon + scene.moment.camera[1] / scene.size[0], 0.25)
+    below = rows / scene.size[0] - horizon
+    at = rows, columns - 0.5 * rows - 150 * scene.unit * scene.moment.time
+    sheets = scene.noise("mist", (200 * scene.unit, 130 * scene.unit), at, period=2)
+    far = np.exp(-np.square(below / np.where(below > 0, 0.12, 0.3)))
+    return MIST * far * smoothstep(sheets, 0.15, 0.85) * (1 - scene.coarse(scene.layers.front))
+
+
+def _draw_sky(
+    scene: Scene, canvas: Canvas, skyline: float, sun: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Draw clouds into the sky and over mountains. Return where they are, and how much of a flash shines through them."""
+    sky = canvas.sky
+    if scene.layout.sky < SMALL_SKY and scene.coverage("mountain") > 0.01:
+        rows = scene.coarse_grid[0] / scene.size[0]
+        slopes = np.minimum(1.5 * blur(scene.coarse_parts("mountain", "sky"), 3), 1)
+        low = scene.enlarged(slopes * smoothstep(rows, *LOW_CLOUDS)) * (1 - scene.layers.front)
+        sky = np.maximum(sky, low)
+        skyline = LOW_CLOUDS[0] * scene.size[0]
+    through = np.zeros_like(sky)
+    count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))
+    if count:
+        colors, thin = storm_sky(scene, count, skyline, sun)
+        above = sky[:count]
+        # Edges in front of the old, bright sky are dark in front of this one.
+        edges = np.minimum(1.5 * (1 - above) * blur(above, 1.5 * scene.unit), 0.55)
+        picture = scale(canvas.picture[:count], 1 - edges * min(1, 3 * canvas.amount))
+        canvas.picture[:count] = blend(picture, colors, min(1, 1.3 * canvas.amount) * above)
+        through[:count] = above * cv2.resize(thin, above.shape[::-1])
+    return sky, through
+
+
+def _flash_light(scene: Scene, foot: complex, window: float, outdoors: float) -> np.ndarray:
+    """Return the light that things throw back in a flash: hard, from one side, and indoors through panes."""
     height = scene.size[0]
-    above = np.clip(scene.layers.horizon - np.arange(height, dtype=np.float32), 0, None)
-    veil = np.exp(-above / (0.2 * height))[:, None]
-    thin = 1 - smoothstep(thick, -0.3, 1.2)
-    light = thin * (0.3 + 0.55 * lit)
-    light *= 0.56 * (1 - 0.85 * veil)
-    light += 0.12 + 0.24 * veil
-    light *= (0.4 + 0.6 * scene.brightness) * (1.5 - 0.5 * amount)
-    if flash > 0:
-        light *= 1 + flash * (0.3 + 0.9 * glow * (0.25 + thin))
-        light += 0.05 * flash * glow**2
-    return light
+    rows, columns = scene.coarse_grid
+    lamp = float(lerp(window, foot.real, outdoors))
+    solid = scene.coarse(scene.layers.front)
+    away = np.tanh((lamp - columns) / (0.3 * height))
+    facing = away * cv2.resize(facing_right(scene), rows.shape[::-1])
+    light = (0.25 + _around(scene, complex(lamp, foot.imag), 0.6)) * (1 + 0.8 * facing)
+    if outdoors < 1:
+        side = 1 if 2 * window < scene.size[1] else -1
+        across = (columns - scene.size[1] / 2) / height
+        down = rows / height - 0.4 - 0.3 * side * across
+        panes = np.ones_like(rows)
+        for at, size in ((across - 0.15 * side, PANE[0]), (down, PANE[1])):
+            panes *= smoothstep(np.abs(np.abs(at) / size - 0.55), 0.52, 0.4)
+        light += (1 - outdoors) * (1 - solid) * (1.2 * panes - 0.35 * light)
+    light += outdoors * _sheen(scene, foot, 0.04)
+    own = grey(scene.filmed)
+    own *= own
+    own *= scene.enlarged(light / (0.15 + 0.35 * scene.brightness))
+    return own
 
 
 def _foot(scene: Scene) -> complex:
@@ -183,17 +263,8 @@ def _window(scene: Scene) -> float:
     return float(np.average(scene.coarse_grid[1], weights=light))
 
 
-def _glow(scene: Scene, foot: complex) -> np.ndarray:
-    """Return how far a bolt lights the clouds around it, ``[H, W]``."""
-    rows, columns = scene.coarse_grid
-    height = scene.size[0]
-    below = np.clip(rows - foot.imag, 0, None) / (0.45 * height)
-    aside = (columns - foot.real) / (0.24 * height)
-    return scene.enlarged(np.exp(-(aside**2) / (1 + 2 * below) - below))
-
-
-def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray | None:
-    """Return where a bolt can be seen: in the sky, or behind figures if the user wants it elsewhere. None is nowhere."""
+def _backdrop(scene: Scene, sky: np.ndarray, foot: complex, outdoors: float) -> np.ndarray | None:
+    """Return where a bolt can be seen: in the sky, or behind figures if it strikes nearby. None is nowhere."""
     if scene.thing:
         return scene.at_thing
     if pointed(scene):
@@ -201,4 +272,6 @@ def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray | None
     behind = sky * scene.matte
     if scene.has_region and float(behind[::8, ::8].mean()) < 0.01:
         return scene.matte * (1 - scene.layers.front)
-    return behind if scene.has_region or scene.layout.sky > NO_SKY else None
+    if scene.has_region or scene.layout.sky >= SMALL_SKY:
+        return behind
+    return scene.behind(0) if outdoors > 0.5 else None

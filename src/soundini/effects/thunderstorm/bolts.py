@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 import cv2
 import numpy as np
 
 from soundini.base.pixels import blur
+from soundini.base.seeds import Draws
 from soundini.kit.exposure import bloom
 from soundini.kit.scene import Scene
 
@@ -19,9 +22,7 @@ CORONA = (0.8, 2.4)  # brightness, and width in units, of the glow close to it
 HALO = 3.5  # brightness of the wide glow
 
 
-def draw_bolt(
-    scene: Scene, foot: complex, backdrop: np.ndarray, size: float, rng: np.random.Generator
-) -> np.ndarray:
+def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) -> np.ndarray:
     """Draw a bolt from above the picture to its foot, ``[H, W]``. Its wide halo shines over what hides it.
 
     Args:
@@ -29,10 +30,11 @@ def draw_bolt(
         size: factor on its width and on the length of its branches.
     """
     height = scene.size[0]
-    top = complex(foot.real + rng.normal(0, LEAN) * height, -0.05 * height)
+    lean, lines = _shape(scene.seed, scene.moment.strike, size)
+    top = complex(foot.real + lean * height, -0.05 * height)
     canvas = np.zeros(scene.size, np.uint8)
-    lines = _channels(top, foot, 1.0, size, rng, 0)
-    for light, points in sorted(lines, key=lambda line: line[0]):
+    for light, line in lines:
+        points = top + (foot - top) * line
         corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
         pieces = range(0, len(points) - 1, 16)
         for first in pieces:
@@ -52,6 +54,14 @@ def draw_bolt(
     bolt[part] = backdrop[part] * (1.15 * core + CORONA[0] * blur(core, CORONA[1] * scene.unit))
     bolt += scene.enlarged(HALO * bloom(scene.coarse(bolt)) / (1 + CORONA[0]))
     return bolt
+
+
+@lru_cache(maxsize=4)
+def _shape(seed: int, strike: int, size: float) -> tuple[float, list[tuple[float, np.ndarray]]]:
+    """Return how a bolt leans, and its channels from 0 to 1, the dimmest first."""
+    rng = Draws(seed, "bolt", strike).rng
+    lean = rng.normal(0, LEAN)
+    return lean, sorted(_channels(0j, 1 + 0j, 1.0, size, rng, 0), key=lambda line: line[0])
 
 
 def _channels(

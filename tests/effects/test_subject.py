@@ -1,0 +1,59 @@
+"""The subject stays in the light, and is not covered unasked."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from soundini.effects.registry import builtin_effects
+from soundini.kit.scene import Moment
+from soundini.kit.testing import SIZE, sample_scene
+from soundini.scene.layers import PARTS, Layers
+
+
+def with_person(place, box):
+    """Return a sample scene in which a checked person stands alone."""
+    scene = sample_scene(place)
+    picture = scene.picture.copy()
+    picture[box] = (0.3 + 0.4 * (np.indices(SIZE) // 4).sum(0) % 0.8)[box][..., None]
+    shares = scene.layers.shares.repeat(2, 1).repeat(2, 2)
+    shares[:, *box] = 0
+    shares[PARTS.index("person"), *box] = 1
+    return replace(scene, picture=picture, layers=Layers(shares, picture))
+
+
+def drawn(name, scene):
+    return np.clip(builtin_effects()[name](scene), 0, 1).mean(-1)
+
+
+@pytest.mark.parametrize(
+    "name", ["thunderstorm", "night", "fireworks", "siren", "underwater", "rain"]
+)
+def test_the_subject_keeps_most_of_its_contrast(name):
+    box = np.s_[70:180, 150:190]
+    scene = replace(with_person("street", box), moment=Moment(1.0, age=3.0))
+    assert drawn(name, scene)[box].std() > 0.6 * scene.picture.mean(-1)[box].std()
+
+
+def test_the_surroundings_stay_dark():
+    scene = with_person("street", np.s_[70:180, 150:190])
+    assert np.median(drawn("night", scene)[120:, :90]) < 0.4 * scene.picture[120:, :90].mean()
+
+
+def test_an_explosion_goes_behind_a_far_runner_unless_it_is_put_in_front():
+    box = np.s_[70:110, 100:290]
+    scene = replace(with_person("lake", box), moment=Moment(1.0, age=0.5))
+    pointed = replace(scene, shot_layout=replace(scene.layout, pointed=(0.8, 0.9, 1.0)))
+    before = scene.picture.mean(-1)[box].ravel()
+    unasked, asked = (
+        np.corrcoef(drawn("explosion", each)[box].ravel(), before)[0, 1]
+        for each in (scene, pointed)
+    )
+    assert unasked > 0.85 > asked
+
+
+def test_the_sea_rises_high_behind_a_portrait():
+    scene = sample_scene("room")
+    change = np.abs(drawn("sea", scene) - scene.picture.mean(-1))
+    assert change[95:125, :120].mean() > 0.05
+    assert change[50:150, 150:250].max() < 0.01

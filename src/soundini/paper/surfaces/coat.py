@@ -27,6 +27,8 @@ RIPPLE_LENGTH = 0.2
 RIPPLE_SECONDS = 0.55
 LIGHT_SIDE = 240
 """Longer side in pixels at which the light around a thing is computed."""
+BRIGHTEST = 0.3
+"""Limit of the mean light of a thing, as it falls on the ground."""
 DUSK = 0.5
 """Fraction of the scene's light that a camera loses when it exposes for a glowing thing."""
 
@@ -90,9 +92,10 @@ def lit(
     along = (rows - box.bottom) / (0.33 * pose.size)
     pool = (1 + across**2 + along**2) ** -2
     colour = light.sum((0, 1)) / size**2
+    colour /= max(1.0, float(colour.sum()) / BRIGHTEST)
     near = blur(light, min(0.3 * size, LIGHT_SIDE / 12))
     dusk = DUSK * glow * min(1.0, 6 * min(box.width, box.height) / height)
-    gain = (1 - dusk) + 5 * near + 7 * pool[..., None] * colour
+    gain = (1 - dusk) + 3 * near + 7 * pool[..., None] * colour
     bloom = 0.3 * blur(light, 0.035 * size) + 0.12 * near + 0.1 * pool[..., None] * colour
     gain, bloom = (cv2.resize(x.astype(np.float32), (width, height)) for x in (gain, bloom))
     inside = np.s_[view.y : view.bottom, view.x : view.right]

@@ -1,6 +1,7 @@
 """``soundini demo``."""
 
 from dataclasses import dataclass
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated
 
@@ -10,6 +11,10 @@ from soundini.cli.files import check_picture
 from soundini.cli.options import Force, option, print_warning, shown
 from soundini.errors import MediaError, SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
+
+CYCLIST = "0.56,0.0,0.21,0.88"
+CYCLIST_FRAMES = {"start": "114", "end": "136"}
+"""A box around a man in another shot of the demo's clip."""
 
 
 @dataclass(frozen=True)
@@ -29,7 +34,7 @@ class Demo:
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
     sampled: bool = False
-    """Then also flood the clip by guided diffusion, with paper-cpu. This downloads CLIP (605 MB) if it is missing."""
+    """Then also turn a cyclist into the sound, by guided diffusion. This downloads missing networks (up to 761 MB)."""
     force: Force = False
     """Replace files that soundini did not write."""
 
@@ -70,11 +75,12 @@ class Demo:
         print(f"\nThe result is {done.path}; {strip} shows it under the source.")
         if self.sampled and _has_clip():
             changes = {
-                "sound": self.sound or self._synthetic("surf", "surf"),
                 "output": self.output / "demo-sampled.mp4",
                 "recipe": preset_for(LIGHT_PACK, self.preset),
                 "models": LIGHT_PACK,
             }
+            if not own and self.box is None:
+                changes |= {"mask": MaskRequest(object=CYCLIST), **CYCLIST_FRAMES}
             second = EditRequest(**{**dict(request), **changes})
             sampled = do_edit(second, force=self.force)
             self._before_after([request, second], strip)
@@ -94,30 +100,29 @@ class Demo:
         from soundini.cli.files import spread, strip, write_png
         from soundini.media.video import Video
 
-        request = requests[0]
-        assert request.start is not None
-        edits = []
-        for each in requests:
-            with Video(each.output) as reader:
-                edits.append([f.rgb for f in reader.frames()])
-        first = int(request.start)
-        with Video(request.video) as reader:
-            source = [f.rgb for f in reader.frames(first, first + len(edits[0]))]
-        chosen = spread(len(source), 4)
-        write_png(path, strip([[frames[i] for i in chosen] for frames in (source, *edits)]))
+        rows = []
+        for request in requests:
+            assert request.start is not None
+            with Video(request.output) as reader:
+                edited = [f.rgb for f in reader.frames()]
+            first = int(request.start)
+            with Video(request.video) as reader:
+                source = [f.rgb for f in reader.frames(first, first + len(edited))]
+            rows += [[frames[i] for i in spread(len(source), 4)] for frames in (source, edited)]
+        write_png(path, strip(rows))
 
 
 def _has_clip() -> bool:
     """Download CLIP if it is missing. Without a network, say so and return False."""
     from soundini.cli.fetching import fetch
-    from soundini.models.store import LIGHT_PACK
+    from soundini.models.store import LIGHT_PACK, OBJECTS
     from soundini.paper.joint.paper import import_open_clip
 
     print("\nNow the paper's method: guided diffusion with CLIP, in about a minute.")
-    print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)
+    print("If a network is missing, it is downloaded first. Ctrl-C stops.", flush=True)
     try:
         import_open_clip()
-        fetch([LIGHT_PACK], yes=True)
+        fetch([LIGHT_PACK, OBJECTS] if find_spec("transformers") else [LIGHT_PACK], yes=True)
     except SoundiniError as error:
         print_warning(f"the sampled edit is left out: {shown(error.message)}")
         return False

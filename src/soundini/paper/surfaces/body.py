@@ -23,6 +23,8 @@ MARGIN = 1.3
 """Side of that square, in longer sides of the thing."""
 SOLID = 0.97
 """Share of a mask's highest level from which a pixel belongs to the thing. The rest is the mask's feather."""
+DEEP = 0.03
+"""Depth inside the mask from which half of that level is enough, as a share of its shorter side."""
 MOSTLY = 0.55
 """Least share of figures in the mask of a thing, and its largest share of the frame."""
 CONVEX = 0.97
@@ -292,7 +294,11 @@ def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
 
 
 def _solid(mask: np.ndarray) -> np.ndarray:
-    return (mask >= SOLID * mask.max()).view(np.uint8)
+    """Return the pixels of a thing: those at the mask's full level, and doubtful ones that lie too deep to be its feather."""
+    highest = mask.max()
+    likely = (mask >= highest / 2).view(np.uint8)
+    side = 3 + 2 * round(DEEP * min(cv2.boundingRect(likely)[2:]))
+    return cv2.erode(likely, np.ones((side, side), np.uint8)) | (mask >= SOLID * highest)
 
 
 def _tensor(picture: np.ndarray) -> Tensor:

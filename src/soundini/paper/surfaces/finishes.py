@@ -20,6 +20,7 @@ class Finish:
         glow: how much light it gives off.
         heat: how much of that light has the colour of embers, rather than the sampled one.
         crust: how much of it comes from cracks, rather than from the thing's outline and folds.
+        colour: how much of the sampled colour it shows.
         pattern: contrast of the sampled texture.
         bump: slope that this texture gives the surface.
         detail: how much of the thing's finest details it keeps.
@@ -37,6 +38,7 @@ class Finish:
     glow: float = 0.0
     heat: float = 0.0
     crust: float = 0.0
+    colour: float = 1.0
     pattern: float = 1.0
     bump: float = 0.0
     detail: float = 1.0
@@ -94,14 +96,15 @@ FINISHES = {
     ),
     "neon": Finish(("neon light", "a hologram", "laser beams"), gloss=0.6, glow=1.0, pattern=0.3),
     "stone": Finish(
-        ("marble", "white marble", "jade", "onyx", "alabaster"),
+        ("marble", "white marble", "onyx", "alabaster"),
+        colour=0.25,
         gloss=0.5,
         pattern=0.25,
         detail=0.6,
         veins=0.8,
     ),
     "glazed": Finish(
-        ("porcelain", "chocolate", "plastic", "candy", "stained glass", "scales", "wet paint"),
+        ("porcelain", "chocolate", "plastic", "candy", "stained glass", "scales", "jade"),
         gloss=0.8,
         bump=0.15,
         detail=0.6,

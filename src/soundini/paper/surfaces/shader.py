@@ -148,6 +148,8 @@ def shade(
         texture_at = skin - down + 0.012 * waves
     mean, pattern, bumps = _texture(shader.material, texture_at, body.pixels)
     albedo = mean * (finish.pattern * pattern).exp()
+    if finish.colour < 1:
+        albedo = torch.lerp(albedo.mean(1, keepdim=True), albedo, finish.colour)
     slope = slope - finish.bump * bumps
     gains = shader.gains * _channels(skin, finish.detail, 1, 1)
     own = (gains * body.bands).sum(1, keepdim=True)

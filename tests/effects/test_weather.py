@@ -225,6 +225,12 @@ def test_a_storm_has_black_clouds_over_a_bright_horizon():
     assert np.quantile(drawn[42:50], 0.8) > 0.55
 
 
+def test_a_storm_fills_a_band_of_the_sky():
+    scene = street()
+    scene.matte[35:] = 0
+    assert thunderstorm(scene)[:18].mean() < 0.35 * scene.picture[:18].mean()
+
+
 def test_haze_on_a_mountain_gets_no_clouds():
     scene = street()
     shares = scene.layers.shares.copy()

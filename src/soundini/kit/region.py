@@ -56,6 +56,8 @@ def _by_parts(scene: Scene) -> np.ndarray:
     layers = scene.layers
     total = np.zeros(scene.size, np.float32)
     reach = 0.3 * max(scene.box_size)
+    if layers.has_solid_figures:  # in release 0.4, a narrow band was all fade
+        reach = min(reach, 0.5 * min(scene.box_size))
     for part in (layers.sky, layers.ground, 1 - layers.sky - layers.ground):
         cut = outside & (part > 0.5)
         total += part * (smoothstep(distance_inside(~cut), 0, reach) if cut.any() else 1)

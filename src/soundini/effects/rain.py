@@ -45,8 +45,8 @@ def rain(scene: Scene[RainSettings], canvas: Canvas) -> Iterator[Layer]:
     canvas.grade(gain=(0.70, 0.74, 0.78), saturation=0.7)
     canvas.clouds(AIR, brightness=0.82 * day, shade=0.28)
     canvas.wet_ground(settings.wetness, rings=True)
-    canvas.fog(AIR, 0.22, brightness=0.6 * day)
     canvas.key_light(KEY)
+    canvas.fog(AIR, 0.22, brightness=0.6 * day)
     yield "light"  # drops glint in the dark
     canvas.particles(
         DROPS,

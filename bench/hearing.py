@@ -3,7 +3,8 @@
     python bench/hearing.py CACHE --own DATA WEIGHTS... [--split dev|test] [--errors]
 
 CACHE and DATA are those of `bench/train_tagger.py`. Choose between weights by the development split only.
-Each recording is judged whole, by the effect with the largest mean share. Labels are those of ESC-50, or come from file names.
+Each recording is judged whole, by the effect with the largest mean of the shares that an edit gets.
+Labels are those of ESC-50, or come from file names.
 """
 
 from __future__ import annotations
@@ -12,12 +13,13 @@ import argparse
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from itertools import cycle
 from pathlib import Path
 
 import numpy as np
 import torch
 from tagger.data import KIND_CLASS, Clip, load_clips
-from tagger.sources import MEL, OWN, RATE, SOURCES, read_sources
+from tagger.sources import MEL, OWN, PATCH_COLUMNS, RATE, SOURCES, read_sources
 
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, read_table
@@ -89,6 +91,16 @@ def talked_over(clip: Clip, speech: Clip) -> Clip:
     return replace(clip, decibels=10 * np.log10(mixed + 1e-10))
 
 
+def with_clap(rain: Clip, thunder: Clip) -> Clip:
+    """Repeat rain for 20 s, and add 4 s of thunder in the middle. Its loudest second is 6 dB above the rain."""
+    sound = np.resize(power_of(rain).T, (20 * PATCH_COLUMNS, MEL.n_mels))
+    first = max(0, int(thunder.levels.argmax()) - 1) * PATCH_COLUMNS
+    clap = thunder.power(first, first + 4 * PATCH_COLUMNS) * 4 * sound.mean() / thunder.levels.max()
+    sound[8 * PATCH_COLUMNS :][: len(clap)] += clap
+    decibels = 10 * np.log10(sound / 5 + 1e-10)
+    return replace(rain, seconds=len(sound) * MEL.hop_length / RATE, decibels=decibels)
+
+
 class Figures:
     """Rows of a table with a column for each judge."""
 
@@ -120,7 +132,7 @@ class Figures:
         return [title, str(len(clips)), str(len({clip.source for clip in clips})), *figures]
 
 
-def report(figures: Figures, mixed: Figures) -> str:
+def report(figures: Figures, mixed: Figures, storms: Figures) -> str:
     """Make the table of all figures."""
     new, kinds = figures.of(NEW), figures.of(KINDS)
     unrelated = [
@@ -139,6 +151,7 @@ def report(figures: Figures, mixed: Figures) -> str:
         figures.recognised("of these, the labelled folder", [c for c in kinds if c.origin == OWN]),
         figures.recognised("of these, other origins", [c for c in kinds if c.origin != OWN]),
         [*mixed.recognised("the eight kinds under speech", mixed.of(KINDS)), "-"],
+        [*storms.recognised("rain with a clap of thunder", list(storms.right)), "-"],
         figures.recognised("**speech**", figures.of([NO_EFFECT])),
         *(figures.recognised(name, figures.of([name])) for name in dict.fromkeys(NEW + KINDS)),
     ]
@@ -167,7 +180,11 @@ def main() -> None:
     kinds = figures.of(KINDS) if speech else []
     mixed = Figures(judges, [talked_over(c, speech[i % len(speech)]) for i, c in enumerate(kinds)])
     mixed.right = dict(zip(mixed.right, map(figures.right.__getitem__, kinds), strict=True))
-    print(report(figures, mixed))
+    claps = [clip for clip, right in figures.right.items() if right == ["thunderstorm"]]
+    rains = [clip for clip, right in figures.right.items() if right == ["rain"]]
+    storms = Figures(judges, list(map(with_clap, rains, cycle(claps))))
+    storms.right = {clip: ["thunderstorm"] for clip in storms.right}
+    print(report(figures, mixed, storms))
     for clip, taken in figures.taken[str(args.weights[-1])].items() if args.errors else ():
         if taken not in figures.right[clip]:
             print(f"{clip.origin} {clip.name}: {figures.right[clip][0]} is taken for {taken}")

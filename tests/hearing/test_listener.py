@@ -10,7 +10,8 @@ from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.tagger import TAGGER_FILE, Tagger, embedded_tagger
 from soundini.media.sound import resample
-from soundini.media.synthetic.sounds import bubbles, crackle
+from soundini.media.synthetic.sounds import bubbles, crackle, shower, thunder
+from soundini.media.synthetic.synthetic import SYNTHETIC
 
 
 def hiss(samples):
@@ -35,6 +36,33 @@ def test_a_change_of_class_is_heard_within_half_a_second():
     names = np.array(listener.effects)[listener(np.concatenate(sounds), times).argmax(1)]
     assert set(names[times < 4.5]) == {"fire"}
     assert set(names[times > 5.5]) == {"underwater"}
+
+
+def likeliest_effects(waveform, times):
+    listener = embedded_tagger()
+    names = np.unique(listener.effects)
+    shares = listener(waveform, times) @ (np.array(listener.effects)[:, None] == names)
+    return names[shares.argmax(1)]
+
+
+def samples_of(sound):
+    return resample(sound, Tagger.sample_rate).samples[0]
+
+
+@pytest.mark.parametrize("effect", SYNTHETIC)
+def test_the_synthetic_sound_of_an_effect_is_heard_as_that(effect):
+    heard = likeliest_effects(samples_of(SYNTHETIC[effect](4.0)), np.array([2.0]))
+    assert heard == [{"snow_wind": "gust"}.get(effect, effect)]
+
+
+def test_rain_is_a_thunderstorm_around_a_clap_and_rain_far_from_it():
+    rain, clap = samples_of(shower(32.0)) / 3, samples_of(thunder(3.0))
+    times = np.arange(0.0, 32.0)
+    assert set(likeliest_effects(rain, times)) == {"rain"}
+    rain[6 * Tagger.sample_rate :][: len(clap)] += clap
+    heard = likeliest_effects(rain, times)
+    assert set(heard[:16]) == {"thunderstorm"}
+    assert set(heard[23:]) == {"rain"}
 
 
 def test_a_long_sound_is_processed_in_parts_that_fit_together(monkeypatch):

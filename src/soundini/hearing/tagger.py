@@ -41,6 +41,12 @@ _DOUBT = 0.01
 """Share that every effect is given, so that a single certain moment makes no change."""
 _BLUR = 3
 """Moments on either side that a window reaches."""
+_CLAP_SHARES = (0.25, 0.5)
+"""Shares of a moment at which thunder begins to count as a clap, and counts fully."""
+_STORM_MOMENTS = 20
+"""Moments on either side of a clap in which rain is a thunderstorm: 10 s."""
+_STORM_SHARE = 0.85
+"""Most of the rain that becomes a thunderstorm. With the rest, a file that is called rain stays rain."""
 _KEPT_SOUNDS = 8
 """Sounds whose tags are kept: an edit asks once to choose its method, and again for its frames."""
 _CHUNK_COLUMNS = 2048
@@ -147,7 +153,7 @@ class Tagger:
         where the effect changes, unless its length is given.
         """
         effects = EffectShares(self.effects)
-        of_effects = effects.shares(tags.logits)
+        of_effects = _with_storms(effects.shares(tags.logits), effects.names)
         shares = effects.of_classes(of_effects, tags.logits)
         weights = np.sqrt(tags.power, dtype=float) + 1e-6
         changes = []
@@ -174,6 +180,19 @@ class Tagger:
     def _dense(self, name: str, x: np.ndarray) -> np.ndarray:
         weight, bias = self._layers[name]
         return x @ weight + bias
+
+
+def _with_storms(shares: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
+    """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
+    if not {"rain", "thunderstorm"} <= set(names):
+        return shares
+    rain, storm = names.index("rain"), names.index("thunderstorm")
+    around = sliding_window_view(np.pad(shares[:, storm], _STORM_MOMENTS), 2 * _STORM_MOMENTS + 1)
+    moved = shares[:, rain] * np.interp(around.max(1), _CLAP_SHARES, (0, _STORM_SHARE))
+    shares = shares.copy()
+    shares[:, rain] -= moved
+    shares[:, storm] += moved
+    return shares
 
 
 def _smoothed(rows: np.ndarray, reach: int) -> np.ndarray:

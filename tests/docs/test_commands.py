@@ -58,12 +58,14 @@ def loaded_once():
 
 
 def street_frames(count):
-    """Stripes of colour in which the parser sees sky, plants, a building and ground."""
+    """Stripes of colour in which the parser sees sky, plants, a building and ground, and a ball."""
     frames = np.array(make.moving_frames(count, SIZE, motion=(0, 2)))
     road = np.random.default_rng(0).normal(110, 8, (40, SIZE[1], 1))
     frames[:, :24] = (120, 170, 235)
     frames[:, 24:56, :48] = frames[:, 24:56, :48] * (0.3, 0.7, 0.2)
     frames[:, 56:] = [np.roll(road, 2 * number, 1) for number in range(count)]
+    for number, frame in enumerate(frames):
+        cv2.circle(frame, (54 + number, 57), 9, (220, 30, 40), -1)
     return frames
 
 

@@ -122,6 +122,25 @@ def test_a_monochrome_film_stays_so_unless_a_colour_is_named(tone):
 
     assert foreign() < 2
     assert foreign("effect.settings.color=#1080c0") > 8
+    assert foreign("effect.tones=own") > 8
+    assert foreign("effect.tones=footage", "effect.settings.color=#1080c0") < 2
+
+
+def test_effects_can_take_the_tones_of_a_film_that_has_some_colour():
+    tone = np.array((1, 0.85, 0.6))
+    film = np.uint8(SCENE[..., :1] * tone)
+    film[:8, :16] = (200, 30, 30)
+    for tones, is_toned in (("auto", False), ("footage", True)):
+        edited = drawn("underwater", [film], override(RECIPE, [f"effect.tones={tones}"]))[0][8:]
+        assert (np.abs(edited - edited[..., :1] * tone).mean() < 3) == is_toned
+
+
+def test_a_warning_says_that_an_effect_takes_the_tones(tmp_path):
+    video = make.write_video(tmp_path / "in.mp4", [SCENE[..., [0, 0, 0]]])
+    for tones, count in (("auto", 1), ("own", 0), ("footage", 0)):
+        asked = request(video, "effect.name=fire", f"effect.tones={tones}")
+        with closing(prepare_edit(asked)) as edit:
+            assert sum("monochrome" in str(each) for each in edit.warnings) == count
 
 
 def test_sampling_adds_nothing_to_bars_black_frames_and_grey():

@@ -334,6 +334,9 @@ class EffectConfig(Section):
     figures: Literal["parsed", "followed"] = "parsed"
     """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main ones exact mattes if
     ``soundini weights fetch objects`` was run, and takes much longer."""
+    tones: Literal["auto", "footage", "own"] = "auto"
+    """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
+    monochrome film, unless a colour is named."""
     look: int = Field(default=2, ge=1, le=2)
     """Version of the effects' look. Recipes and jobs of releases up to 0.4 have 1, so that they are drawn as they were."""
     limit_flashes: bool = True

@@ -40,6 +40,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "sound.during", ""),
     (3, "sound.passages", "all"),
     (3, "effect.figures", "parsed"),
+    (3, "effect.tones", "auto"),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

@@ -6,6 +6,7 @@ import numpy as np
 
 from soundini.config.pointing import AT_TIMES, SAME_TIME, parse_place
 from soundini.cues.hits import hits_along
+from soundini.drawing.film import keeps_tones
 from soundini.editing.passes import Pass
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option
@@ -27,6 +28,11 @@ ON_TIME = 0.25
 def doubts(one: Pass, *, is_shared: bool) -> Iterator[Message]:
     """Say why a pass may show something other than its sound. If that is shared, another pass samples what is not drawn."""
     yield from _unused(one)
+    if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
+        yield Message(
+            "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
+            {"option": Option("effect.tones", "own")},
+        )
     track = one.track
     meant = track.mean_meant
     if one.sampler and one.sampler.pack.reads_texts:

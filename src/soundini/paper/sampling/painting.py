@@ -183,13 +183,15 @@ class Painter:
 
     def _brush_for(self, batch: WindowFrames) -> Tiler | Coater:
         sampler = self._sampler
-        is_thing = sampler.is_thing
-        if not is_thing:
-            largest = int(np.argmax([frame.mask.sum() for frame in batch.frames]))
-            frame = batch.frames[largest]
+
+        def shows_thing(i: int) -> bool:
+            frame = batch.frames[i]
             assert frame.seen.mattes is not None
-            mask = sampler.cues.stage(batch.window.start + largest).inside(frame.mask)
-            is_thing = outlines_thing(frame.seen.mattes.parts, mask)
+            mask = sampler.cues.stage(batch.window.start + i).inside(frame.mask)
+            return outlines_thing(frame.seen.mattes.parts, mask)
+
+        # The parser loses a figure in some frames, such as a rider against the sky.
+        is_thing = sampler.is_thing or any(map(shows_thing, batch.shown_keyframes))
         return (Coater if is_thing else Tiler)(sampler, sampler.course, spills=sampler.spills)
 
     def _sample(

@@ -25,7 +25,6 @@ from soundini.errors import ConfigError, MediaError, Option, SoundiniError
 from soundini.events import PicturesSeen, TemporalFigures
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
-from soundini.models.pack import Pack
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.packs.loading import load_encoders
@@ -386,7 +385,7 @@ class _Figures:
         ]
 
 
-def find_clip(encoders: Pack) -> EmbedsText | None:
+def find_clip(encoders: Encoders) -> EmbedsText | None:
     """Return the CLIP of the models, or the installed one, or None."""
     try:
         return encoders.text_space

@@ -25,4 +25,5 @@ def size_within(size: Sequence[int], side: float) -> tuple[int, int]:
 
 
 def fit_within(image: np.ndarray, side: int) -> np.ndarray:
-    return shrink(image, size_within(image.shape, side)[::-1])
+    height, width = size_within(image.shape, side)
+    return shrink(image, (width, height))

@@ -45,8 +45,10 @@ class _MaskCommand:
                 example=example,
             )
         recipe = override(load_preset("fast"), assignments(self.mask_flags))
-        part = {"start": self.clip.start, "end": self.clip.end}
-        return EditRequest(video=self.clip.video, output=output, mask=asked, recipe=recipe, **part)
+        start, end = self.clip.start, self.clip.end
+        return EditRequest(
+            video=self.clip.video, output=output, mask=asked, recipe=recipe, start=start, end=end
+        )
 
 
 @contextmanager

@@ -58,14 +58,13 @@ def write_masks(
     timed = ((grey, a, b - a) for grey, (a, b) in zip(levels, edges, strict=True))
     if _is_mp4(path):
         with VideoWriter(path, replace(info, color=ColorTags()), crf=_CRF, start=start) as writer:
-            for grey, *when in timed:
-                writer.write(np.dstack([grey] * 3), *when)
+            for grey, time, duration in timed:
+                writer.write(np.dstack([grey] * 3), time, duration)
         return ()
     with writing_pictures(path, info, first=first, start=start) as write:
-        for grey, *when in timed:
-            write(
-                np.dstack([*[np.full_like(grey, 255)] * 3, grey]) if is_film(path) else grey, *when
-            )
+        for grey, time, duration in timed:
+            white = np.full_like(grey, 255)
+            write(np.dstack([white, white, white, grey]) if is_film(path) else grey, time, duration)
     return picture_notes(path, info)
 
 

@@ -12,7 +12,6 @@ from pydantic.dataclasses import dataclass
 from soundini.base.files import file_hash, home_folder
 from soundini.base.settings_files import read_yaml
 from soundini.errors import ModelError
-from soundini.hearing.tagger import TAGGER_FILE
 
 LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
@@ -202,6 +201,8 @@ def inventory(*, check: bool = False) -> list[Status]:
 def converted_file(name: str) -> Path:
     """Return the path of a converted checkpoint, which may not exist."""
     if name == OWN_SOUND_ENCODER:
+        from soundini.hearing.tagger import TAGGER_FILE  # slow, and --help imports this file
+
         return TAGGER_FILE
     listed = (entry.converted for entry in entries() if entry.name == name)
     return models_folder() / (next(listed, "") or f"{name}/model.safetensors")

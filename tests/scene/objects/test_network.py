@@ -12,11 +12,13 @@ from transformers import Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoMo
 from soundini.base.generators import finish
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
+from soundini.scene.layers import PARTS
 from soundini.scene.objects import network, store
 from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.network import Sam
 from soundini.scene.objects.odds import overlap
 from soundini.scene.objects.prompts import Prompt
+from soundini.scene.objects.seeking import NetworkSeeker
 
 FETCHED = load_network("cpu")
 """Every test has an empty home instead of this machine's."""
@@ -141,3 +143,20 @@ def test_the_published_network_follows_one_of_two_balls_behind_a_post(make_film,
     assert overlap(other, short.mask(2, lower=True)) > 0.9
     with pytest.raises(MaskError, match="there is no object at"):
         finish(follow(make_film(1, scale=3), [Prompt(0, 0.6, 0.1)], parse, FETCHED))
+
+
+def test_a_loose_box_of_which_the_network_is_unsure_takes_the_figure_in_it(sam, make_film):
+    film = make_film()
+    picture, shares = film.picture(0), np.zeros((len(PARTS), 96, 160), np.float32)
+    shares[PARTS.index("person")] = film.mask(0)
+
+    def propose(*given, **named):
+        return [replace(each, quality=0.3) for each in sam.propose(*given, **named)]
+
+    unsure = SimpleNamespace(encode=sam.encode, remember=sam.remember, propose=propose)
+    seeker = NetworkSeeker(unsure, lambda _: shares)
+    loose = seeker.pick(picture, [Prompt(0, 0, 0, 0.6, 0.6)])
+    tight = seeker.pick(picture, [Prompt(0, 11 / 160, 17 / 96, 26 / 160, 26 / 96)])
+    assert np.array_equal(loose.odds, tight.odds)
+    elsewhere = seeker.pick(picture, [Prompt(0, 0.4, 0, 0.6, 0.6)])
+    assert not np.array_equal(elsewhere.odds, tight.odds)

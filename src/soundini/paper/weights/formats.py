@@ -332,11 +332,6 @@ def _object_network() -> nn.Module:
 
 
 FORMATS = (
-    Format(
-        OBJECTS,
-        {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
-        _object_network,
-    ),
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
     guided_format("guided_512_uncond", GUIDED_512_UNCOND),
@@ -385,6 +380,11 @@ FORMATS = (
         lpips_lins,
     ),
     *(vqgan_format(name, config) for name, config in OFFICIAL.items()),
+    Format(
+        OBJECTS,
+        {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
+        _object_network,
+    ),
 )
 
 

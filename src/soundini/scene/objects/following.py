@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
 
-_METHOD = 2
+_METHOD = 3
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""

@@ -38,6 +38,8 @@ _BACKDROP_BORDER = (0.33, 0.1)
 """Share of the frame's border from which a mask is no thing: usually, and where the parser sees sky, ground or water."""
 _MEMORABLE = 0.5
 """Quality from which a mask is remembered. A worse one would lead the next frames astray."""
+_WITHIN = 0.9
+"""Share of a figure from which it lies in a box."""
 _CUT_OFF = 0.03
 """Share of a window's side that an object has to touch to count as reaching beyond it."""
 
@@ -68,6 +70,8 @@ class NetworkSeeker:
         # Found again by its own memory, the mask is as whole as in the frames that follow.
         again = _surest(self._sam.propose(encoded, anchors=[self._sam.remember(encoded, first)]))
         best = again if _is_seen(again) else first
+        if best.quality < _MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
+            return self.pick(picture, [tight, *points])
         for point in points:
             if not point.adds:
                 best = self._corrected(best, encoded, point, window, shape)
@@ -113,6 +117,17 @@ class NetworkSeeker:
         is_memorable = bool(prompts) or best.quality > _MEMORABLE
         memory = self._sam.remember(encoded, best) if is_memorable else None
         return Sighting(pasted(best.odds, window, shape), memory)
+
+    def _figure_in(self, box: Box, picture: np.ndarray) -> Prompt | None:
+        """Return the box of the largest figure within a box that is far too large for it."""
+        height, width = picture.shape[:2]
+        figures = share_of(FOREGROUND, self._parse(picture), picture.shape) > 0.5
+        for figure in pieces(figures, SPECK):
+            if cut(figure, box).sum() > _WITHIN * figure.sum() and (own := bounds(figure)):
+                is_loose = 2 * own.width * own.height < box.width * box.height
+                tight = own.x / width, own.y / height, own.width / width, own.height / height
+                return Prompt(0, *tight) if is_loose else None
+        return None
 
     def _corrected(
         self, mask: Proposal, picture: Encoded, point: Prompt, window: Box, shape: tuple[int, ...]

@@ -32,7 +32,7 @@ class PictureRecipe(TrainRecipe):
     """Settings of trainings that can run in lower precision."""
 
     dtype: Literal["auto", "float32", "bfloat16"] = "auto"
-    """Arithmetic, see :func:`soundini.models.compute.pick_dtype`. Weights and optimiser state are always float32."""
+    """Arithmetic, see :func:`soundini.paper.arithmetic.pick_dtype`. Weights and optimiser state are always float32."""
 
 
 class CropRecipe(PictureRecipe):

@@ -5,11 +5,12 @@ import os
 
 import pytest
 
+from soundini.base.sealed import read_sealed, write_sealed
 from soundini.cli import main
 from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.jobs.job import Job, list_jobs
-from soundini.jobs.log import LOG, LOSSES, JobLog, last_step, read_sealed, write_sealed
+from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.paper.sampling.window_files import WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest, MaskRequest
 

@@ -52,6 +52,15 @@ def test_an_explosion_goes_behind_a_far_runner_unless_it_is_put_in_front():
     assert unasked > 0.85 > asked
 
 
+def test_an_explosion_behind_a_crowd_does_not_show_at_its_feet(monkeypatch):
+    scene = replace(with_person("lake", np.s_[60:125, :]), moment=Moment(1.0, age=0.5))
+    whole = drawn("explosion", scene)
+    monkeypatch.setattr("soundini.effects.explosion._beyond_crowd", lambda _, behind: behind)
+    cut_in_two = drawn("explosion", scene)
+    assert np.abs(whole - cut_in_two)[130:].max() > 0.2
+    assert np.abs(whole - cut_in_two)[:50].mean() < 0.02
+
+
 def test_the_sea_rises_high_behind_a_portrait():
     scene = sample_scene("room")
     change = np.abs(drawn("sea", scene) - scene.picture.mean(-1))

@@ -44,6 +44,7 @@ SHEEN = 0.085  # fraction of its light that even black ground throws back
 BLOOM = 0.65  # brightness of the halo around the fireball
 EXTENT = (1.4, 1.8)  # height and width of the cloud, relative to its size
 OVER = 20.0  # seconds after which nothing is left of it
+CROWD = 0.6  # fraction of the frame's width from which figures form a wall
 PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
@@ -115,7 +116,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     canvas.picture = _lit(scene, burst, light, color, scene.coarse(behind))
     canvas.light(sheen, color**1.6, amount=1)
     _draw_dust(scene, canvas, burst, row, burns * color)
-    burning = _draw_cloud(canvas.picture, scene, burst, behind)
+    burning = _draw_cloud(canvas.picture, scene, burst, _beyond_crowd(scene, behind))
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     sparks = debris(scene, burst.row, burst.column, burst.size, count)
     canvas.light(sparks, recolor(SPARK, FIRE, settings.color), row=row, amount=1)
@@ -207,6 +208,18 @@ def burst_of(scene: Scene) -> Burst:
         filling = max(1.1 * height, 0.75 * width) * loudest**0.7
         size += scene.close_up * (filling - size)
     return Burst(row + down, column + right, max(scene.settings.size * size, 2.0))
+
+
+def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
+    """Hide the ground before a crowd too. The cloud would show above their heads and again below their feet."""
+    hidden = 1 - scene.coarse(behind)
+    across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
+    inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
+    wall = cv2.dilate(inner, across) > 0.5
+    if not wall.any():
+        return behind
+    below = np.maximum.accumulate(wall, 0).astype(np.float32)
+    return behind * scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
 
 
 def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.ndarray) -> np.ndarray:

@@ -31,7 +31,8 @@ from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, 
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
 from soundini.models.compute import pick_device
-from soundini.models.pack import Pack
+from soundini.models.pack import CLIP, Pack
+from soundini.models.store import converted_file
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.packs import with_prior
 from soundini.paper.packs.pack import Encoders
@@ -425,13 +426,19 @@ def _finish(job: BenchmarkJob, models: ModelCache, judge: Judge | None) -> Figur
     if _is_whole(done):
         is_judged = judge is None or figures.get("judge") == judge.name
         lacks_clip = done.measures.sound and done.measures.clip_score[1] is None
-        if is_judged and not (lacks_clip and find_clip(pack) is not None):
+        if is_judged and not (lacks_clip and _has_clip(pack)):
             return figures
     else:
         figures = _edit(job, pack)
     figures["measures"] = _measure(job, pack, judge).record()
     figures["judge"] = judge.name if judge else None
     return write_figures(path, maker, figures)
+
+
+def _has_clip(pack: Pack) -> bool:
+    if isinstance(pack, Encoders):
+        return find_clip(pack) is not None
+    return converted_file(CLIP).is_file()
 
 
 def made_by(request: EditRequest, models: ModelCache) -> dict[str, Any]:

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from soundini.cli.options import print_warning
-from soundini.cli.progress import counter
 from soundini.errors import ConfigError, ModelError
 
 if TYPE_CHECKING:
@@ -39,6 +38,8 @@ def check_page(page: Path, kind: str = "Markdown", suffix: str = ".md") -> None:
 
 def with_progress(events: Iterable[ItemMeasured]) -> Iterator[Figures]:
     """Show the progress of a run, and yield the figures of its tasks."""
+    from soundini.cli.progress import counter
+
     with counter() as progress:
         bar = progress.add_task("measuring", total=None)
         for event in events:

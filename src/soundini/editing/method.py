@@ -71,7 +71,7 @@ def with_models(request: EditRequest, offer: Callable[[], object] | None = None)
 
 
 def _is_open(request: EditRequest) -> bool:
-    """Return whether it is left to the sound what an edit shows."""
+    """Return whether the sound alone decides what an edit shows."""
     recipe = request.recipe
     is_said = recipe.effect.name or recipe.sound.heard_as
     return bool(request.sound) and recipe.method != "drawn" and not is_said

@@ -2,8 +2,7 @@
 site_name: soundini
 site_description: Edit a video so that it follows a sound
 docs_dir: docs
-exclude_docs: hooks/
-hooks: [docs/hooks/generated.py]
+exclude_docs: generate.py
 use_directory_urls: false # so that site/ can be opened from the disk
 
 theme:
@@ -15,25 +14,6 @@ theme:
     - {media: "(prefers-color-scheme: light)", scheme: default, primary: deep orange, accent: deep orange, toggle: {icon: material/weather-night, name: Dark}}
     - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: deep orange, accent: deep orange, toggle: {icon: material/weather-sunny, name: Light}}
 extra: {generator: false}
-
-plugins:
-  - search
-  - mkdocstrings:
-      default_handler: python
-      handlers:
-        python:
-          paths: [src]
-          options:
-            docstring_style: google
-            docstring_section_style: list
-            show_source: false
-            show_root_heading: true
-            show_root_full_path: false
-            heading_level: 3
-            members_order: source
-            merge_init_into_class: true
-            show_signature_annotations: true
-            separate_signature: true
 
 markdown_extensions:
   - admonition

@@ -1,6 +1,8 @@
 """The site builds without warnings and without a network, and its pages load nothing from elsewhere."""
 
 import os
+import re
+import runpy
 import subprocess
 import sys
 from html.parser import HTMLParser
@@ -47,21 +49,17 @@ def site(tmp_path_factory):
 
 
 class Page(HTMLParser):
-    """Collects the files that a page loads, its anchors and its text."""
+    """Collects the files that a page loads."""
 
     def __init__(self, path):
         super().__init__()
-        self.loads, self.ids, self.text = [], set(), []
+        self.loads = []
         self.feed(path.read_text())
 
     def handle_starttag(self, tag, attrs):
         found = dict(attrs)
-        self.ids.add(found.get("id"))
         if found.get(LOADED.get(tag, "")) and found.get("rel") != "canonical":
             self.loads.append(found[LOADED[tag]])
-
-    def handle_data(self, data):
-        self.text.append(data)
 
 
 def pages(site):
@@ -90,20 +88,31 @@ def test_pages_are_light(site):
         assert weight < HEAVIEST, f"{path.name} weighs {weight / 2**20:.1f} MiB"
 
 
-def test_every_public_name_is_in_the_reference(site):
-    ids = Page(site / "api.html").ids
+@pytest.fixture(scope="module")
+def regenerated():
+    return runpy.run_path(str(ROOT / "docs" / "generate.py"))["regenerated"]
+
+
+@pytest.mark.parametrize("name", ["api", "cli", "effects", "model-cards", "settings"])
+def test_generated_parts_are_current(regenerated, name):
+    page = (ROOT / "docs" / f"{name}.md").read_text()
+    emptied = re.sub(r"(<!-- generated: .*?-->\n).*?(<!-- end -->)", r"\1\2", page, flags=re.DOTALL)
+    assert len(emptied) < len(page)
+    assert regenerated(emptied) == page, "run: make docs"
+
+
+def test_every_public_name_is_in_the_reference():
+    page = (ROOT / "docs" / "api.md").read_text()
     for name in soundini.__all__:
-        found = getattr(soundini, name)
-        if not name.startswith("_") and name != "Recipe":  # its sections have a page of their own
-            assert {f"soundini.{name}", f"{found.__module__}.{found.__qualname__}"} & ids, name
+        assert name.startswith("_") or f"\n### {name}\n" in page, name
 
 
-def test_every_setting_is_in_its_table(site):
-    rows = "".join(Page(site / "settings.html").text)
+def test_every_setting_is_in_its_table():
+    rows = (ROOT / "docs" / "settings.md").read_text().splitlines()
     quality = load_preset("quality")
     for name, _field in walk_settings(Recipe):
-        assert name in rows
-        assert str(setting(quality, name)) in rows
+        (row,) = [row for row in rows if row.startswith(f"| `{name}` |") and row.count("|") == 5]
+        assert str(setting(quality, name)) in row
 
 
 @pytest.mark.parametrize("page", markdown_files(), ids=lambda page: page.name)

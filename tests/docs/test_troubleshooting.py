@@ -10,6 +10,8 @@ from markdown_it import MarkdownIt
 
 import media_factory as make
 from soundini.cli import main
+from soundini.hearing.table import read_table
+from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 
 from .pages import ROOT
@@ -41,6 +43,10 @@ def media(tmp_path_factory):
     mask = np.zeros((64, 96), np.float32)
     mask[:32] = 1
     make.write_image(folder / "small.png", np.ones((32, 32), np.float32))
+    write_wav(folder / "take.wav", shower(2.0))
+    drawn = [name for name, row in read_table().items() if row.effect == "rain"]
+    rows = "".join(f'"{name}",,wet moss\n' for name in drawn)
+    (folder / "moss.csv").write_text(f"class,effect,phrases\n{rows}")
     (folder / "few").mkdir()
     for number in (1, 2):
         make.write_image(folder / "few" / f"{number}.png", mask)
@@ -57,6 +63,7 @@ COMMANDS = {
     "small mask": edit(mask=("--mask", "small.png")),
     "few masks": edit(mask=("--mask", "few")),
     "other file": edit(out="other.mp4"),
+    "no effect": ["edit", "in.mp4", "--sound", "take.wav", "--table", "moss.csv", "-o", "out.mp4"],
     "paper": edit("--models", "paper-256"),
 }
 

@@ -1,4 +1,4 @@
-"""The Python that ``make`` chooses."""
+"""The Python that ``make`` chooses, and the order of its steps."""
 
 import shutil
 import subprocess
@@ -34,3 +34,20 @@ def test_a_python_without_wheels_is_refused(tmp_path):
     ended = make_environment(tmp_path, python3=15)
     assert ended.returncode == 2
     assert "soundini needs Python 3.11 to 3.14" in ended.stderr
+
+
+def steps_of(target, folder):
+    """List the commands that a target would run in a fresh clone."""
+    command = [MAKE, "--dry-run", target, f"VENV={folder}", f"PYTHON={sys.executable}"]
+    ended = subprocess.run(command, cwd=MAKEFILE.parent, capture_output=True, text=True, check=True)
+    return ended.stdout.splitlines()
+
+
+@pytest.mark.parametrize("target", ["demo", "web"])
+def test_the_first_picture_comes_before_the_big_download_whose_size_is_said(tmp_path, target):
+    steps = steps_of(target, tmp_path / "venv")
+    light, shown, size, complete = (
+        next(number for number, step in enumerate(steps) if words in step)
+        for words in ("requirements-light.txt", f"soundini {target}", " GB", ".[web]")
+    )
+    assert light < shown < size < complete

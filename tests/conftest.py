@@ -10,7 +10,7 @@ from soundini.paper.packs.loading import load_pack
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
-FIRST = (*TOGETHER, "lab", "docs", "cli", "editing", "web")
+FIRST = (*TOGETHER, "test_installation.py", "fuzz", "lab", "docs", "cli", "editing", "web", "paper")
 """Folders that take longest; what takes long must not begin last."""
 
 

@@ -14,8 +14,10 @@ import torch
 import torch.nn.functional as F
 from safetensors import SafetensorError
 from safetensors.torch import load_file
-from transformers import Sam2VideoConfig, Sam2VideoModel
-from transformers.models.sam2_video.modeling_sam2_video import get_1d_sine_pe
+
+# Not from the package itself, for which the type checker reads all of its models.
+from transformers.models.sam2_video.configuration_sam2_video import Sam2VideoConfig
+from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, get_1d_sine_pe
 
 from soundini.base.resize import shrink
 from soundini.errors import ModelError

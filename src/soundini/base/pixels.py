@@ -1,6 +1,7 @@
 """Arithmetic on pictures, float32 ``[H, W, 3]`` in [0, 1], and on fields, float32 ``[H, W]``."""
 
 import math
+from collections.abc import Iterator
 
 import cv2
 import numpy as np
@@ -10,6 +11,14 @@ LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 BLUR_REACH = 2.5  # standard deviations; OpenCV's own 4 take longer and look the same
 DISTANCE_SIDE = 480  # longer side in pixels of the grid on which distances are computed
+STRIP_PIXELS = 2**15  # that stay in the processor's cache through several steps
+
+
+def strips(picture: np.ndarray) -> Iterator[slice]:
+    """Split a picture into strips with an even number of rows, so that several steps take one pass over its memory."""
+    height, width = picture.shape[:2]
+    step = 2 * math.ceil(STRIP_PIXELS / (2 * max(width, 1)))
+    return (slice(top, min(top + step, height)) for top in range(0, height, step))
 
 
 def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
@@ -31,7 +40,10 @@ def lerp(a: np.ndarray | float, b: np.ndarray | float, alpha: np.ndarray | float
 
 def wrap(values: np.ndarray, size: int) -> np.ndarray:
     """Return values modulo a size. This is faster than ``%``."""
-    return np.asarray(values - size * np.floor(values / size), np.float32)
+    whole = np.floor(values / size)
+    whole *= -size
+    whole += values
+    return np.asarray(whole, np.float32)
 
 
 def scale(picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
@@ -61,8 +73,9 @@ def blend(picture: np.ndarray, other: np.ndarray, alpha: np.ndarray) -> np.ndarr
 
 def screen(picture: np.ndarray, light: np.ndarray) -> None:
     """Add light to a picture in place, without leaving [0, 1]: 1 - (1 - picture)(1 - light). The light is overwritten too."""
-    np.clip(light, 0, 1, out=light)
-    cv2.accumulateProduct(1 - picture, light, picture)
+    for rows in strips(picture):
+        part = light[rows]
+        cv2.accumulateProduct(1 - picture[rows], part.clip(0, 1, out=part), picture[rows])
 
 
 def grey(picture: np.ndarray) -> np.ndarray:

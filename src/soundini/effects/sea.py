@@ -120,7 +120,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     fields = [depth / (FLOOD * height), *fields]
     boiling = froth(scene, seen.shape)
     seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
-    fields = [water.as_seen(field, seen) for field in fields]
+    fields = water.all_as_seen(fields, seen)
 
     depth = fields[0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))

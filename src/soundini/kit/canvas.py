@@ -8,7 +8,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, screen, tint
+from soundini.base.pixels import blend, screen, strips, tint
 from soundini.kit import camera, grade, particles, subject, surfaces, volumes
 from soundini.kit.order import Layer
 from soundini.kit.region import EDGES, Edge
@@ -127,8 +127,10 @@ class Canvas:
         Args:
             side: where the light comes from, from -1 for the left to 1.
         """
-        if self._scene.layers.has_solid_figures:  # release 0.4 had none, and no key light
-            subject.light_subject(self._own(), self._scene, self.amount, rgb(color), side)
+        scene = self._scene
+        # Release 0.4 had no solid figures, and no key light.
+        if scene.layers.has_solid_figures and subject.has_subject(scene):
+            subject.light_subject(self._own(), scene, self.amount, rgb(color), side)
 
     def fog(
         self, color: RGB, density: float, *, brightness: float = 1.0, gusts: float = 0.0
@@ -155,7 +157,7 @@ class Canvas:
         """
         if float(self.sky.max()) >= 0.01:
             thick, _ = volumes.clouds(self._scene, self.sky, roughness, spacing=5)
-            light = brightness * (1 - shade * np.clip(thick, 0, 1))
+            light = self._scene.enlarged(brightness * (1 - shade * np.clip(thick, 0, 1)))
             self.air(color).cover(self.amount * self.sky, light)
 
     def particles(
@@ -231,7 +233,7 @@ class Canvas:
             roll: degrees by which it tilts to either side.
         """
         scene = self._scene
-        if not scene.is_masked:
+        if (distance or roll) and not scene.is_masked:
             pixels = self.amount * distance * scene.unit
             self._move.shake(scene, self._flattened(), pixels, self.amount * roll, fade)
 
@@ -305,7 +307,8 @@ def _add_light(picture: np.ndarray, field: np.ndarray, color: np.ndarray) -> Non
     if np.count_nonzero(lit) > SPARSE * lit.size:
         left, top, wide, high = cv2.boundingRect(lit.view(np.uint8))
         box = np.s_[top : top + high, left : left + wide]
-        screen(picture[box], tint(field[box], color))
+        for rows in strips(field[box]):
+            screen(picture[box][rows], tint(field[box][rows], color))
         return
     pixels = np.flatnonzero(lit)
     colors = picture.reshape(-1, 3)

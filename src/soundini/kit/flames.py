@@ -9,7 +9,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read, smoothstep
+from soundini.base.pixels import read, smoothstep, strips
 from soundini.base.resize import shrink
 from soundini.kit.exposure import expose, response
 from soundini.kit.particles import trails
@@ -133,9 +133,14 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
     total = np.zeros(first.shape, np.float32)
     turns = (first, second), (second, -first), (-second, first)
     for sheet, (up, aside) in zip(sheets, turns, strict=True):
-        bent = rows + up * (BEND[0] * unit / SMEAR), columns + aside * (BEND[1] * unit)
-        heat = cv2.multiply(read(sheet[part], *bent), 1 + 2 * TORN * aside, dtype=cv2.CV_8U)
-        cv2.accumulateProduct(cv2.LUT(heat, _glow_table()), 1 + UNEVEN * up, total)
+        # OpenCV reads floats faster than bytes, above all near a border.
+        heats = sheet[part].astype(np.float32)
+        for strip in strips(total):
+            y = cv2.scaleAdd(up[strip], BEND[0] * unit / SMEAR, rows[strip])
+            x = cv2.scaleAdd(aside[strip], BEND[1] * unit, columns[strip])
+            heat = cv2.convertScaleAbs(read(heats, y, x) * (1 + 2 * TORN * aside[strip]).clip(0))
+            glow = cv2.LUT(heat, _glow_table())
+            cv2.accumulateProduct(glow, 1 + UNEVEN * up[strip], total[strip])
     around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
     total += CRISP * (total - cv2.blur(total, around))
     total = HOTTEST * (1 - np.exp(-1.5 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.7), 0)))
@@ -214,10 +219,11 @@ def draw_flames(
     levels = cv2.convertScaleAbs(glow * seen, alpha=255)
     # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
     kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE)) ** 2
-    for columns in _spans(levels):
-        picture[:, columns] = expose(
-            picture[:, columns], levels[:, columns], flame_light(color), kept
-        )
+    for rows in strips(levels):
+        left, _, wide, _ = cv2.boundingRect(levels[rows])
+        if wide:
+            box = rows, slice(left, left + wide)
+            picture[box] = expose(picture[box], levels[box], flame_light(color), kept)
 
 
 def _spans(field: np.ndarray) -> list[slice]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, tint
+from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, strips, tint
 from soundini.kit.scene import Scene
 from soundini.scene.layers import LIVING, PARTS
 
@@ -25,36 +25,43 @@ def graded(
     matrix = (1 - fade) * np.eye(3) + fade * np.ones((3, 1)) * LUMA
     faded = cv2.transform(picture, (gain[:, None] * matrix).astype(np.float32))
     if fade > 0 and scene.coverage("water") > 0.01:
-        faded = _grey_water(scene, faded, fade, gain / max(float(gain.mean()), 1e-3))
-    base = scene.base_light
-    usual = max(0.05, float(base[::8, ::8].mean()))
+        _grey_water(scene, faded, fade, gain / max(float(gain.mean()), 1e-3))
+    usual = max(0.05, float(grey(scene.picture[::8, ::8]).mean()))
     if power:
-        faded = scale(faded, cv2.pow(np.clip(base, 0.04, 1) / usual, power))
+        base = scene.base_light
+        for rows in strips(faded):
+            factor = cv2.exp(power * cv2.log(base[rows].clip(0.04, 1) / usual))
+            faded[rows] = scale(faded[rows], factor)
     return _keep_lamps(scene, picture, faded, usual)
 
 
-def _grey_water(scene: Scene, faded: np.ndarray, fade: float, color: np.ndarray) -> np.ndarray:
-    """Fade blue water, because its blue is the sky's."""
+def _grey_water(scene: Scene, faded: np.ndarray, fade: float, color: np.ndarray) -> None:
+    """Fade blue water in place, because its blue is the sky's."""
     near = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
-    alpha = fade * smoothstep(scene.picture[..., 2] - scene.picture[..., 0], 0, 0.15)
-    alpha *= np.clip(2 * scene.enlarged(near), 0, 1)
-    return blend(faded, tint(grey(faded), color), alpha)
+    near = scene.enlarged(fade * np.minimum(2 * near, 1))
+    for rows in strips(faded):
+        if float(near[rows].max()) > 0.01:
+            blue = smoothstep(scene.picture[rows, :, 2] - scene.picture[rows, :, 0], 0, 0.15)
+            faded[rows] = blend(faded[rows], tint(grey(faded[rows]), color), blue * near[rows])
 
 
 def _keep_lamps(scene: Scene, picture: np.ndarray, dark: np.ndarray, usual: float) -> np.ndarray:
     """Keep fires and lamps bright in a dark scene. They are recognised by their warm colour."""
-    base = scene.base_light
     brightest = max(0.6, 2.2 * usual)
     dusk = 1 - float(smoothstep(usual, *DUSK))
-    if dusk == 0 or float(base.max()) < brightest - 0.2:
+    if dusk == 0:
         return dark
-    shines = smoothstep(base, brightest - 0.2, brightest + 0.1)
-    shines *= scene.enlarged(1 - scene.coarse_parts(*NEVER_LAMPS))
-    red, _, blue = cv2.split(scene.coarse(scene.picture))
-    bright = scene.coarse(shines)
+    small = scene.coarse(scene.picture)
+    may_shine = 1 - scene.coarse_parts(*NEVER_LAMPS)
+    bright = may_shine * smoothstep(grey(small), brightest - 0.2, brightest + 0.1)
     # The middle of a flame is white, so its surroundings count.
-    warm = blur(np.maximum(red - blue, 0) * bright, 12)
-    lamps = dusk * smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
+    warm = blur(np.maximum(small[..., 0] - small[..., 2], 0) * bright, 12)
+    lamps = dusk * may_shine * smoothstep(warm / (blur(bright, 12) + 0.005), 0.05, 0.12)
     if not lamps.any():
         return dark
-    return blend(dark, picture, shines * scene.enlarged(lamps))
+    lamps = scene.enlarged(lamps)
+    for rows in strips(dark):
+        shines = lamps[rows] * smoothstep(scene.base_light[rows], brightest - 0.2, brightest + 0.1)
+        if shines.any():
+            dark[rows] = blend(dark[rows], picture[rows], shines)
+    return dark

@@ -25,7 +25,7 @@ RING_COUNT = 130  # in a group at the full amount
 RING_SECONDS = 0.55
 RING_RADIUS = 17.0  # of the largest at the lowest row, units
 RING_FLATNESS = 0.33  # height of a ring relative to its width
-CIRCLE = np.stack([f(np.linspace(0, 2 * np.pi, 17)[:-1]) for f in (np.cos, np.sin)], -1)
+CIRCLE = np.stack([f(np.linspace(0, 2 * np.pi, 13)[:-1]) for f in (np.cos, np.sin)], -1)
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,9 @@ def falling(
     side = max(32, round(TILE_UNITS * unit))
     # Whoever fills the frame hides fewer of them than somebody who stands far away.
     hiding = 1 - 0.5 * scene.close_up
-    total = np.zeros(scene.size, np.float32)
+    # The layers are put together in bytes, which takes a quarter of the memory.
+    front = cv2.convertScaleAbs(scene.layers.front, alpha=255)
+    total = np.zeros(scene.size, np.uint8)
     for layer in layers:
         lengths = (
             round(layer.spacing * unit, 3),
@@ -86,19 +88,19 @@ def falling(
         right = round(layer.speed * moved[0] + camera[0])
         down = round(layer.speed * moved[1] + camera[1])
         shown = np.roll(tile, (down, right), (0, 1))[:height, :width]
-        shown = cv2.LUT(shown, layer.opacity * table)
+        shown = cv2.LUT(shown, np.rint(255 * np.minimum(layer.opacity * table, 1)).astype(np.uint8))
         alpha = cv2.copyMakeBorder(
             shown, 0, height - len(shown), 0, width - shown.shape[1], cv2.BORDER_WRAP
         )
         if layer.hidden:
-            alpha -= cv2.multiply(alpha, scene.layers.front, scale=hiding * layer.hidden)
-        (np.add if sheets else np.maximum)(total, alpha, out=total)
-    if sheets:
-        rows, columns = scene.grid(12)
-        at = rows - 0.25 * moved[1], columns - 0.25 * moved[0]
-        thick = scene.noise("sheets", (160 * unit, 90 * unit), at)
-        total *= scene.enlarged(0.45 + 1.1 * thick)
-    return total
+            alpha -= cv2.multiply(alpha, front, scale=hiding * layer.hidden / 255)
+        (cv2.add if sheets else cv2.max)(total, alpha, total)
+    if not sheets:
+        return total * np.float32(1 / 255)
+    rows, columns = scene.grid(12)
+    at = rows - 0.25 * moved[1], columns - 0.25 * moved[0]
+    thick = scene.noise("sheets", (160 * unit, 90 * unit), at)
+    return total * scene.enlarged((0.45 + 1.1 * thick) / 255)
 
 
 def _motion(scene: Scene, wind: float, fall: float | None) -> tuple[tuple[float, float], float]:
@@ -253,6 +255,4 @@ def rings(scene: Scene, amount: float) -> np.ndarray:
         corners = centres + radius[:, None, None] * CIRCLE * (1, RING_FLATNESS)
         lines = list(np.round(8 * corners).astype(np.int32))
         cv2.polylines(field, lines, True, 255 * (1 - age), 1, cv2.LINE_AA, 3)
-    slopes = field.astype(np.float32) / 255
-    slopes -= blur(slopes, 1.5 * scene.unit)
-    return slopes
+    return cv2.subtract(field, blur(field, 1.5 * scene.unit), dtype=cv2.CV_32F) / 255

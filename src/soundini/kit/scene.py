@@ -197,11 +197,10 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def box(self) -> tuple[slice, slice]:
         """Rows and columns that the region covers."""
-        rows = np.flatnonzero(self.matte.max(1) > REGION_LEVEL)
-        columns = np.flatnonzero(self.matte.max(0) > REGION_LEVEL)
-        if not len(rows) or not len(columns):
-            return slice(0, self.size[0]), slice(0, self.size[1])
-        return slice(rows[0], rows[-1] + 1), slice(columns[0], columns[-1] + 1)
+        left, top, wide, high = cv2.boundingRect((self.matte > REGION_LEVEL).view(np.uint8))
+        if not wide:
+            high, wide = self.size
+        return slice(top, top + high), slice(left, left + wide)
 
     @property
     def box_size(self) -> tuple[int, int]:
@@ -226,7 +225,7 @@ class Scene(Generic[SettingsT]):
 
     def coverage(self, *names: str) -> float:
         """Return the fraction of the frame that some parts cover together, such as ``"sky"`` or ``"person"``."""
-        return sum(float(self.layers.shares[PARTS.index(name)].mean()) for name in names)
+        return sum(float(self.layers.coverage[PARTS.index(name)]) for name in names)
 
     def coarse_parts(self, *names: str) -> np.ndarray:
         """Return the fraction of some parts of the frame together at each coarse cell."""

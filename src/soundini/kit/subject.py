@@ -5,10 +5,11 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, blend, blur, scale, smoothstep
+from soundini.base.pixels import LUMA, blend, blur, scale, smoothstep, strips
 from soundini.kit.scene import Scene
 from soundini.scene.layers import FOREGROUND
 
+SMALLEST = 0.002  # fraction of the picture below which figures are no subject
 LARGE = 0.25  # fraction of figures around a place from which they are a subject
 LESSER = (0.3, 0.75)  # the same relative to the largest, between which others get light too
 CERTAIN = (0.5, 0.9)  # probability between which a figure counts
@@ -20,6 +21,10 @@ OUTLINED = 0.55  # fraction of the key light that ends at the outline; the spill
 KEY = (0.86, 0.14)  # fraction of its own light that the subject keeps, and more on the lit side
 RIM = 0.45  # light on its upper edge and on the edge of that side, in multiples of its own
 RIM_WIDTH = 0.012  # picture heights
+
+
+def has_subject(scene: Scene) -> bool:
+    return bool(scene.thing) or scene.coverage(*FOREGROUND) > SMALLEST
 
 
 def light_subject(
@@ -60,8 +65,10 @@ def light_subject(
         cv2.resize(each[cells], own.shape[::-1]) for each in (gain, weight, spill)
     )
     pale = color[:, None] * ((1 - PALE) * np.eye(3) + PALE * LUMA)
-    lit = scale(cv2.transform(scene.picture[box], pale), gain)
-    picture[box] = blend(picture[box], np.minimum(lit, 1), OUTLINED * weight * own + spill)
+    for rows in strips(own):
+        lit = scale(cv2.transform(scene.picture[box][rows], pale), gain[rows])
+        alpha = OUTLINED * weight[rows] * own[rows] + spill[rows]
+        picture[box][rows] = blend(picture[box][rows], lit.clip(0, 1, out=lit), alpha)
 
 
 def _importance(scene: Scene, near: np.ndarray) -> np.ndarray:

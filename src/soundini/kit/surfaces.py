@@ -5,7 +5,16 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, grey, mirrored_rows, scale, smoothstep, tint
+from soundini.base.pixels import (
+    add_scaled,
+    blur,
+    grey,
+    mirrored_rows,
+    scale,
+    smoothstep,
+    strips,
+    tint,
+)
 from soundini.base.resize import shrink
 from soundini.kit import particles
 from soundini.kit.camera import warp
@@ -37,22 +46,24 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
         picture[:] = scale(picture, scene.enlarged(1 - amount * WET_DARK * level))
         return
     puddles, near = ground_noise(scene, "puddles", (0.75, 0.55), 5)
-    puddles = cv2.resize(puddles, size)
-    puddle = smooth * smoothstep(puddles + 0.12 * amount, 0.48, 0.72)
+    puddle = smooth * smoothstep(cv2.resize(puddles, size) + 0.12 * amount, 0.48, 0.72)
     far = 1 - cv2.resize(near, (1, size[1]))
-    gloss = smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle
-    gloss = ground * scene.enlarged(np.minimum(amount * gloss, 1))
-    puddle = ground * scene.enlarged(puddle)
-    wet = 1 - min(amount, 2) * (WET_DARK * ground + PUDDLE_DARK * puddle)
-    lit = 1 + (0.3 * puddle + 0.5 * water) * particles.rings(scene, amount) if rings else 1
-    wet *= lit
-    below = slice(int(np.argmax((ground + water).max(1) > 0.01)), None)
-    if float(gloss.max()) <= 0.01:
-        picture[below] = scale(picture[below], wet[below])
-        return
-    mirror = scene.enlarged(_mirror_image(shrink(picture, size), level))
-    kept = scale(picture[below], wet[below] * (1 - gloss[below]))
-    np.add(kept, scale(mirror[below], (gloss * lit)[below]), out=picture[below])
+    gloss = np.minimum(amount * (smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle), 1)
+    mirror = None
+    if float((gloss * level).max()) > 0.01:
+        mirror = scene.enlarged(scale(_mirror_image(shrink(picture, size), level), gloss))
+    kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
+    lost = scene.enlarged(1 - kept)
+    rippled = np.zeros_like(ground)
+    if rings:
+        rippled = particles.rings(scene, amount)
+        rippled *= ground * scene.enlarged(0.3 * puddle) + 0.5 * water
+    for rows in strips(picture):
+        if float(scene.ground[rows].max()) > 0.01:
+            lit = 1 + rippled[rows]
+            picture[rows] = scale(picture[rows], lit * (1 - ground[rows] * lost[rows]))
+            if mirror is not None:
+                add_scaled(picture[rows], mirror[rows], lit * ground[rows])
 
 
 def _water(scene: Scene) -> np.ndarray | float:

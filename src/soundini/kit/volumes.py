@@ -5,12 +5,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, blur, smoothstep, tint
+from soundini.base.pixels import add_scaled, blur, smoothstep, strips, tint
 from soundini.base.resize import shrink
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
 from soundini.kit.scene import Scene
-from soundini.scene.layers import PARTS
+from soundini.scene.layers import LEAST_SHARE, PARTS
 
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed
@@ -37,17 +37,18 @@ class Air:
 
     def cover(self, alpha: np.ndarray, light: np.ndarray | float) -> None:
         """Put something of a given brightness in front."""
-        rest = 1 - alpha
-        self._kept *= rest
-        self._added *= rest
-        if isinstance(light, np.ndarray):
-            self._added += light * alpha
-        else:
-            cv2.scaleAdd(alpha, light, self._added, self._added)
+        light = np.broadcast_to(np.asarray(light, np.float32), alpha.shape)
+        for rows in strips(alpha):
+            self._kept[rows] *= 1 - alpha[rows]
+            self._added[rows] += (light[rows] - self._added[rows]) * alpha[rows]
 
     def over(self, picture: np.ndarray) -> np.ndarray:
         """Return the picture seen through the air."""
-        return add_scaled(tint(self._added, self.color), picture, self._kept)
+        seen = np.empty_like(picture)
+        for rows in strips(picture):
+            light = tint(self._added[rows], self.color)
+            seen[rows] = add_scaled(light, picture[rows], self._kept[rows])
+        return seen
 
 
 def steady(amount: float) -> float:
@@ -57,7 +58,7 @@ def steady(amount: float) -> float:
 
 def open_sky(scene: Scene) -> np.ndarray:
     """Return the sky without darker things in front of it that are too fine for the layers, such as twigs, or haze."""
-    if scene.coverage("sky") < 0.001:
+    if scene.coverage("sky") < 0.001 or float(scene.coarse_parts("sky").max()) < LEAST_SHARE:
         return np.zeros(scene.size, np.float32)
     sky = scene.layers.sky
     if scene.layers.has_solid_figures:
@@ -106,13 +107,13 @@ def clouds(
         roughness: how much fine structure they have.
         spacing: units between the points at which they are computed.
 
-    Shape:
-        how thick they are, and how much light falls on what is seen of them; each ``[H, W]``, around 0.5.
+    Returns:
+        How thick they are, and how much light falls on what is seen of them: fields of these points, around 0.5.
     """
     rows, columns = scene.grid(spacing)
     seen = shrink(sky, rows.shape[::-1]).max(1) > 0.02
     if not seen.any():
-        nothing = np.full(scene.size, 0.5, np.float32)
+        nothing = np.full(rows.shape, 0.5, np.float32)
         return nothing, nothing
     below = len(rows) - int(np.flatnonzero(seen)[-1]) - 1
     rows = rows[: len(rows) - below]
@@ -138,8 +139,7 @@ def clouds(
     lit = 0.5 - 0.35 * far * cv2.Sobel(blur(bumps, 0.8), cv2.CV_32F, 0, 1, ksize=3)
 
     def whole(field: np.ndarray) -> np.ndarray:
-        padded = np.pad(field, ((0, below), (0, 0)), mode="edge")
-        return scene.enlarged(padded.astype(np.float32))
+        return np.pad(field.astype(np.float32), ((0, below), (0, 0)), mode="edge")
 
     return whole(thick), whole(lit)
 

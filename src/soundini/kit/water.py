@@ -7,6 +7,7 @@ Waves and reflections are wider than high, so they are computed at every second 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
@@ -181,6 +182,12 @@ def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
     """
     columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
     return read(field, seen, columns)
+
+
+def all_as_seen(fields: Sequence[np.ndarray], seen: np.ndarray) -> list[np.ndarray]:
+    """Do the same for several fields. OpenCV reads four in the time of one."""
+    groups = (cv2.merge(fields[first : first + 4]) for first in range(0, len(fields), 4))
+    return [field for group in groups for field in cv2.split(as_seen(group, seen))]
 
 
 def covered(

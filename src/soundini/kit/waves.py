@@ -59,10 +59,9 @@ def waves(seed: int, time: float, length: float = 12.0) -> np.ndarray:
     phase = np.remainder(speed.astype(np.float64) * time, 2 * np.pi).astype(np.float32)
     turn = np.cos(phase) + 1j * np.sin(phase)
     spectrum = there * turn + back * turn.conj()
-    height = np.fft.irfft2(spectrum)
-    spectrum *= 1j
-    slopes = [np.fft.irfft2(number * spectrum) for number in (down, right)]
-    return np.dstack([height / max(float(height.std()), 1e-6), *slopes]).astype(np.float32)
+    fields = (np.fft.irfft2(factor * spectrum) for factor in (1, 1j * down, 1j * right))
+    height, *slopes = (np.asarray(field, np.float32) for field in fields)
+    return cv2.merge([height / max(float(height.std()), 1e-6), *slopes])
 
 
 def caustics(seed: int, time: float) -> np.ndarray:
@@ -154,8 +153,9 @@ def project_tile(
         else:
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
             y = wrap(y / np.float32(4**k), high)
-        x = wrap(right[part] / 2**k, wide)
-        values = read(small, y, x, tiled=True)
+        # OpenCV is much slower where it has to look across a border.
+        small = cv2.copyMakeBorder(small, 0, 2, 0, 2, cv2.BORDER_WRAP)
+        values = read(small, y, wrap(right[part] * np.float32(0.5**k), wide))
         values *= weight[part].reshape(-1, *[1] * (values.ndim - 1))
         seen[part] += values
     return seen

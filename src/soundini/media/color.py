@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import cast
 
@@ -10,6 +9,8 @@ import cv2
 import numpy as np
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
+
+from soundini.base.pixels import strips
 
 # Code points of ITU-T H.273, which FFmpeg's enums repeat.
 UNSPECIFIED = 2
@@ -51,8 +52,7 @@ SCALER = (
 )
 
 
-_STRIP = 64
-"""Rows; even, as chroma needs."""
+_NONE = np.zeros(3)
 
 
 @dataclass(frozen=True)
@@ -131,14 +131,18 @@ class ColorConverter:
             frame,
             width=max(1, round(scale * frame.width)),
             height=max(1, round(scale * frame.height)),
-            format="rgb24",
+            format="rgb24" if frame.format.is_rgb or scale < 1 else RGB,
             src_colorspace=self._matrix,
             dst_colorspace=self._matrix,
             src_color_range=ColorRange.JPEG if full else self._range,
             dst_color_range=ColorRange.JPEG,
             interpolation=SCALER if scale == 1 else Interpolation.AREA,
         )
-        return np.asarray(rgb.to_ndarray())
+        if rgb.format.name != RGB:
+            return np.asarray(rgb.to_ndarray())
+        # swscale writes planes in less than half the time that it takes for packed pixels.
+        green, blue, red = _samples_of(rgb, Layout(1, 1, 8))
+        return cv2.merge([red, green, blue])
 
     def to_yuv(self, rgb: np.ndarray, pixel_format: str) -> AvFrame:
         """Convert ``uint8 [H, W, 3]``, rounding every sample to its nearest level.
@@ -153,7 +157,7 @@ class ColorConverter:
         planes = _samples_of(frame, layout)
         for plane, offset in zip(planes, self._offsets, strict=True):
             plane[:] = offset * 2 ** (layout.bits - 8)
-        for rows in _strips(len(rgb)):
+        for rows in strips(rgb):
             self._add(planes, rgb[rows].astype(np.float32), rows, layout)
         return frame
 
@@ -174,14 +178,14 @@ class ColorConverter:
         frame = frame_of(planes, pixel_format)
         layout = Layout.of(pixel_format)
         samples = _samples_of(frame, layout)
-        for rows in _strips(len(after)):
-            touched = before[rows] != after[rows]
-            columns = np.flatnonzero(touched.any(0).any(-1))
-            if not len(columns):
+        for rows in strips(after):
+            touched = cv2.inRange(cv2.absdiff(before[rows], after[rows]), _NONE, _NONE) == 0
+            first, _, wide, _ = cv2.boundingRect(touched.view(np.uint8))
+            if not wide:
                 continue
             # Take a little more than the touched columns, because chroma is smoothed over its neighbours.
-            left = int(columns[0]) // 2 * 2
-            right = int(columns[-1]) // 2 * 2 + 4
+            left = first // 2 * 2
+            right = (first + wide - 1) // 2 * 2 + 4
             here = rows, slice(max(0, left - 2), right)
             difference = cv2.subtract(after[here], before[here], dtype=cv2.CV_32F)
             self._add(samples, difference, here[0], layout, here[1].start, touched[:, here[1]])
@@ -200,14 +204,17 @@ class ColorConverter:
 
         Args:
             left: the first column; it is even, like the first row.
-            touched: bool ``[h, w, 3]``; chroma samples without a touched pixel do not change. None if all are touched.
+            touched: bool ``[h, w]``; chroma samples without a touched pixel do not change. None if all are touched.
         """
-        values = cv2.transform(rgb, self._weights * 2.0 ** (layout.bits - 8))
-        luma, blue, red = cv2.split(values)
+        luma, blue, red = self._weights[:, None] * np.float32(2 ** (layout.bits - 8))
         reached = None if touched is None else _reached(touched, layout)
-        _add_to(planes[0], luma, rows.start, left, layout)
-        for plane, part in zip(planes[1:], (blue, red), strict=True):
-            part = _subsampled(part, layout)
+        _add_to(planes[0], cv2.transform(rgb, luma), rows.start, left, layout)
+        # Chroma sits on the left luma column and between two luma rows (MPEG-2).
+        summed = cv2.add(rgb[0::2], rgb[1::2]) if layout.down == 2 else rgb
+        for plane, weights in zip(planes[1:], (blue, red), strict=True):
+            part = cv2.transform(summed, weights / layout.down)
+            if layout.across == 2:
+                part = cv2.GaussianBlur(part, (3, 1), 0, borderType=cv2.BORDER_REPLICATE)[:, ::2]
             if reached is not None:
                 part *= reached
             _add_to(plane, part, rows.start // layout.down, left // layout.across, layout)
@@ -278,11 +285,6 @@ def _samples_of(frame: AvFrame, layout: Layout) -> tuple[np.ndarray, ...]:
     )
 
 
-def _strips(height: int) -> Iterator[slice]:
-    """Split a picture into strips of rows. They fit into the processor's cache, and need little memory."""
-    return (slice(top, min(top + _STRIP, height)) for top in range(0, height, _STRIP))
-
-
 def _add_to(plane: np.ndarray, part: np.ndarray, top: int, left: int, layout: Layout) -> None:
     """Add levels to a part of a plane, round them, and clip them to the range of its samples."""
     region = plane[top : top + part.shape[0], left : left + part.shape[1]]
@@ -295,17 +297,4 @@ def _reached(touched: np.ndarray, layout: Layout) -> np.ndarray:
     """Return which chroma samples have a touched pixel, ``bool [h / down, w / across]``."""
     if layout.down == 2:
         touched = touched[0::2] | touched[1::2]
-    reached = cv2.inRange(touched.view(np.uint8), np.zeros(3), np.zeros(3)) == 0
-    return reached[:, 0::2] | reached[:, 1::2] if layout.across == 2 else reached
-
-
-def _subsampled(chroma: np.ndarray, layout: Layout) -> np.ndarray:
-    """Reduce chroma to its stored size. It sits on the left luma column and between two luma rows (MPEG-2)."""
-    if layout.down == 2:
-        chroma = (chroma[0::2] + chroma[1::2]) / 2
-    if layout.across == 2:
-        even = chroma[:, 0::2]
-        odd = chroma[:, 1::2]
-        before = np.concatenate([even[:, :1], odd[:, :-1]], 1)
-        chroma = (before + 2 * even + odd) / 4
-    return chroma
+    return touched[:, 0::2] | touched[:, 1::2] if layout.across == 2 else touched

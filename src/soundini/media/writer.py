@@ -34,10 +34,12 @@ if TYPE_CHECKING:
 
 __all__ = ["VideoWriter", "prepare", "timecode_after", "timecode_of"]
 
-# The same frames must give the same bytes. But x264's output depends on its number of threads, and
-# its macroblock tree reads uninitialised memory (seen with AVX-512 in PyAV 18's x264; MALLOC_PERTURB_
-# shows it).
-_DETERMINISTIC = {"threads": "1", "mbtree": "0"}
+# The same frames must give the same bytes. But x264's macroblock tree reads uninitialised memory (seen with
+# AVX-512 in PyAV 18's x264; MALLOC_PERTURB_ shows it).
+_DETERMINISTIC = {"mbtree": "0"}
+_MOST_THREADS = 4
+_ENCODED_PIXELS = 3 * 1920 * 1080
+"""Pixels of the frames that x264's threads work on at once. Its output depends on their number, so the cores must not count."""
 _INTERLACED = {"flags": "+ilme+ildct"}
 _TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d\d)", re.ASCII)
 _MAX_TIMECODE_RATE = 255
@@ -264,6 +266,9 @@ class VideoWriter:
             rate=Fraction(like.frame_rate),
             options={**quality, "preset": preset, **_DETERMINISTIC, **fields},
         )
+        stream.thread_type = "FRAME"
+        threads = _ENCODED_PIXELS // (like.width * like.height)
+        stream.codec_context.thread_count = min(max(1, threads), _MOST_THREADS)
         prepare(stream.codec_context, like, "rgb24" if rgb else self._pixel_format, tags)
         stream.time_base = self._time_base
         return stream

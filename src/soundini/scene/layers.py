@@ -156,6 +156,11 @@ class Layers:
         return self.of(*FOREGROUND)
 
     @cached_property
+    def coverage(self) -> np.ndarray:
+        """Fraction of the frame that each of :data:`PARTS` covers."""
+        return self.shares.mean((1, 2), np.float32)
+
+    @cached_property
     def horizon(self) -> float:
         """Row of the picture where the ground begins, or the sky ends."""
         sky, ground, water = self.shares[:3]
@@ -184,7 +189,9 @@ class Layers:
             labels[inside] = label
         count += len(exact)
         # The last pixel of each run marks its label in its row. This is faster than OpenCV's statistics.
-        rows, columns = np.nonzero(np.diff(labels, append=0).astype(bool) & solid)
+        ends = solid.copy()
+        ends[:, :-1] &= labels[:, :-1] != labels[:, 1:]
+        rows, columns = np.divmod(np.flatnonzero(ends), ends.shape[1])
         present = np.zeros((len(labels), count), bool)
         present[rows, labels[rows, columns].astype(int)] = True
         top = present.argmax(0)
@@ -245,11 +252,12 @@ class Layers:
 
     def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
         """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
-        if coarse.max() < ABSENT:
+        is_solid = self.has_solid_figures and set(names) <= set(FOREGROUND)
+        if coarse.max() < (LEAST_SHARE if is_solid else ABSENT):
             return np.zeros(self.picture.shape[:2], np.float32)
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
-        if self.has_solid_figures and set(names) <= set(FOREGROUND):
+        if is_solid:
             likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
             part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
             matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
@@ -267,9 +275,9 @@ class Layers:
         average = _local_mean(part)
         slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
         offset = _local_mean(average - slope * guide.mean)
-        fitted = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
-        fitted *= guide.light
-        fitted += cv2.resize(offset, guide.light.shape[::-1])
+        fitted = cv2.resize(offset, guide.light.shape[::-1])
+        slope = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
+        cv2.accumulateProduct(slope, guide.light, fitted)
         return np.clip(fitted, 0, 1, out=fitted)
 
 

@@ -71,7 +71,7 @@ class Stock:
         """Match what was drawn into a picture to the footage. Both are ``uint8 [H, W, 3]``, and what was not drawn stays."""
         lengths = [1 + max(SOFTEST * self.softness, smear) for smear in self.smear]
         if max(lengths) > 1.1:
-            drawn = _no_sharper(source, drawn, [_box(length) for length in lengths])
+            drawn = _no_sharper(source, drawn, lengths)
         # Values near black and white go back towards the source's, but not beyond them.
         if self.black > UNSEEN:
             toe = cv2.convertScaleAbs(drawn, alpha=KNEE, beta=self.black)
@@ -101,11 +101,15 @@ def _steepness(light: np.ndarray, short: int, long: int) -> float:
     return float(near / far) ** 0.25
 
 
-def _box(length: float) -> np.ndarray:
-    """Return the kernel that averages over a length, which need not be whole."""
+def _gaussian_like(length: float) -> tuple[int, float]:
+    """Return the size and the deviation of a Gaussian that is like the mean over a length, which need not be whole.
+
+    OpenCV filters bytes with a Gaussian ten times as fast as with any other kernel.
+    """
     reach = math.ceil((length - 1) / 2)
-    weights = np.clip((length + 1) / 2 - np.abs(np.arange(-reach, reach + 1)), 0, 1)
-    return (weights / weights.sum()).astype(np.float32)
+    outermost = min(max((length + 1) / 2 - reach, 1e-3), 0.99)
+    deviation = math.sqrt(-0.5 / math.log(outermost))
+    return 2 * reach + 1, deviation if reach <= 1 else 0.4 * length
 
 
 def _grain(light: np.ndarray) -> float:
@@ -120,10 +124,13 @@ def _grain(light: np.ndarray) -> float:
     )
 
 
-def _no_sharper(source: np.ndarray, drawn: np.ndarray, kernels: list[np.ndarray]) -> np.ndarray:
-    """Blur what is drawn along both axes, but keep as much fine structure as the source has at each pixel."""
-    own = cv2.absdiff(source, cv2.sepFilter2D(source, -1, kernels[0], kernels[1]))
-    soft = cv2.sepFilter2D(drawn, -1, kernels[0], kernels[1])
+def _no_sharper(source: np.ndarray, drawn: np.ndarray, lengths: list[float]) -> np.ndarray:
+    """Blur what is drawn over a length along both axes, but keep as much fine structure as the source has at each pixel."""
+    (wide, across), (high, down) = map(_gaussian_like, lengths)
+    own, soft = (
+        cv2.GaussianBlur(each, (wide, high), across, sigmaY=down) for each in (source, drawn)
+    )
+    own = cv2.absdiff(source, own)
     return cv2.min(cv2.max(drawn, cv2.subtract(soft, own)), cv2.add(soft, own))
 
 

@@ -238,7 +238,8 @@ def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> No
     if not wide:
         return
     box = np.s_[top : top + high, left : left + wide]
-    rows, columns = np.mgrid[box[0].start : box[0].stop : 2, left : left + wide : 2].astype(
+    step = max(1.0, 2 * scene.unit)
+    rows, columns = np.mgrid[top : top + high : step, left : left + wide : 2 * step].astype(
         np.float32
     )
     cell = 5 * scene.unit, 13 * scene.unit

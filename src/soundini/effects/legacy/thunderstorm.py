@@ -84,7 +84,7 @@ def _storm_clouds(
     scene: Scene, sky: np.ndarray, amount: float, flash: float, glow: np.ndarray
 ) -> np.ndarray:
     """Return how bright heavy clouds are. Lightning lights them from within."""
-    thick, lit = clouds(scene, sky, roughness=1.0, spacing=4)
+    thick, lit = map(scene.enlarged, clouds(scene, sky, roughness=1.0, spacing=4))
     height = scene.size[0]
     above = np.clip(scene.layers.horizon - np.arange(height, dtype=np.float32), 0, None)
     low = np.exp(-above / (0.12 * height))[:, None]

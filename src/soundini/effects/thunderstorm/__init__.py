@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, scale
+from soundini.base.pixels import add_scaled, grey, scale, strips
 from soundini.config.recipe import DriftConfig
 from soundini.effects.thunderstorm.bolts import draw_bolt
 from soundini.effects.thunderstorm.sky import storm_sky
@@ -22,7 +22,6 @@ from soundini.kit import (
     Shot,
     Size,
     Wind,
-    blend,
     blur,
     effect,
     lerp,
@@ -216,8 +215,11 @@ def _draw_sky(
         above = sky[:count]
         # Edges in front of the old, bright sky are dark in front of this one.
         edges = np.minimum(1.5 * (1 - above) * blur(above, 1.5 * scene.unit), 0.55)
-        picture = scale(canvas.picture[:count], 1 - edges * min(1, 3 * canvas.amount))
-        canvas.picture[:count] = blend(picture, colors, min(1, 1.3 * canvas.amount) * above)
+        picture = canvas.picture
+        for part in strips(above):
+            cover = min(1, 1.3 * canvas.amount) * above[part]
+            kept = (1 - edges[part] * min(1, 3 * canvas.amount)) * (1 - cover)
+            picture[part] = add_scaled(scale(colors[part], cover), picture[part], kept)
         through[:count] = above * cv2.resize(thin, above.shape[::-1])
     return sky, through
 
@@ -259,7 +261,8 @@ def _foot(scene: Scene) -> complex:
 
 def _window(scene: Scene) -> float:
     """Return the column that the light of a room comes from."""
-    light = scene.coarse(scene.base_light) ** WINDOW_POWER + 1e-9
+    # The floor keeps the powers of dark places from getting too small for a float, which is slow.
+    light = np.maximum(scene.coarse(scene.base_light), 0.1) ** WINDOW_POWER + 1e-9
     return float(np.average(scene.coarse_grid[1], weights=light))
 
 

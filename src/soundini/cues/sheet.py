@@ -21,6 +21,7 @@ from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
 from soundini.scene.footage import Footage, Slate
 from soundini.scene.picture import TONES
+from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import Classes
@@ -180,21 +181,13 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
     strength, onsets, struck = strikes_along(
         driver, times, effects, recipe, shares @ np.array(lingers)
     )
-    runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
-    highest = np.maximum(
-        np.concatenate([np.maximum.accumulate(run) for run in runs]), strength[onsets]
-    )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)
-    camera = footage.camera
     # Only what lies in the scene turns with the camera.
     is_level = needs_layout(effects, recipe.effect.place)
-    shots = [shot.level if is_level else shot for shot in camera.shots]
-    lengths = [len(shot) for shot in shots]
+    shots = [shot.level if is_level else shot for shot in footage.camera.shots]
     moved = np.concatenate([shot.moved for shot in shots])
-    begins = np.repeat([shot.first for shot in shots], lengths)
-    stages = [shot.stage(n, camera.pixel_aspect) for shot in shots for n in range(len(shot))]
-    tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
+    begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
     numbers = frames if recipe.effect.is_legacy else frames + MARK_STEP * marks
     return Cues(
@@ -203,23 +196,39 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         frames=frames,
         times=times,
         durations=np.diff(edges),
-        shots=np.repeat(np.arange(len(shots)), lengths),
         strength=strength,
         shares=shares,
         positions=positions,
         onsets=frames[onsets],
         strikes=numbers[onsets],
         ages=times - struck,
-        decay=strength / np.maximum(highest, 1e-3),
+        decay=_decay(strength, onsets),
         music=music_along(driver, times, effects, recipe),
         camera=moved,
         camera_since_onset=moved - moved[np.maximum(begins, onsets)],
-        stages=np.array([stage.row for stage in stages]),
-        tones=np.repeat(np.array(tones, np.float32), lengths, 0),
-        hidden=np.concatenate([shot.is_hidden for shot in shots]),
         earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins),
         layouts=shot_layouts(footage, effects, recipe.effect.place),
+        **_of_shots(shots, footage.camera.pixel_aspect),
     )
+
+
+def _decay(strength: np.ndarray, onsets: np.ndarray) -> np.ndarray:
+    runs = np.split(strength, np.flatnonzero(np.diff(onsets)) + 1)
+    highest = np.concatenate([np.maximum.accumulate(run) for run in runs])
+    return strength / np.maximum(np.maximum(highest, strength[onsets]), 1e-3)
+
+
+def _of_shots(shots: Sequence[ShotFootage], pixel_aspect: float) -> dict[str, np.ndarray]:
+    """Return the arrays of :class:`Cues` that no sound changes."""
+    lengths = [len(shot) for shot in shots]
+    stages = [shot.stage(n, pixel_aspect).row for shot in shots for n in range(len(shot))]
+    tones = [np.zeros((TONES, 3)) if shot.tones is None else shot.tones for shot in shots]
+    return {
+        "shots": np.repeat(np.arange(len(shots)), lengths),
+        "stages": np.array(stages),
+        "tones": np.repeat(np.array(tones, np.float32), lengths, 0),
+        "hidden": np.concatenate([shot.is_hidden for shot in shots]),
+    }
 
 
 def shown_classes(classes: Classes, typical: float) -> tuple[tuple[str, ...], np.ndarray]:

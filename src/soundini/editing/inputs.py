@@ -150,6 +150,21 @@ class _Part:
         info = self.reader.info
         return size_within((info.height, info.width), self.reading.side or math.inf)
 
+    @property
+    def length(self) -> int | None:
+        """The number of its frames, if that is known before they are read."""
+        _, first, stop = self.key
+        ends = [end for end in (self.reader.info.frame_count, stop) if end is not None]
+        return max(1, min(ends) - first) if ends else None
+
+    def frames_for_masks(self, *, is_fitted: bool, is_tracked: bool) -> Iterator[np.ndarray]:
+        """Decode the frames at the size that masks need. Masks that only count them get empty ones, once the footage is known."""
+        footage = self.source.footage
+        if footage is not None and not is_fitted and not is_tracked:
+            return repeat(np.empty(0), len(footage.frames))
+        side = self.reading.side if is_fitted else FLOW_SIDE
+        return (frame.rgb for frame in self.source.frames(side))
+
 
 def _follow_figures(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
     """Give the part exact mattes of its main figures if any sound needs them, and return the footage without them."""
@@ -212,16 +227,8 @@ def _spool_masks(
         device = recipe.compute.device
         objects = yield from following_marks(mask.object, part.source, size, device, notes)
     is_fitted = bool(mask.region or mask.object)
-    footage = part.source.footage
-    if footage is None or is_fitted or recipe.region.track:
-        side = part.reading.side if is_fitted else FLOW_SIDE
-        frames = (frame.rgb for frame in part.source.frames(side))
-    else:  # these masks only count the frames
-        frames = repeat(np.empty(0), len(footage.frames))
-    _, first, stop = part.key
-    ends = [end for end in (part.reader.info.frame_count, stop) if end is not None]
-    total = max(1, min(ends) - first) if ends else None
-    how = first, stop, notes, part.frame_size, part.source.mattes, objects
+    frames = part.frames_for_masks(is_fitted=is_fitted, is_tracked=recipe.region.track)
+    how = *part.key[1:], notes, part.frame_size, part.source.mattes, objects
     if reader.info.is_photograph and is_fitted:
         picture, *others = frames
         (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
@@ -230,7 +237,7 @@ def _spool_masks(
         masks = make_masks(mask, recipe.region, reader, frames, *how)
     for made in masks:
         spool.add(made)
-        yield MaskMade(len(spool), total)
+        yield MaskMade(len(spool), part.length)
 
 
 def mask_of(suited: str) -> MaskRequest:

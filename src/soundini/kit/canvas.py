@@ -122,7 +122,7 @@ class Canvas:
         self._picture = grade.graded(self._flattened(), self._scene, gain, fade, power)
 
     def key_light(self, color: RGB = "white", *, side: float = 1.0) -> None:
-        """Keep a key and a rim light on the subject, once the scene is darkened: on the chosen thing, or on large figures.
+        """Keep a key light on the subject, once the scene is darkened: on the chosen thing, or on large figures.
 
         Args:
             side: where the light comes from, from -1 for the left to 1.
@@ -130,7 +130,7 @@ class Canvas:
         scene = self._scene
         # Release 0.4 had no solid figures, and no key light.
         if scene.layers.has_solid_figures and subject.has_subject(scene):
-            subject.light_subject(self._own(), scene, self.amount, rgb(color), side)
+            subject.light_subject(self._own(), scene, self.sky, rgb(color), self.amount, side)
 
     def fog(
         self, color: RGB, density: float, *, brightness: float = 1.0, gusts: float = 0.0

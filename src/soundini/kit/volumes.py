@@ -10,11 +10,12 @@ from soundini.base.resize import shrink
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
 from soundini.kit.scene import Scene
-from soundini.scene.layers import LEAST_SHARE, PARTS
+from soundini.scene.layers import PARTS
 
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed
 BELOW_SLOPES = (0.12, 0.05)  # picture heights of land above a place that make it haze, not sky
+SURE_SKY = (0.62, 0.8)  # mean probability of a sky between which it comes to count
 HEAD_SIZE = 2  # units for each pixel of their tile
 
 
@@ -57,13 +58,19 @@ def steady(amount: float) -> float:
 
 
 def open_sky(scene: Scene) -> np.ndarray:
-    """Return the sky without darker things in front of it that are too fine for the layers, such as twigs, or haze."""
-    if scene.coverage("sky") < 0.001 or float(scene.coarse_parts("sky").max()) < LEAST_SHARE:
-        return np.zeros(scene.size, np.float32)
-    sky = scene.layers.sky
+    """Return the sky without darker things in front of it that are too fine for the layers, such as twigs.
+
+    Haze lies below slopes, and of bright walls the parser is unsure. Neither counts.
+    """
+    share = scene.coarse_parts("sky")
+    believed = np.ones_like(share)
     if scene.layers.has_solid_figures:
         slopes = scene.coarse_parts("mountain", "ground")
-        sky = sky * scene.enlarged(smoothstep(np.cumsum(slopes, 0) / len(slopes), *BELOW_SLOPES))
+        believed = smoothstep(np.cumsum(slopes, 0) / len(slopes), *BELOW_SLOPES)
+        believed *= smoothstep(float((share**3).sum() / ((share**2).sum() + 1e-3)), *SURE_SKY)
+    if scene.coverage("sky") < 0.001 or not believed.any():
+        return np.zeros(scene.size, np.float32)
+    sky = scene.layers.sky * scene.enlarged(believed)
     blue = cv2.extractChannel(scene.filmed, 2)
     size = scene.grid_size()
     small = shrink(blue, size)

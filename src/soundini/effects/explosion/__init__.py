@@ -29,7 +29,7 @@ from soundini.kit.flames import FIRE
 from soundini.kit.layout import Spot
 from soundini.kit.particles import debris
 from soundini.kit.pointing import pointed
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.layers import FOREGROUND, LIVING, PARTS
 
 LIGHT = (1.0, 0.6, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)
@@ -45,6 +45,7 @@ BLOOM = 0.65  # brightness of the halo around the fireball
 EXTENT = (1.4, 1.8)  # height and width of the cloud, relative to its size
 OVER = 20.0  # seconds after which nothing is left of it
 CROWD = 0.6  # fraction of the frame's width from which figures form a wall
+UNSURE_HEADS = (0.4, 0.1)  # probability of a person in a crowd between which it stops hiding
 PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
@@ -115,8 +116,9 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     sheen = SHEEN * np.minimum(light, 4) * scene.coarse_parts("ground", "water")
     canvas.picture = _lit(scene, burst, light, color, scene.coarse(behind))
     canvas.light(sheen, color**1.6, amount=1)
-    _draw_dust(scene, canvas, burst, row, burns * color)
-    burning = _draw_cloud(canvas.picture, scene, burst, _beyond_crowd(scene, behind))
+    visible = _beyond_crowd(scene, behind)
+    _draw_dust(scene, canvas, burst, visible, burns * color)
+    burning = _draw_cloud(canvas.picture, scene, burst, visible)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     sparks = debris(scene, burst.row, burst.column, burst.size, count)
     canvas.light(sparks, recolor(SPARK, FIRE, settings.color), row=row, amount=1)
@@ -147,7 +149,9 @@ def _lit(
     return cv2.multiply(scene.picture, scene.enlarged(scale(factor, kept)))
 
 
-def _draw_dust(scene: Scene, canvas: Canvas, burst: Burst, row: float, glow: np.ndarray) -> None:
+def _draw_dust(
+    scene: Scene, canvas: Canvas, burst: Burst, visible: np.ndarray, glow: np.ndarray
+) -> None:
     """Let dust run outwards over the ground, lit by the day and by the colour of the fire."""
     age = scene.moment.age
     y, x = scene.grid(5)
@@ -160,23 +164,53 @@ def _draw_dust(scene: Scene, canvas: Canvas, burst: Burst, row: float, glow: np.
         right, down = scene.moment.camera  # the noise follows the camera, as the burst does already
         puffs = scene.noise("dust", (0.08, 0.17), (below + 0.1 * age + down, aside + right))
         dusty = 0.14 + 0.5 * float(scene.picture[::8, ::8].mean()) + 0.4 * glow * glow
-        canvas.paint(DUST * dust * smoothstep(puffs + 0.4 * dust, 0.35, 1.0), dusty, row=row)
+        alpha = DUST * dust * smoothstep(puffs + 0.4 * dust, 0.35, 1.0)
+        canvas.paint(scene.enlarged(alpha) * visible, dusty)
 
 
 def burst_of(scene: Scene) -> Burst:
-    """Choose where it bursts: where the user points, or on the ground near a random point. It stays there when the camera moves.
+    """Choose where it bursts: at the chosen thing, where the user points, or by itself. It stays there when the camera moves."""
+    height = scene.size[0]
+    # A cloud does not shrink when the sound gets quieter.
+    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
+    growth = 0.1 + 0.95 * loudest
+    if thing := scene.thing:
+        row, column = thing.centre
+        row += thing.reach[0]
+        size = min(0.15 * height + thing.size, 0.8 * height) * growth
+    elif point := pointed(scene):
+        row, column, _ = point
+        size = height * (0.35 + 0.65 * min(max(row / height, 0), 1)) * growth
+    elif scene.has_region:
+        row, column = _ground_near(scene, 0.8, (0.0, 0.0))
+        room = min(0.45 * scene.box_size[1], 0.6 * (row - scene.box[0].start))
+        size = min(0.35 * height + 0.65 * row, room) * growth
+    else:
+        row, column, size = _anywhere(scene, loudest, growth)
+    return Burst(row, column, max(scene.settings.size * size, 2.0))
 
-    Where no ground is seen it bursts below the picture, and fills what is seen behind people.
-    """
+
+def _anywhere(scene: Scene, loudest: float, growth: float) -> tuple[float, float, float]:
+    """Return the fields of a burst on the ground. Without ground it is below the picture, and fills what is seen behind people."""
     height, width = scene.size
+    right, down = scene.moment.camera_since_onset
+    row, column = _ground_near(scene, 0.65, (right, down))
+    size = (0.35 * height + 0.65 * row) * growth
+    room = 1.001 - scene.coarse_parts(*LIVING)
+    free = float(np.average(scene.coarse_grid[1], weights=room)) - right
+    row += scene.close_up * (1.1 * height - row)
+    column += scene.close_up * (free - column)
+    size += scene.close_up * (max(1.1 * height, 0.75 * width) * loudest**0.7 - size)
+    return row + down, column + right, size
+
+
+def _ground_near(scene: Scene, depth: float, moved: tuple[float, float]) -> tuple[float, float]:
+    """Return the row and column of ground near a random point, some fraction down the region, before the camera moved."""
     rows, columns = scene.box
     high, wide = scene.box_size
-    in_region = scene.has_region
-    right, down = (0.0, 0.0) if in_region else scene.moment.camera_since_onset
-    # The cells as they were when it struck.
-    y = scene.coarse_grid[0] - down
-    x = scene.coarse_grid[1] - right
-    row = rows.start + (0.8 if in_region else 0.65) * high
+    y = scene.coarse_grid[0] - moved[1]
+    x = scene.coarse_grid[1] - moved[0]
+    row = rows.start + depth * high
     across = 0.5 + scene.draws("place", scene.moment.strike).between(-0.5, 0.5)
     column = columns.start + across * wide
     suits = scene.coarse_parts("ground", "water") + 0.02
@@ -186,32 +220,11 @@ def burst_of(scene: Scene) -> Burst:
     total = float(suits.sum()) + 1
     row += float((suits * (y - row)).sum()) / total
     column += float((suits * (x - column)).sum()) / total
-    # A cloud does not shrink when the sound gets quieter.
-    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
-    growth = 0.1 + 0.95 * loudest
-    if thing := scene.thing:
-        row, column = thing.centre
-        size = min(0.15 * height + thing.size, 0.8 * height) * growth
-        return Burst(row + thing.reach[0], column, max(scene.settings.size * size, 2.0))
-    if point := pointed(scene):
-        row, column, _ = point
-        size = height * (0.35 + 0.65 * min(max(row / height, 0), 1)) * growth
-        return Burst(row, column, max(scene.settings.size * size, 2.0))
-    size = height * (0.35 + 0.65 * row / height)
-    if in_region:
-        size = min(size, 0.45 * wide, 0.6 * (row - rows.start))
-    size *= growth
-    if not in_region:
-        row += scene.close_up * (1.1 * height - row)
-        room = 1.001 - scene.coarse_parts(*LIVING)
-        column += scene.close_up * (float((room * x).sum() / room.sum()) - column)
-        filling = max(1.1 * height, 0.75 * width) * loudest**0.7
-        size += scene.close_up * (filling - size)
-    return Burst(row + down, column + right, max(scene.settings.size * size, 2.0))
+    return row, column
 
 
 def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
-    """Hide the ground before a crowd too. The cloud would show above their heads and again below their feet."""
+    """Hide the ground before a crowd too, and heads of which the parser is unsure. The cloud would show below their feet."""
     hidden = 1 - scene.coarse(behind)
     across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
     inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
@@ -219,7 +232,9 @@ def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
     if not wall.any():
         return behind
     below = np.maximum.accumulate(wall, 0).astype(np.float32)
-    return behind * scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
+    people = cv2.resize(scene.layers.shares[PARTS.index("person")], scene.size[::-1])
+    free = smoothstep(people, *UNSURE_HEADS)
+    return behind * free * scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
 
 
 def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.ndarray) -> np.ndarray:

@@ -20,6 +20,7 @@ from soundini.kit import (
     Settings,
     Size,
     Spot,
+    blur,
     effect,
     pointed,
     rgb,
@@ -40,10 +41,12 @@ TWILIGHT = (0.25, 0.27, 0.42)
 ZENITH = (0.02, 0.025, 0.09)
 HORIZON = (0.26, 0.2, 0.38)
 RADIUS = 0.4  # of a shell in an open sky, frame heights
+SKYLESS = 0.65  # fraction of that room in a scene without sky, where shells must stay high
 PLACED_SIZE = 0.8  # of a shell at the user's point, relative to that
 DISTANT_SIZE = 0.36
 DISTANT_GAP = 0.7  # seconds from one distant shell to the next
 GOLDEN = 0.618  # of the width from one to the next, which spreads them evenly
+SPARED = 0.12  # distance from figures over which a backdrop gets dark, frame heights
 HALOS = ((0.55, 4), (1.1, 26))
 
 
@@ -110,10 +113,11 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer
 
 def _darken_backdrop(scene: Scene, canvas: Canvas, backdrop: np.ndarray) -> np.ndarray:
     """Let the upper part of a scene without sky sink into the dark, and return where shells are seen there."""
-    rows, _ = scene.coarse_grid
-    high = backdrop * scene.enlarged(1 - smoothstep(rows / scene.size[0], 0.3, 0.8))
-    canvas.paint(0.65 * high, ZENITH)
-    return high
+    high = 1 - smoothstep(scene.coarse_grid[0] / scene.size[0], 0.3, 0.8)
+    # The dark keeps away from figures, or it would swallow the arms that their mattes lack.
+    near = blur(1 - scene.coarse(backdrop), SPARED * len(high))
+    canvas.paint(0.65 * high * smoothstep(near, 0.35, 0), ZENITH, row=0)
+    return backdrop * scene.enlarged(high)
 
 
 def _distant_shells(scene: Scene[FireworksSettings]) -> list[Shell]:
@@ -142,7 +146,7 @@ def _bang(scene: Scene[FireworksSettings], strike: Moment) -> Shell:
         return _shell(scene, rng, point[:2], PLACED_SIZE * min(scene.size), strike.age)
     high, wide = scene.box_size
     column, clear = open_place(scene, strike, rng)
-    room = min(0.95, 0.3 + clear)
+    room = min(0.95, 0.3 + clear) if scene.layout.sky >= SMALL_SKY else SKYLESS
     row = scene.box[0].start + room * rng.uniform(0.2, 0.38) * high + strike.camera_since_onset[1]
     size = room**0.5 * min(scene.size[0], 1.3 * high, 1.3 * wide)
     return _shell(scene, rng, (row, column), size, strike.age)

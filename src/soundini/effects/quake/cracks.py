@@ -10,12 +10,12 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, grey, scale, smoothstep, tint
-from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.scene import Scene
 from soundini.kit.settings import rgb
+from soundini.scene.layers import LIVING
 
 TILE = 3.0  # side of the square after which the cracks repeat, picture heights
 FAULTS = 3  # main cracks in a tile
@@ -23,8 +23,8 @@ KINKS = 150  # of a main crack
 STRAIGHT = 8  # kinks over which a crack keeps its direction
 WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
-IN_WALLS = 0.6  # width of a crack in a wall, relative to one in the ground
-SPALLED = (0.075, 0.085)  # fraction of cracks around a place between which its plaster falls off
+IN_WALLS = 0.13  # width of a crack in a wall, relative to one in the ground
+DEFOCUS = 1.3  # deviation of the blur of a wall behind a portrait, units
 DEPTH = 26.0  # to which the far side of a crack is lit, units
 EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
@@ -151,16 +151,15 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 
 
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
-    """Return a picture whose walls are split, and have lost their plaster along the cracks."""
+    """Return a picture whose walls have fine cracks."""
     height, wide = scene.size
     middle = complex(wide / 2, 0) + complex(*scene.moment.camera)
     size = 0.42 * height
     tiles = _tiles_around(-complex(*scene.moment.camera) / size, range(-1, 2))
     gaps = _gaps(scene, opening, IN_WALLS * width, tiles, lambda points: middle + size * points)
     walls = smoothstep(scene.layers.of("building"), 0.5, 0.9)
-    flakes = scene.noise("flakes", 16 * scene.unit, scene.grid(3), octaves=2)
-    near = blur(shrink(gaps, flakes.shape[::-1]), 4)
-    bare = smoothstep(scene.enlarged(near * flakes), *SPALLED)
-    lip = np.roll(np.maximum(gaps, bare), max(1, round(2 * scene.unit)), 0)
-    kept = (1 - 0.85 * gaps) * (1 + 0.22 * lip - 0.5 * bare)
+    # Behind a portrait, walls are out of focus.
+    gaps = blur(gaps, DEFOCUS * scene.unit * min(1.0, 4 * scene.coverage(*LIVING)))
+    lip = np.roll(gaps, max(1, round(2 * scene.unit)), 0)
+    kept = (1 - 0.6 * gaps - 0.35 * blur(gaps, 4 * scene.unit)) * (1 + 0.25 * lip)
     return scale(picture, 1 + walls * (kept - 1))

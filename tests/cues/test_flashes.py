@@ -3,7 +3,6 @@
 from dataclasses import replace
 from functools import cache
 
-import cv2
 import numpy as np
 import pytest
 from pydantic import Field
@@ -20,6 +19,7 @@ from soundini.kit import Settings, effect
 from soundini.kit.scene import Moment
 from soundini.kit.testing import (
     TINY,
+    _largest_settings,
     check_effect,
     detailed_picture,
     flashes_a_second,
@@ -31,7 +31,7 @@ from soundini.soundtrack.hearing import Classes
 
 FRAMES = 32
 STREET = sample_scene()
-PICTURE = np.uint8(255 * cv2.resize(STREET.picture, TINY[::-1], interpolation=cv2.INTER_AREA))
+PICTURE = np.uint8(255 * detailed_picture())
 PARTS = STREET.layers.shares[:, ::3, ::3]
 
 
@@ -48,6 +48,10 @@ def street():
 
 
 def flashes(name, sound, **settings):
+    return flashes_a_second(drawn(name, sound, **settings), RATE)
+
+
+def drawn(name, sound, **settings):
     recipe = Recipe().replace(sound__attack=0, sound__release=0.05, **settings)
     times = (np.arange(FRAMES) + 0.5) / RATE
     driver = PlacedSound(sound, recipe.sound, -1.0).along(times, (0, FRAMES / RATE))
@@ -55,14 +59,15 @@ def flashes(name, sound, **settings):
     own = effect_settings(cues.effects.values(), recipe.effect.settings)
     drawing = Drawing(recipe, own, TINY, TINY)
     frame = frame_of(PICTURE, parts=PARTS)
-    drawn = (drawing._draw(frame, cues[[i]], None) for i in range(FRAMES))
-    return flashes_a_second([each.edited / 255 for each in drawn], RATE)
+    frames = drawing.run(iter([frame] * FRAMES), replace(cues, layouts=()))
+    return [each.edited / 255 for each in frames]
 
 
 @pytest.mark.parametrize("name", registry.all_effects())
-def test_fast_drums_make_no_effect_flash_too_often(name):
+def test_fast_drums_make_no_effect_flash_too_often_at_its_highest_settings(name):
     envelope = "beat" if registry.all_effects()[name].strikes else "onset"
-    assert flashes(name, drums(), sound__envelope=envelope) <= 3
+    settings = _largest_settings(registry.all_effects()[name])
+    assert flashes(name, drums(), sound__envelope=envelope, effect__settings=settings) <= 3
 
 
 @pytest.mark.parametrize("style", ["lights", "neon", "pulse", "glitch"])
@@ -91,6 +96,20 @@ def test_a_plug_in_is_limited_until_the_limit_is_lifted(monkeypatch):
     monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"whiteout": whiteout})
     assert 2 <= flashes("whiteout", drums(), sound__envelope="onset") <= 3
     assert flashes("whiteout", drums(), sound__envelope="onset", effect__limit_flashes=False) >= 5
+
+
+@effect("blinker")
+def blinker(scene, canvas):
+    """Flash at the left six times a second."""
+    canvas.paint(np.array([[6 * scene.moment.time % 1 < 0.5, 0, 0, 0]]), "white")
+
+
+def test_an_own_clock_is_limited_too_and_only_where_it_flashes(monkeypatch):
+    monkeypatch.setattr("soundini.cues.sheet.all_effects", lambda: {"blinker": blinker})
+    assert flashes("blinker", drums(), sound__envelope="off", effect__limit_flashes=False) >= 5
+    frames = drawn("blinker", drums(), sound__envelope="off")
+    assert 2 <= flashes_a_second(frames, RATE) <= 3
+    assert all(np.array_equal(each[:, 40:], frames[1][:, 40:]) for each in frames)
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from soundini.effects.night import NightSettings
 from soundini.effects.registry import builtin_effects
+from soundini.kit import Canvas
 from soundini.kit.scene import Moment
 from soundini.kit.testing import SIZE, sample_scene
 from soundini.scene.layers import PARTS, Layers
@@ -38,6 +40,24 @@ def test_the_subject_keeps_most_of_its_contrast(name):
 def test_the_surroundings_stay_dark():
     scene = with_person("street", np.s_[70:180, 150:190])
     assert np.median(drawn("night", scene)[120:, :90]) < 0.4 * scene.picture[120:, :90].mean()
+
+
+def test_the_key_light_makes_no_halo_of_a_matte_that_is_too_wide():
+    scene = with_person("lake", np.s_[70:180, 150:190])
+    picture = scene.picture.copy()
+    picture[70:180, 150:154] = picture[70:180, 146:150]
+    scene = replace(scene, picture=picture, layers=Layers(scene.layers.shares, picture))
+    light = drawn("night", replace(scene, settings=NightSettings(fireflies=0)))[100:160].mean(0)
+    assert light[150:152].mean() < 1.4 * light[144:148].mean()
+
+
+@pytest.mark.parametrize(("sure", "is_sky"), [(0.55, False), (0.95, True)])
+def test_a_wall_that_may_be_sky_gets_no_clouds(sure, is_sky):
+    scene = sample_scene("lake")
+    shares = scene.layers.shares.copy()
+    shares[PARTS.index("building")] = (1 - sure) * shares[0]
+    shares[0] *= sure
+    assert Canvas(replace(scene, layers=Layers(shares, scene.picture))).sky.any() == is_sky
 
 
 def test_an_explosion_goes_behind_a_far_runner_unless_it_is_put_in_front():

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import count
 
 import cv2
 import numpy as np
@@ -19,6 +20,7 @@ from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
 from soundini.drawing.film import in_tones, keeps_tones
+from soundini.drawing.flash_guard import FlashGuard
 from soundini.drawing.stream import Drawn, Frame, Stream, take
 from soundini.effects.legacy import in_legacy_look
 from soundini.kit.compose import Composition, Take, find_spot
@@ -107,12 +109,31 @@ class Drawing:
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
     ) -> Stream:
-        """Draw into the frames, a few at once. Each is begun while the mattes of the next are found.
+        """Draw into the frames.
 
         Args:
-            spent: called with the seconds that each group takes.
+            spent: called with the seconds that each group of frames takes.
         """
-        cues = cues.turned(self.region_size)
+        drawn = self._drawn(stream, cues.turned(self.region_size), spent)
+        yield from self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
+        yield from stream
+
+    def _guarded(self, drawn: Stream, cues: Cues) -> Stream:
+        guard = None
+        rows = count()
+        for item in drawn:
+            if not isinstance(item, Frame):
+                yield item
+                continue
+            row = next(rows)
+            if guard is None or cues.shots[row] != cues.shots[row - 1]:
+                guard = FlashGuard(item)
+            # In silence the frame stays the source.
+            allowed = opacity(float(cues.strength[row] > 0), item.mask, self.recipe)
+            yield guard.guarded(item, float(cues.times[row]), allowed)
+
+    def _drawn(self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None) -> Stream:
+        """Draw a few frames at once. Each is begun while the mattes of the next are found."""
         starts = range(-int(cues.frames[0] % KEYFRAME_STEP), len(cues), KEYFRAME_STEP)
         for start in starts:  # a group ends with a frame that is parsed
             began = time.perf_counter()
@@ -129,7 +150,6 @@ class Drawing:
                 spent(time.perf_counter() - began)
             while drawn:  # so that each is freed when the next stage is done with it
                 yield drawn.pop(0).result()
-        yield from stream
 
     @staticmethod
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
@@ -187,8 +207,8 @@ class Drawing:
 
     def _moments(self, cue: Cues, column: int, strikes: bool) -> list[Moment]:
         """Return the exposures of an effect in one frame, spread evenly around its time, as if the camera stood still."""
-        count = self.recipe.effect.exposures
-        delays = SHUTTER * float(cue.durations[0]) * (np.arange(count) - (count - 1) / 2) / count
+        steps = self.recipe.effect.exposures
+        delays = SHUTTER * float(cue.durations[0]) * (np.arange(steps) - (steps - 1) / 2) / steps
         (height, _), region_height = self._sizes(cue.stage(0))
         velocity = cue.velocities[column]
         moments = [

@@ -17,7 +17,7 @@ from soundini.kit.ground import nearness
 from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illuminate
 
 TWILIGHT = (0.18, 0.19, 0.27)
-KEY = 0.7  # more white light on the subject would wash out the colours
+KEY = 0.8  # more white light on the subject would wash out the colours
 ZENITH = (0.03, 0.05, 0.14)
 HORIZON = (0.14, 0.18, 0.33)
 MOST_TURNS = 1.4  # per second: two beacons then flash less than three times, which is safe to watch

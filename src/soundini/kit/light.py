@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, read, smoothstep
+from soundini.base.pixels import read, smoothstep
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
@@ -39,21 +39,6 @@ def strike_column(scene: Scene, rng: np.random.Generator) -> float:
     clear = scene.layout.open.at(0.0, middles + BOLT_REACH * np.linspace(-1, 1, 5)[:, None]).mean(0)
     worth = clear**2 * (0.3 + np.sin(np.pi * positions))  # at the sides it is soon out of sight
     return float(then[np.argmax(worth * rng.uniform(0.3, 1, STRIKE_PLACES))] + moved)
-
-
-def side_light(scene: Scene, column: float) -> np.ndarray:
-    """Return how far a bolt lights the scene. What faces it is lit, the other side of things is not."""
-    width = scene.size[1]
-    _, columns = scene.coarse_grid
-    solid = scene.coarse(scene.layers.front)
-    green = scene.coarse(cv2.extractChannel(scene.filmed, 1))
-    away = np.tanh((column - columns) / (0.25 * width)).astype(np.float32)
-    edge = cv2.Sobel(blur(solid, 2), cv2.CV_32F, 1, 0)
-    relief = cv2.Sobel(blur(green, 2), cv2.CV_32F, 1, 0)
-    turned = 2.4 * cv2.erode(solid, np.ones((3, 3))) * edge + np.clip(relief, -0.3, 0.3)
-    lit = 0.4 + 2.4 * np.exp(-np.abs(columns - column) / (0.5 * width))
-    lit *= np.clip(1 - 1.4 * away * turned, 0.2, 1.9)
-    return scene.enlarged(lit.astype(np.float32))
 
 
 def light_shafts(scene: Scene) -> np.ndarray:

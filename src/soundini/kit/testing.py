@@ -12,18 +12,21 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.kit.effect import Effect
+from soundini.kit.flashes import (
+    FLASH_STEP,
+    MOST_FLASHES,
+    Reversals,
+    area_colors,
+    linear,
+    luminance_of,
+)
 from soundini.kit.scene import Moment, Scene
 from soundini.scene.layers import PARTS, Layers, unknown
 
 SIZE = (216, 384)
 TINY = (36, 64)
 
-MOST_FLASHES = 3
 FLASH_RATE = 24  # frames a second in which flashes are looked for
-FLASH_CELLS = 6  # large areas along each side of a picture
-LUMINANCE = np.array([0.2126, 0.7152, 0.0722])
-FLASH_STEP = 0.1
-BRIGHTEST_DARK = 0.8  # luminance above which changes are no flashes
 SATURATED = 0.8  # share of red in a saturated red
 RED_STEP = 0.2  # in the chromaticity diagram of CIE 1976
 VEIL = 0.002  # light of a black screen, without which black has no chromaticity
@@ -132,17 +135,11 @@ def flashes_a_second(pictures: Sequence[np.ndarray], rate: float) -> int:
         pictures: ``[H, W, 3]`` in [0, 1].
         rate: pictures a second.
     """
-    cells = []
-    for picture in pictures:
-        linear = ((np.clip(picture, 0, 1) + 0.055) / 1.055) ** 2.4
-        halves = cv2.resize(
-            linear, (2 * FLASH_CELLS, 2 * FLASH_CELLS), interpolation=cv2.INTER_AREA
-        )
-        cells.append(cv2.blur(halves, (2, 2))[1:, 1:].reshape(-1, 3))
-    colors = np.array(cells)
-    luminance = np.minimum(colors @ LUMINANCE, BRIGHTEST_DARK + FLASH_STEP)
+    colors = np.array([area_colors(linear(picture)).reshape(-1, 3) for picture in pictures])
     from_red = _distance_from_red(colors + VEIL)
-    changes = np.hstack([_reversals(luminance, FLASH_STEP), _reversals(from_red, RED_STEP)])
+    changes = np.hstack(
+        [_reversals(luminance_of(colors), FLASH_STEP), _reversals(from_red, RED_STEP)]
+    )
     seconds = sliding_window_view(changes, min(round(rate), len(changes)), 0)
     return int(seconds.sum(-1).max()) // 2
 
@@ -157,18 +154,8 @@ def _distance_from_red(colors: np.ndarray) -> np.ndarray:
 
 
 def _reversals(values: np.ndarray, step: float) -> np.ndarray:
-    """Return where each column has gone a step against its last direction."""
-    low = high = values[0]
-    way = np.zeros(values.shape[1])
-    turns = []
-    for now in values:
-        up = (way <= 0) & (now - low >= step)
-        down = (way >= 0) & (high - now >= step)
-        turns.append(up | down)
-        way = np.where(up, 1, np.where(down, -1, way))
-        low = np.where(down, now, np.minimum(low, now))
-        high = np.where(up, now, np.maximum(high, now))
-    return np.array(turns)
+    reversals = Reversals(values[0], step)
+    return np.array([reversals.add(now) for now in values])
 
 
 def detailed_picture() -> np.ndarray:

@@ -191,7 +191,7 @@ def burst_of(scene: Scene) -> Burst:
 
 
 def _anywhere(scene: Scene, loudest: float, growth: float) -> tuple[float, float, float]:
-    """Return the fields of a burst on the ground. Without ground it is below the picture, and fills what is seen behind people."""
+    """Return the fields of a burst on the ground. Without any it is below the picture, and fills the room behind people."""
     height, width = scene.size
     right, down = scene.moment.camera_since_onset
     row, column = _ground_near(scene, 0.65, (right, down))

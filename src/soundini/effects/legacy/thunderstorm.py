@@ -18,7 +18,6 @@ from soundini.kit.light import (
     HIGHEST_FOOT,
     SMALL_SKY,
     flash_at,
-    side_light,
     strike_column,
 )
 from soundini.kit.volumes import clouds, steady
@@ -129,7 +128,7 @@ def _strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray,
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
-    return bolt, scene.enlarged(glow.astype(np.float32)), side_light(scene, column)
+    return bolt, scene.enlarged(glow.astype(np.float32))(scene, column)
 
 
 def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:
@@ -171,3 +170,18 @@ def _draw_bolt(
         turn = rng.choice([-1, 1]) * rng.uniform(0.3, 0.9)
         tip = fork + way * rng.uniform(0.15, 0.45) * complex(np.exp(1j * turn))
         _draw_bolt(canvas, fork, tip, 0.6 * thickness, 0.85 * light, rng, depth + 1)
+
+
+def _side_light(scene: Scene, column: float) -> np.ndarray:
+    """Return how far a bolt lights the scene. What faces it is lit, the other side of things is not."""
+    width = scene.size[1]
+    _, columns = scene.coarse_grid
+    solid = scene.coarse(scene.layers.front)
+    green = scene.coarse(cv2.extractChannel(scene.filmed, 1))
+    away = np.tanh((column - columns) / (0.25 * width)).astype(np.float32)
+    edge = cv2.Sobel(blur(solid, 2), cv2.CV_32F, 1, 0)
+    relief = cv2.Sobel(blur(green, 2), cv2.CV_32F, 1, 0)
+    turned = 2.4 * cv2.erode(solid, np.ones((3, 3))) * edge + np.clip(relief, -0.3, 0.3)
+    lit = 0.4 + 2.4 * np.exp(-np.abs(columns - column) / (0.5 * width))
+    lit *= np.clip(1 - 1.4 * away * turned, 0.2, 1.9)
+    return scene.enlarged(lit.astype(np.float32))

@@ -1,0 +1,103 @@
+"""Hold back what would flash in the drawn frames.
+
+The cue sheet limits strikes and swings of the strength. But an effect's own flicker adds to them, which only its frames show.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import replace
+
+import cv2
+import numpy as np
+
+from soundini.drawing.stream import Frame
+from soundini.kit.flashes import (
+    FLASH_STEP,
+    HALVES,
+    MOST_FLASHES,
+    Reversals,
+    area_colors,
+    linear,
+    luminance_of,
+)
+
+SAMPLES = 96
+"""Pixels along each side of a frame that are measured."""
+STEP = 0.92 * FLASH_STEP
+"""Change that counts, with room for the errors of that."""
+RESTLESS = 3
+"""Reversals of the source within a second from which an area is left alone. Holding it would leave ghosts of what moves."""
+HELD = (0.4, 0.7, 1.0, 1.0)
+"""Fractions of the last frame's change that are tried in turn."""
+_LINEAR = linear(np.arange(256, dtype=np.float32) / 255)
+
+
+class _Areas:
+    """The reversals in each large area of successive pictures, within the last second."""
+
+    def __init__(self, first: np.ndarray) -> None:
+        self._reversals = Reversals(_luminance(first), STEP)
+        self._recent: deque[tuple[float, np.ndarray]] = deque()
+
+    def count(self, time: float) -> np.ndarray:
+        while self._recent and self._recent[0][0] <= time - 1:
+            self._recent.popleft()
+        return np.sum([turns for _, turns in self._recent], 0)
+
+    def would_turn(self, picture: np.ndarray) -> np.ndarray:
+        return self._reversals.of(_luminance(picture)) != 0
+
+    def add(self, picture: np.ndarray, time: float) -> None:
+        self._recent.append((time, self._reversals.add(_luminance(picture))))
+
+
+class FlashGuard:
+    """Watches the frames of one pass in their order. Nearly all pass it unchanged."""
+
+    def __init__(self, first: Frame) -> None:
+        self._before = first
+        self._source = _Areas(first.seen.picture)
+        self._edited = _Areas(first.edited)
+
+    def guarded(self, frame: Frame, time: float, allowed: np.ndarray) -> Frame:
+        """Where a frame would begin a fourth flash within a second, let the change of the frame before it last.
+
+        Args:
+            allowed: how far each pixel may be changed, ``[H, W]``.
+        """
+        self._source.add(frame.seen.picture, time)
+        is_full = self._edited.count(time) >= 2 * MOST_FLASHES
+        is_full &= self._source.count(time) < RESTLESS
+        if is_full.any():
+            frame = self._held(frame, is_full, allowed)
+        self._edited.add(frame.edited, time)
+        self._before = frame
+        return frame
+
+    def _held(self, frame: Frame, is_full: np.ndarray, allowed: np.ndarray) -> Frame:
+        held = frame
+        areas = np.zeros_like(is_full)
+        for share in HELD:
+            flashing = is_full & self._edited.would_turn(held.edited)
+            if not flashing.any():
+                break
+            areas |= flashing
+            weight = share * allowed * _softly_covering(areas, allowed.shape)
+            change = cv2.subtract(self._before.edited, self._before.source, dtype=cv2.CV_16S)
+            lasting = cv2.add(frame.source, change, dtype=cv2.CV_8U)
+            held = replace(frame, edited=cv2.blendLinear(lasting, frame.edited, weight, 1 - weight))
+        return held
+
+
+def _luminance(picture: np.ndarray) -> np.ndarray:
+    samples = cv2.resize(picture, (SAMPLES, SAMPLES), interpolation=cv2.INTER_NEAREST_EXACT)
+    return luminance_of(area_colors(cv2.LUT(samples, _LINEAR)))
+
+
+def _softly_covering(areas: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return a field that is 1 in some areas, and fades out around them."""
+    halves = np.zeros((HALVES, HALVES), np.float32)
+    halves[:-1, :-1] = areas
+    halves = cv2.dilate(halves, np.ones((4, 4), np.uint8))
+    return cv2.resize(halves, size[::-1])

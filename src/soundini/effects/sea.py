@@ -48,7 +48,6 @@ CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crest
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 BEHIND = 0.64  # fraction of a portrait that it fills behind people
 PORTRAIT = (0.15, 0.3)  # fraction of people at the picture's foot between which it is one
-MIST = (0.07, 0.2)  # how far spray veils the water and the room where they meet, picture heights
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
@@ -135,17 +134,6 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
     damp *= scene.ground[first:, :: plane.step]
     canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, cover)
-    if basin.in_front and not scene.has_region:
-        _draw_mist(scene, canvas, first + basin.end, np.sqrt(light.white))
-
-
-def _draw_mist(scene: Scene, canvas: Canvas, row: float, color: np.ndarray) -> None:
-    """Veil the row at which a sea without a horizon ends, with drifting spray."""
-    height = scene.size[0]
-    below = (scene.coarse_grid[0] - row) / height
-    drifts = scene.noise("mist", (0.2 * height, 0.5 * height), speed=0.3, period=PERIOD)
-    reach = np.where(below > 0, *MIST) * (0.5 + drifts)
-    canvas.paint(0.92 * np.exp(-np.square(below / reach)), 0.88 * color, row=0)
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:

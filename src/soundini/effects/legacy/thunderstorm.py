@@ -128,7 +128,7 @@ def _strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray,
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
-    return bolt, scene.enlarged(glow.astype(np.float32))(scene, column)
+    return bolt, scene.enlarged(glow.astype(np.float32)), _side_light(scene, column)
 
 
 def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:

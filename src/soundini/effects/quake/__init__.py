@@ -11,7 +11,6 @@ from soundini.kit.fragments import ambient, draw_fragments, tumbled, wrapped
 from soundini.kit.volumes import steady
 
 DUST = (0.78, 0.73, 0.66)
-DIMMED = (0.62, 0.6, 0.57)  # factors on the light of a room full of dust
 STONE = (0.47, 0.43, 0.39)
 SHAKE = 13.0  # units
 ROLL = 0.9  # degrees
@@ -59,9 +58,6 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
     if settings.cracks and (scene.has_region or (roof > 0.9 and not on_ground)):
         canvas.picture = crack_walls(canvas.picture, scene, opening, settings.cracks)
     if settings.dust:
-        if roof > 0.05 and not on_ground:  # falling dust only shows in front of what is darker
-            canvas.grade(gain=lerp(1, np.array(DIMMED), roof), saturation=1 - 0.25 * roof)
-            canvas.key_light()
         color = ambient(scene) * DUST
         foot = (
             max(layout.horizon + scene.moment.camera[1] / scene.size[0], 0.3) if on_ground else 0.9

@@ -23,8 +23,9 @@ KINKS = 150  # of a main crack
 STRAIGHT = 8  # kinks over which a crack keeps its direction
 WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
-IN_WALLS = 0.13  # width of a crack in a wall, relative to one in the ground
-DEFOCUS = 1.3  # deviation of the blur of a wall behind a portrait, units
+IN_WALLS = 0.17  # width of a crack in a wall, relative to one in the ground
+DEFOCUS = 1.0  # deviation of the blur of a wall behind a portrait, units
+DARKEST = 0.32  # by how much a crack is darker than its wall at most
 DEPTH = 26.0  # to which the far side of a crack is lit, units
 EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
@@ -161,5 +162,7 @@ def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float)
     # Behind a portrait, walls are out of focus.
     gaps = blur(gaps, DEFOCUS * scene.unit * min(1.0, 4 * scene.coverage(*LIVING)))
     lip = np.roll(gaps, max(1, round(2 * scene.unit)), 0)
-    kept = (1 - 0.6 * gaps - 0.35 * blur(gaps, 4 * scene.unit)) * (1 + 0.25 * lip)
+    # A black line on a bright wall would look drawn.
+    depth = np.minimum(1.2, DARKEST / (scene.base_light + 0.01))
+    kept = (1 - depth * (gaps + 0.4 * blur(gaps, 4 * scene.unit))).clip(0) * (1 + 0.15 * lip)
     return scale(picture, 1 + walls * (kept - 1))

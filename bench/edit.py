@@ -53,6 +53,13 @@ CASES = (
 )
 
 
+def shot_of(clip: Path | None) -> list[Image.Image]:
+    """Return the first second of a clip, or a shot of the demo's."""
+    with Video(clip or demo_clip()) as reader:
+        frames = reader.frames(*((0, FRAME_RATE) if clip else SHOT))
+        return [Image.fromarray(frame.rgb) for frame in frames]
+
+
 def write_case(case: Case, shot: list[Image.Image], path: Path) -> None:
     """Write a shot at the size of a case, forwards and backwards in turn. Only one turn is encoded."""
     count = round(case.seconds * FRAME_RATE)
@@ -110,9 +117,7 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=1.0, help="factor on all sizes and lengths")
     parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
     options = parser.parse_args()
-    part = (0, FRAME_RATE) if options.clip else SHOT
-    with Video(options.clip or demo_clip()) as reader:
-        shot = [Image.fromarray(frame.rgb) for frame in reader.frames(*part)]
+    shot = shot_of(options.clip)
     rows = []
     for case in (case.scaled(options.scale) for case in CASES):
         rows.append(row(case, measure(case, shot)))

@@ -31,12 +31,12 @@ from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"
 PALMS = "palmtrees_loop_512.mp4"
-CLIPS = (PALMS, "cherries_30_320x180.mp4", STREET, "brink_loop_512.mp4", "02_cups.mp4")
-"""Clips of the sheet. Each is edited with every sound, whether they match or not."""
+CUPS = "02_cups.mp4"
 KINDS = tuple(name for name in CLASSES if name != NO_EFFECT)
 """The eight effects of fire, water and weather."""
 TEXTS = ("", "a meadow full of flowers", "glowing lava", "autumn leaves")
 STEADY = "sound.envelope=off"
+ON_THE_PATH = "effect.place=0.68,0.8"
 SOUND_SECONDS = 4.0
 SIDE = 480
 """Longer side in pixels at which clips are edited."""
@@ -80,14 +80,12 @@ class Looks:
         effect: str,
         count: int,
         *settings: str,
-        preset: str = "fast",
         region: str | None = None,
-        side: int = SIDE,
     ) -> tuple[np.ndarray, np.ndarray]:
         """Return the first frames of a clip, and their edit."""
-        frames, rate = read_clip(self.clips / clip, count, side=side)
+        frames, rate = read_clip(self.clips / clip, count)
         sound = SYNTHETIC[effect](SOUND_SECONDS)
-        recipe = override(load_preset(preset), [f"effect.name={effect}", *settings])
+        recipe = override(load_preset("fast"), [f"effect.name={effect}", *settings])
         result = self.editor(frames, sound, region=region, frame_rate=rate, recipe=recipe)
         return frames, result.frames
 
@@ -130,29 +128,31 @@ def sheet(tiles: Sequence[Tile], size: tuple[int, int], columns: int) -> Image.I
 
 
 def every_sound(looks: Looks) -> None:
-    """Edit five clips with eight sounds each."""
+    """Edit three clips with eight sounds each."""
     tiles: list[Tile] = []
-    captions = ["source", *KINDS]
-    for clip in CLIPS:
-        # An explosion begins with a flash, and looks best a third of a second later.
-        counts = {name: 9 if name == "explosion" else 1 for name in KINDS}
-        edits = [looks.edit(clip, n, c, STEADY) for n, c in counts.items()]
-        pictures = [edits[0][0][0], *(after[-1] for _, after in edits)]
-        tiles += zip(captions, pictures, strict=True)
-        captions = [""] * len(captions)
-    looks.save("every_sound", tiles, (132, 99), len(captions))
+    for clip in (PALMS, STREET, CUPS):
+        for name in KINDS:
+            # An explosion begins with a flash, and looks best a third of a second later.
+            count = {"explosion": 9, "thunderstorm": 4}.get(name, 1)
+            tiles.append((name, looks.edit(clip, name, count, STEADY)[1][-1]))
+    looks.save("every_sound", tiles, (270, 166), 4)
 
 
 def effects(looks: Looks) -> None:
     """Show the effects that are not on the sheet of every sound."""
     names = sorted(SYNTHETIC.keys() - KINDS)
-    tiles = [(name, looks.edit(STREET, name, 12)[1][-1]) for name in names]
+    styles = {"music": ["effect.settings.style=lights"]}
+    tiles = [(name, looks.edit(STREET, name, 12, *styles.get(name, ()))[1][-1]) for name in names]
     looks.save("effects", tiles, (320, 180), 3)
 
 
 def worst(looks: Looks) -> None:
     """Show three failures."""
-    failures = (("sea", CLIPS[1]), ("fireworks", CLIPS[4]), ("fire", CLIPS[3]))
+    failures = (
+        ("sea", "cherries_30_320x180.mp4"),
+        ("fireworks", CUPS),
+        ("fire", "brink_loop_512.mp4"),
+    )
     tiles = [(effect, looks.edit(clip, effect, 9, STEADY)[1][-1]) for effect, clip in failures]
     looks.save("worst", tiles, (360, 202), 3)
 
@@ -162,7 +162,7 @@ def amount(looks: Looks) -> None:
     tiles: list[Tile] = []
     for effect in ("fire", "snow_wind"):
         for level in (0.25, 0.5, 1):
-            after = looks.edit(STREET, effect, 9, STEADY, f"effect.amount={level}")
+            after = looks.edit(STREET, effect, 9, STEADY, ON_THE_PATH, f"effect.amount={level}")
             tiles.append((f"{effect}, --amount {level}", after[1][-1]))
     looks.save("amount", tiles, (360, 202), 3)
 
@@ -180,7 +180,7 @@ def seed(looks: Looks) -> None:
     """Show the same sound with other seeds."""
     tiles: list[Tile] = []
     for number in range(3):
-        after = looks.edit(STREET, "fire", 9, STEADY, f"seed={number}")
+        after = looks.edit(STREET, "fire", 9, STEADY, ON_THE_PATH, f"seed={number}")
         tiles.append((f"--seed {number}", after[1][-1]))
     looks.save("seed", tiles, (360, 202), 3)
 
@@ -218,19 +218,9 @@ def turning(looks: Looks) -> None:
     looks.over_time("turning", (fire, rain), STEADY)
 
 
-def presets(looks: Looks) -> None:
-    """Compare the presets in a part of a large frame."""
-    tiles: list[Tile] = []
-    for effect in ("rain", "fire"):
-        for preset in ("fast", "quality"):
-            after = looks.edit(STREET, effect, 9, STEADY, preset=preset, side=1280)[1][-1]
-            tiles.append((f"{effect}, {preset}", after[120:520, :720]))
-    looks.save("presets", tiles, (540, 300), 2)
-
-
 def layer(looks: Looks) -> None:
     """Lay the transparent effect over black, white and the source."""
-    before, after = looks.edit(STREET, "fire", 9, STEADY)
+    before, after = looks.edit(STREET, "fire", 9, STEADY, ON_THE_PATH)
     effect = soundini.layer(before[-1], after[-1])
     alpha = effect[..., 3:].astype(np.float32) / 255
     grounds = {"over black": 0 * before[-1], "over white": 0 * before[-1] + 255}
@@ -267,7 +257,6 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
         lightning,
         loudness,
         turning,
-        presets,
         layer,
         sampled,
     )

@@ -1,6 +1,6 @@
-"""Measure how fast each effect is made, beside x264, and write it to build/bench.md.
+"""Measure how fast effects are made, beside x264, and write it to build/bench.md.
 
-    python bench/speed.py [--frames 96] [--clip clip.mp4] [--output build/bench.md]
+    python bench/speed.py [--only fire rain] [--frames 96] [--clip clip.mp4] [--output build/bench.md]
 
 Processor time is compared with what x264 takes for the same frames in the same run, because machines differ.
 """
@@ -8,14 +8,17 @@ Processor time is compared with what x264 takes for the same frames in the same 
 from __future__ import annotations
 
 import argparse
+import os
 import sys
 import tempfile
 from fractions import Fraction
 from itertools import cycle, islice
 from pathlib import Path
+from statistics import fmean
 
 import av
-from measuring import machine, run_measured, write_section
+from edit import Case, shot_of, write_case
+from measuring import Usage, machine, run_measured, write_section
 
 from soundini.media.synthetic import demo_clip
 from soundini.media.synthetic.sounds import write_wav
@@ -24,27 +27,34 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 SIZE = (960, 540)
 FRAME_RATE = 24
 PREVIEWED_SECONDS = 16
-SOUNDINI = (sys.executable, "-m", "soundini")
+UPRIGHT = Case("upright", (1080, 1920), 2)
+SOUNDINI = """
+import atexit, os, pathlib, runpy, time
+atexit.register(lambda: pathlib.Path(os.environ["MAIN_SECONDS"]).write_text(str(time.thread_time())))
+runpy.run_module("soundini", run_name="__main__")
+"""
+"""Runs the command, and notes the processor time of its main thread."""
 X264 = """
 import sys, av
 with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
-    stream = out.add_stream("libx264", rate=24, options={"crf": "18"})
-    stream.width, stream.height, stream.pix_fmt = int(sys.argv[3]), int(sys.argv[4]), "yuv420p"
-    for frame in source.decode(video=0):
+    stream = out.add_stream("libx264", rate=24, options=dict(each.split("=") for each in sys.argv[3:]))
+    video = source.streams.video[0]
+    stream.width, stream.height, stream.pix_fmt = video.width, video.height, "yuv420p"
+    for frame in source.decode(video):
         out.mux(stream.encode(frame))
     out.mux(stream.encode(None))
 """
 """Decodes and encodes a clip, with nothing in between."""
 
 
-def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] = SIZE) -> None:
-    """Write a clip at another size, repeated if it is too short."""
+def write_resized(source: Path, path: Path, frames: int) -> None:
+    """Write a clip at :data:`SIZE`, repeated if it is too short."""
     with av.open(str(source)) as clip, av.open(str(path), "w") as out:
         pictures = [
-            frame.reformat(*size, "yuv420p") for frame in islice(clip.decode(video=0), frames)
+            frame.reformat(*SIZE, "yuv420p") for frame in islice(clip.decode(video=0), frames)
         ]
         stream = out.add_stream("libx264", rate=FRAME_RATE, options={"crf": "14"})
-        stream.width, stream.height = size
+        stream.width, stream.height = SIZE
         stream.pix_fmt = "yuv420p"
         for number, resized in enumerate(islice(cycle(pictures), frames)):
             resized.pts = number
@@ -53,72 +63,67 @@ def write_resized(source: Path, path: Path, frames: int, size: tuple[int, int] =
         out.mux(stream.encode(None))
 
 
-def time_preview(clip: Path, folder: Path) -> float:
-    """Return the mean processor seconds of a preview of a longer clip, over every fourth effect."""
-    longer, sound = folder / "longer.mp4", folder / "longer.wav"
+def time_x264(clip: Path, *options: str) -> float:
+    command = [sys.executable, "-c", X264, str(clip), str(clip.with_name("x264.mp4"))]
+    return run_measured([*command, "crf=18", "threads=1", *options]).cpu_seconds
+
+
+def time_command(command: str, clip: Path, effect: str, seconds: float) -> tuple[Usage, float]:
+    """Run ``edit`` or ``preview`` with a synthetic sound. Also return the main thread's share of the processor time."""
+    sound, note = clip.with_name("sound.wav"), clip.with_name("main.txt")
+    output = clip.with_name(f"{clip.stem}-{effect}.{'mp4' if command == 'edit' else 'png'}")
+    write_wav(sound, SYNTHETIC[effect](seconds))
+    words = [command, str(clip), "--sound", str(sound), "--heard-as", effect, "-o", str(output)]
+    environment = os.environ | {"MAIN_SECONDS": str(note)}
+    usage = run_measured([sys.executable, "-c", SOUNDINI, *words], environment)
+    return usage, float(note.read_text()) / usage.cpu_seconds
+
+
+def report(source: Path | None, effects: list[str], count: int, folder: Path) -> str:
+    clip, longer, upright = (folder / f"{name}.mp4" for name in ("clip", "longer", "upright"))
+    write_resized(source or demo_clip(), clip, count)
+    rows, ratios, references = [], [], []
+    for effect in effects:
+        # The speed of a shared machine varies, so each edit has its own reference.
+        references.append(time_x264(clip) / count)
+        usage, serial = time_command("edit", clip, effect, count / FRAME_RATE)
+        ratios.append(usage.cpu_seconds / count / references[-1])
+        rows.append(f"| {effect} | {ratios[-1]:.1f} | {serial:.0%} | {usage.peak_gb:.2f} |")
+        print(rows[-1], file=sys.stderr, flush=True)
     write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
-    seconds = []
-    for name, make in list(SYNTHETIC.items())[::4]:
-        write_wav(sound, make(PREVIEWED_SECONDS))
-        command = [*SOUNDINI, "preview", str(longer), "--sound", str(sound), "--heard-as", name]
-        seconds.append(run_measured([*command, "-o", str(folder / f"{name}.png")]).cpu_seconds)
-    return sum(seconds) / len(seconds)
-
-
-def main() -> None:
-    """Measure all effects, print the table and write it to the page."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--frames", type=int, default=96)
-    parser.add_argument("--clip", type=Path, default=None, help="by default the demo's")
-    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
-    arguments = parser.parse_args()
-    count = arguments.frames
-    rows = []
-    processor_seconds = []
-    x264_seconds = []
-    with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
-        clip = folder / "clip.mp4"
-        write_resized(arguments.clip or demo_clip(), clip, count)
-        sizes = tuple(map(str, SIZE))
-        x264 = [sys.executable, "-c", X264, str(clip), str(folder / "x.mp4"), *sizes]
-        for kind, make in SYNTHETIC.items():
-            sound = folder / f"{kind}.wav"
-            write_wav(sound, make(count / FRAME_RATE))
-            command = [*SOUNDINI, "edit", str(clip), "--sound", str(sound)]
-            command += ["--heard-as", kind, "-o", str(folder / f"{kind}.mp4")]
-            # The speed of a shared machine varies, so each edit has its own reference.
-            x264_seconds.append(run_measured(x264).cpu_seconds)
-            alone = run_measured(command)
-            processor_seconds.append(alone.cpu_seconds)
-            figures = (
-                f"{1000 * alone.cpu_seconds / count:.0f}",
-                f"{alone.cpu_seconds / x264_seconds[-1]:.1f}",
-                f"{alone.peak_gb:.2f}",
-            )
-            rows.append(f"| {kind} | {' | '.join(figures)} |")
-        preview = time_preview(clip, folder)
-    mean = sum(processor_seconds) / len(processor_seconds)
-    x264_ms = 1000 * sum(x264_seconds) / len(rows) / count
+    previews = [time_command("preview", longer, e, PREVIEWED_SECONDS)[0] for e in effects[::4]]
+    preview = fmean(usage.cpu_seconds for usage in previews) / fmean(references)
+    write_case(UPRIGHT, shot_of(source), upright)
+    transcode = time_x264(upright, "mbtree=0")  # as soundini encodes
+    rain, _ = time_command("edit", upright, "rain", UPRIGHT.seconds)
     table = "\n".join(rows)
-    write_section(
-        arguments.output,
-        f"""## Each effect
+    return f"""## Beside x264
 
-By `python bench/speed.py`: `soundini edit` as a whole process, {count} frames of {SIZE[0]}x{SIZE[1]}. "Times x264" compares
-the processor time with what x264 takes to decode and encode the same frames just before each edit:
-{x264_ms:.0f} ms a frame on average.
-{machine()}.
-
-| effect | processor ms a frame | times x264 | peak memory, GiB |
+| effect | times x264 | in the main thread | peak memory, GiB |
 |---|---:|---:|---:|
 {table}
 
-The mean is {1000 * mean / count:.0f} ms of processor time a frame, or {1000 * mean / count / x264_ms:.1f} times x264.
-A preview of a clip of {PREVIEWED_SECONDS} seconds takes {preview:.1f} s,
-as long as x264 takes for {1000 * preview / x264_ms:.0f} frames.
-""",
-    )
+The mean is {fmean(ratios):.1f} times x264.
+A preview of {PREVIEWED_SECONDS} seconds takes as long as x264 takes for {preview:.0f} frames.
+Rain on {UPRIGHT.seconds:g} seconds of upright 1080p takes {rain.cpu_seconds / transcode:.1f} times a transcode
+with the same encoder settings.
+
+*By `python bench/speed.py`, on {machine()}: the processor time of `soundini edit` as a whole process, on
+{count} frames of {SIZE[0]}x{SIZE[1]}. One thread of x264 decodes and encodes them just before each edit,
+in {1000 * fmean(references):.0f} ms a frame.*
+"""
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", nargs="+", choices=SYNTHETIC, default=list(SYNTHETIC))
+    parser.add_argument("--frames", type=int, default=96)
+    parser.add_argument("--clip", type=Path, default=None, help="by default the demo's")
+    parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        text = report(options.clip, options.only, options.frames, Path(folder))
+    write_section(options.output, text)
 
 
 if __name__ == "__main__":

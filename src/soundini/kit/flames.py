@@ -129,15 +129,15 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
         max(0, left - side) : min(sheets.shape[2], left + wide + side),
     ]
     first, second = _eddies(scene, part, flames.lean)
-    rows, columns = np.indices(first.shape, np.float32)
+    places = np.indices(first.shape, np.float32)
     total = np.zeros(first.shape, np.float32)
     turns = (first, second), (second, -first), (-second, first)
     for sheet, (up, aside) in zip(sheets, turns, strict=True):
         # OpenCV reads floats faster than bytes, above all near a border.
         heats = sheet[part].astype(np.float32)
         for strip in strips(total):
-            y = cv2.scaleAdd(up[strip], BEND[0] * unit / SMEAR, rows[strip])
-            x = cv2.scaleAdd(aside[strip], BEND[1] * unit, columns[strip])
+            y = cv2.scaleAdd(up[strip], BEND[0] * unit / SMEAR, places[0, strip])
+            x = cv2.scaleAdd(aside[strip], BEND[1] * unit, places[1, strip])
             heat = cv2.convertScaleAbs(read(heats, y, x) * (1 + 2 * TORN * aside[strip]).clip(0))
             glow = cv2.LUT(heat, _glow_table())
             cv2.accumulateProduct(glow, 1 + UNEVEN * up[strip], total[strip])

@@ -1,11 +1,11 @@
 """Measure the web app with an upright clip from a phone: how soon an edit plays, how smoothly, and how soon a change shows.
 
-    python bench/web.py [--runs 1] [--patience 20] [--page docs/web.md]
+    python bench/web.py [--runs 1] [--patience 20] [--page docs/bench.md]
     python bench/web.py --masks FOLDER
 
 The first command replaces the table between the two marks in ``--page``, and takes less than three minutes on two cores. It needs
 chromium and Playwright (extra [test]). Other programs make all figures worse: each visit waits for a quiet moment, up to
-``--patience`` seconds. Of several runs, the median counts.
+``--patience`` seconds. Processor times suffer least. Of several runs, the median counts.
 
 The second prints how well a click finds a thing. The folder holds clips (``NAME.mp4``) and the masks of their frames
 (``NAME_mask/*.png``).
@@ -20,7 +20,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
@@ -29,6 +29,7 @@ from typing import Any
 import av
 import cv2
 import numpy as np
+import psutil
 from measuring import machine
 from PIL import Image
 from playwright.sync_api import Browser, Page, sync_playwright
@@ -64,13 +65,15 @@ WATCH = """() => {
     const [send, decode, Bytes] = [fetch, createImageBitmap, Blob];
     let strength = null;
     window.shown = [];
+    window.received = 0;
+    performance.setResourceTimingBufferSize(1e5);
     addEventListener("click", () => (window.acted = performance.now()), true);
     addEventListener("input", () => (window.acted = performance.now()), true);
     window.fetch = (address, options) => {
         if (String(address).includes("/plays")) strength = JSON.parse(options.body).strength;
         return send(address, options);
     };
-    window.Blob = class extends Bytes { strength = strength; };
+    window.Blob = class extends Bytes { strength = strength; number = window.received++; };
     window.createImageBitmap = async (picture) => {
         const bitmap = await decode(picture);
         if (!document.querySelector(".stage .source").paused && picture !== window.last)
@@ -80,18 +83,24 @@ WATCH = """() => {
     };
 }"""
 """Notes when the visitor acts, and when another drawn picture is shown while the edit plays."""
-IS_DRAFT = "document.querySelector('.controls [role=status]').textContent.startsWith('Draft')"
+IS_READ = "performance.getEntriesByType('resource').some(({ name }) => name.endsWith('/readings'))"
 FIGURES = {
     "plays": ("plays after a click on an effect", "{:.1f} s"),
     "draft rate": ("pictures a second while the clip is read", "{:.0f}"),
-    "draft stall": ("longest wait for the next picture then", "{:.2f} s"),
-    "draft change": ("a change of the strength shows after", "{:.2f} s"),
+    "draft work": ("server's processor time for a picture, with the reading", "{:.0f} ms"),
+    "draft stall": ("longest wait for a picture while it is read", "{:.2f} s"),
+    "draft change": ("a change of the strength shows while it is read, after", "{:.2f} s"),
     "read": ("the clip is read, from its upload on", "{:.0f} s"),
-    "rate": ("pictures a second after that", "{:.0f}"),
-    "stall": ("longest wait for the next picture then", "{:.2f} s"),
-    "change": ("a change of the strength shows after", "{:.2f} s"),
+    "rate": ("pictures a second once it is read", "{:.0f}"),
+    "work": ("server's processor time for a picture once it is read", "{:.0f} ms"),
+    "stall": ("longest wait for a picture once it is read", "{:.2f} s"),
+    "change": ("a change of the strength shows once it is read, after", "{:.2f} s"),
+    "still": ("a change shows in a paused frame after", "{:.2f} s"),
+    "still work": ("server's processor time for that change", "{:.2f} s"),
+    "trim": ("a trimmed part shows after", "{:.2f} s"),
+    "trim work": ("server's processor time for that trim", "{:.2f} s"),
     "promised": (f"a download of {SAVED_SECONDS} s is promised in", "{:.0f} s"),
-    "saved": ("and takes", "{:.0f} s"),
+    "saved": ("that download takes", "{:.0f} s"),
 }
 """The label and the format of each figure."""
 
@@ -161,21 +170,40 @@ def _idle_seconds() -> float:
     return int(Path("/proc/stat").read_text().split()[4]) / os.sysconf("SC_CLK_TCK")
 
 
-def watch(page: Page, strength: float) -> tuple[float, float, float]:
+def server_seconds() -> float:
+    """Return the processor time that the server has used."""
+    (process,) = (each for each in psutil.Process().children() if "soundini" in each.cmdline())
+    return sum(process.cpu_times()[:2])
+
+
+def shown_after(page: Page, change: Callable[[], object]) -> tuple[float, float]:
+    """Return the seconds until a change of the paused edit is drawn, and the server's processor seconds."""
+    began, used = time.perf_counter(), server_seconds()
+    received = page.evaluate("window.received")
+    change()
+    wait_for(page, f"window.received > {received} && !document.querySelector('.is-stale')")
+    return time.perf_counter() - began, server_seconds() - used
+
+
+def watch(page: Page, strength: float) -> tuple[float, float, float, float]:
     """Watch an edit play, then change its strength.
 
     Returns:
-        Pictures a second, the most seconds between two of them, and the seconds until one has the new strength.
+        Pictures a second, the server's milliseconds for each that it draws, the most seconds between two pictures, and the
+        seconds until one has the new strength.
     """
     began = page.evaluate("performance.now()")
+    used, received = server_seconds(), page.evaluate("window.received")
     page.wait_for_timeout(1000 * WATCHED_SECONDS)
+    work = 1000 * (server_seconds() - used) / max(1, page.evaluate("window.received") - received)
     times = page.evaluate("[...window.shown.map(({ time }) => time), performance.now()]")
     waits = np.diff([began, *(each for each in times if each > began)]) / 1000
     page.get_by_role("slider", name="Strength", exact=True).fill(str(strength))
     changed = (
         f"window.shown.find(({{ strength }}) => strength === {strength})?.time - window.acted || 0"
     )
-    return (len(waits) - 1) / float(waits.sum()), float(waits.max()), wait_for(page, changed) / 1000
+    rate = (len(waits) - 1) / float(waits.sum())
+    return rate, work, float(waits.max()), wait_for(page, changed) / 1000
 
 
 def visit(browser: Browser, address: str, options: dict[str, Any], clip: Path) -> dict[str, float]:
@@ -186,20 +214,26 @@ def visit(browser: Browser, address: str, options: dict[str, Any], clip: Path) -
     page.goto(address)
     page.evaluate(WATCH)
     page.locator("input[data-kind=video]").set_input_files(clip)
-    page.locator(".tiles").wait_for()
+    page.locator(".effect-panel").wait_for()
     uploaded = time.perf_counter()
     page.wait_for_timeout(1000 * LOOKED_SECONDS)
     page.locator(".tile[data-effect=rain]").click()
     seen = {"plays": wait_for(page, "window.shown[0]?.time - window.acted || 0") / 1000}
-    seen["draft rate"], seen["draft stall"], seen["draft change"] = watch(page, 0.8)
-    wait_for(page, f"!{IS_DRAFT}")
+    seen["draft rate"], seen["draft work"], seen["draft stall"], seen["draft change"] = watch(
+        page, 0.8
+    )
+    wait_for(page, IS_READ)
     seen["read"] = time.perf_counter() - uploaded
-    seen["rate"], seen["stall"], seen["change"] = watch(page, 0.6)
+    seen["rate"], seen["work"], seen["stall"], seen["change"] = watch(page, 0.6)
 
     page.get_by_role("button", name="Pause").click()
-    page.get_by_label("Frame", exact=True).fill("0")
-    page.get_by_label("To (seconds)").fill(str(SAVED_SECONDS))
-    page.keyboard.press("Enter")
+    head = page.get_by_label("Frame", exact=True)
+    head.fill(str(SAVED_SECONDS * RATE - 1))
+    page.wait_for_timeout(3000)
+    strength = page.get_by_role("slider", name="Strength", exact=True)
+    seen["still"], seen["still work"] = shown_after(page, lambda: strength.fill("0.9"))
+    page.wait_for_timeout(3000)
+    seen["trim"], seen["trim work"] = shown_after(page, lambda: head.press("o"))
     page.wait_for_timeout(2000)
     with page.expect_response("**/price") as price:
         page.locator(".menu summary").click()
@@ -249,7 +283,7 @@ def write_figures(page: Path, visits: dict[str, list[dict[str, float]]], runs: i
     note = (
         f"By `python bench/web.py`: rain on a clip of {SECONDS} s in {WIDTH}×{HEIGHT} at {RATE} frames a second, chosen "
         f"{LOOKED_SECONDS} s after the upload; {counted}. The browser runs on the same machine, and decodes without "
-        f"a graphics card. {machine()}."
+        f"a graphics card. {machine()}, with a load of {os.getloadavg()[1]:.0f}."
     )
     page.write_text("\n".join([before + MARKS[0], *rows, "", note, MARKS[1] + after]))
 
@@ -285,7 +319,7 @@ def clicks_on_things(folder: Path, every: int = 12) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--runs", type=int, default=1)
-    parser.add_argument("--page", type=Path, default=Path("docs/web.md"))
+    parser.add_argument("--page", type=Path, default=Path("docs/bench.md"))
     parser.add_argument("--patience", type=float, default=20.0)
     parser.add_argument("--masks", type=Path)
     options = parser.parse_args()

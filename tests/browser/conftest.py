@@ -114,14 +114,39 @@ def viewer(browser):
 
 
 AXE = "axe-core@4.10.3"
+PLUGIN = """
+from typing import Literal
+
+from soundini.config.section import Section
+from soundini.kit.effect import effect
+from soundini.kit.settings import Color, Factor, rgb
+
+
+class Settings(Section):
+    color: Color = "#ffff00"
+    density: Factor = 1.0
+    is_on: bool = True
+    side: Literal["left", "right"] = "left"
+
+
+@effect("pollen", labels={"en": "pollen cloud", "ko": "꽃가루"}, color="#eeee22", settings=Settings)
+def pollen(scene, canvas):
+    canvas.grade(gain=rgb(scene.settings.color))
+"""
 
 
 @pytest.fixture(scope="session")
 def server(chromium, tmp_path_factory):
-    """The server as a user starts it, with the models that come along; its visitors know nothing of each other."""
+    """The server as a user starts it, with a package that adds an effect; its visitors know nothing of each other."""
     from web_server import Server
 
-    server = Server(tmp_path_factory.mktemp("web"))
+    folder = tmp_path_factory.mktemp("web")
+    (folder / "pollen.py").write_text(PLUGIN, "utf-8")
+    about = folder / "pollen-1.0.dist-info"
+    about.mkdir()
+    (about / "METADATA").write_text("Name: pollen\nVersion: 1.0\n")
+    (about / "entry_points.txt").write_text("[soundini.effects]\npollen = pollen:pollen\n")
+    server = Server(folder)
     yield server
     server.stop()
 

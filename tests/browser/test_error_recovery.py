@@ -7,6 +7,7 @@ from playwright.sync_api import Error
 import media_factory as make
 from web_visitor import SLOW, STROKE
 
+VIDEO_NAME = ".pill[data-kind=video] .pill-name"
 NOTE_ALL = """() => { window.noted = []; const place = document.querySelector(".making");
     new MutationObserver(() => window.noted.push(place.innerText))
         .observe(place, { subtree: true, childList: true, characterData: true }); }"""
@@ -61,7 +62,7 @@ def one_frame_is_seen_in_several_ways(visitor):
     assert visitor.page.locator(".job").count() == 1
     figures.get_by_text("variant 2").click()
     visitor.drawn()
-    assert visitor.more("input").first.input_value() == "2"
+    assert visitor.page.locator(".how").get_by_label("Variant").input_value() == "2"
     visitor.page.locator(".job-open").click()
     figures.nth(3).wait_for()
 
@@ -120,7 +121,7 @@ def test_a_video_that_was_given_up_does_not_come_back(visit, media, tmp_path):
     visitor, held = visit(), []
     visitor.page.route("**/files?kind=video&label=large.mp4", held.append)
     visitor.choose("video", large)
-    visitor.page.get_by_text("large.mp4: ").first.wait_for()
+    visitor.page.locator(".drop-here").get_by_text("large.mp4: ").wait_for()
     visitor.choose("video", media[0])
     visitor.frame(0)
     visitor.paint(*STROKE)
@@ -129,7 +130,7 @@ def test_a_video_that_was_given_up_does_not_come_back(visit, media, tmp_path):
     with suppress(Error):  # the page has given it up
         held[0].continue_()
     visitor.page.wait_for_timeout(1000)
-    assert visitor.page.locator(".pill-name").first.inner_text() == media[0].name
+    assert visitor.page.locator(VIDEO_NAME).inner_text() == media[0].name
     assert visitor.painted((0.5, 0.55)) == [255]
 
 
@@ -144,7 +145,7 @@ def test_what_was_painted_comes_back_from_everything(visit, media, tmp_path):
         visitor.page.wait_for_timeout(200)
         undo()
         visitor.until_painted((0.5, 0.55))
-        assert visitor.page.locator(".pill-name").first.inner_text() == media[0].name
+        assert visitor.page.locator(VIDEO_NAME).inner_text() == media[0].name
 
     visitor.click("Clear")
     back(lambda: visitor.click("Undo", within=".top"))

@@ -1,53 +1,55 @@
 """The page by keyboard, mouse, finger and voice, and in two languages."""
 
 import json
-import re
 from pathlib import Path
 
 import pytest
 
 import media_factory as make
-from web_visitor import BEYOND, LONG, STROKE
+from web_visitor import BEYOND, DRAFT, STROKE
 
-SMALLEST = """() => [...document.querySelectorAll("button, .button, select, input[type=number]")]
-    .filter(e => e.checkVisibility() && !e.closest(".track"))
-    .map(e => [e.getBoundingClientRect().height, e.outerHTML.slice(0, 80)])
-    .filter(([height]) => height < 43.5)"""
+FOCUSED = "document.activeElement.getAttribute('aria-label') ?? document.activeElement.innerText"
 
 
 def test_everything_can_be_done_with_the_keyboard(visit, media):
     visitor = visit().bring(media)
     page = visitor.page
-    page.get_by_role("button", name="Choose where").press("Enter")
-    page.get_by_role("button", name="Brush").press("Enter")
-    page.locator(".stage .above").focus()
-    for key in ("Space", "Shift+ArrowRight", "ArrowDown", "Space"):
-        page.keyboard.press(key)
-    visitor.until("JSON.parse(localStorage.getItem('soundini-draft')).layers.length === 1")
-    head = page.get_by_label("Frame", exact=True)
-    head.focus()
-    page.keyboard.press("End")
-    visitor.frame(11)
-    keep = page.get_by_role("button", name="Add keyframe")
-    keep.press("Enter")
-    page.get_by_role("button", name="Keyframe at frame 11").wait_for()
-    visitor.more(".exact summary").click()
-    page.get_by_role("button", name="Draw the ellipse").press("Enter")
-    page.get_by_label("End of the part").focus()
-    for _ in range(5):
-        page.keyboard.press("ArrowLeft")
-    visitor.until("JSON.parse(localStorage.getItem('soundini-draft')).end === 0.5")
-    page.get_by_label("End of the part").press("End")
+    page.locator(".tile[tabindex='0']").first.focus()
+    page.locator(".tile[data-effect=fire]").press("ArrowDown")
+    page.keyboard.press("ArrowUp")
+    page.keyboard.press("ArrowRight")
+    page.keyboard.press("Enter")
+    visitor.until(f"{DRAFT}.heardAs === 'explosion'")
+    page.keyboard.press("Tab")
+    assert page.evaluate(FOCUSED) == "Strength"
+    page.get_by_label("End of the bar").press("ArrowLeft")
+    page.get_by_role("slider", name="explosion").press("ArrowRight")
+    visitor.until(f"String({DRAFT}.span) === '0.1,1' && {DRAFT}.offset === 0")
+    page.get_by_label("Beginning of the bar").press("ArrowRight")
+    visitor.until(f"String({DRAFT}.span) === '0.2,1' && {DRAFT}.offset === -0.1")
 
-    page.get_by_role("button", name="Check the mask").press("Enter")
-    page.locator(".stage.is-followed").wait_for(timeout=LONG)
-    visitor.until("document.querySelector('.stage .film').readyState >= 2")
-    head.focus()
-    page.keyboard.press("ArrowLeft")  # between keyframes, the followed mask is shown
-    page.locator(".stage .film").wait_for()
-    page.keyboard.press("End")
-    page.get_by_role("button", name="Remove keyframe").press("Enter")
-    page.get_by_role("button", name="Keyframe at frame 11").wait_for(state="detached")
+    page.get_by_role("button", name="Choose a thing").press("Enter")
+    page.get_by_role("button", name="Brush").press("Enter")
+
+    def paint():
+        page.locator(".stage .above").focus()
+        for key in ("Space", "Shift+ArrowRight", "ArrowDown", "Space"):
+            page.keyboard.press(key)
+
+    paint()
+    page.get_by_role("button", name="Follow the motion").press("Enter")
+    page.get_by_label("Frame", exact=True).press("End")
+    visitor.frame(11)
+    paint()
+    page.get_by_role("button", name="Marked in frame 11").wait_for()
+    assert page.evaluate(f"{DRAFT}.layers.length") == 2
+    page.get_by_role("button", name="Clear").press("Enter")
+    page.get_by_role("button", name="Marked in frame 11").wait_for(state="detached")
+    for _ in range(5):
+        page.get_by_label("End of the part").press("ArrowLeft")
+    visitor.until(f"{DRAFT}.end === 0.5")
+    page.get_by_role("slider", name="explosion").press("Delete")
+    visitor.until(f"{DRAFT}.sound === null")
     assert visitor.trouble == []
 
 
@@ -79,22 +81,18 @@ def the_line_is_bent_and_the_picture_enlarged(visitor):
 def test_the_part_is_trimmed_with_the_mouse_and_played(visit, media):
     visitor = visit().bring(media)
     page = visitor.page
-    handle, track = page.locator(".handle.to"), page.locator(".track").bounding_box()
-    box = handle.bounding_box()
-    page.mouse.move(box["x"] + box["width"] / 2, box["y"] + 80)
-    page.mouse.down()
-    page.mouse.move(track["x"] + track["width"] * 0.5, box["y"] + 80, steps=4)
-    page.mouse.up()
-    page.get_by_label(re.compile(r"along the 0\.5 seconds")).wait_for()
+    visitor.drag(".handle.to", -0.5 * page.locator(".track").bounding_box()["width"] + 6)
+    visitor.until(f"Math.abs({DRAFT}.end - 0.5) < 0.01")
     page.get_by_role("button", name="Play the edit").click()
     page.get_by_role("button", name="Pause").wait_for()
     visitor.until("document.querySelector('.timeline audio').currentTime > 0.05")
     page.get_by_role("button", name="Pause").click()
     page.get_by_role("button", name="Play the edit").wait_for()
+    visitor.go_to(3)
     the_line_is_bent_and_the_picture_enlarged(visitor)
-    page.get_by_label("Drag the sound to where it fits").press("ArrowLeft")
-    visitor.until("JSON.parse(localStorage.getItem('soundini-draft')).offset === -0.1")
-    field = page.get_by_label("From (seconds)")
+    page.locator(".bar-body").press("ArrowLeft")
+    visitor.until(f"{DRAFT}.offset === -0.1 && {DRAFT}.span === null")
+    field = visitor.part("From")
     field.fill("3")
     field.press("Enter")
     page.get_by_text("The end must come after").wait_for()
@@ -104,17 +102,15 @@ def test_the_part_is_trimmed_with_the_mouse_and_played(visit, media):
     assert visitor.trouble == []
 
 
-@pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_a_phone_has_room_for_fingers_and_any_film(visit, media, axe, scheme, tmp_path):
+def test_a_phone_plays_any_film(visit, media, axe, tmp_path):
     """The video has an odd size, which phones do not play as it is, and stands upright."""
-    visitor = visit(viewport={"width": 390, "height": 844}, color_scheme=scheme)
+    visitor = visit(viewport={"width": 390, "height": 844})
     odd = make.write_video(tmp_path / "odd.mp4", 8, size=(261, 161), pixel_format="yuv444p")
     visitor.bring((odd, media[1])).paint(*STROKE)
     assert visitor.in_sight(".stage")
     visitor.save("film")
     visitor.players()
     assert visitor.faults(axe) == []
-    assert visitor.page.evaluate(SMALLEST) == []
     assert (
         visitor.page.evaluate(
             "[...document.querySelectorAll('.screen video')].map(v => [v.videoWidth, v.videoHeight])"

@@ -7,10 +7,8 @@ import pytest
 
 import media_factory as make
 from soundini.media.synthetic.sounds import crackle
-from web_visitor import BEYOND
+from web_visitor import DRAFT, PLAYS
 
-DRAFT = "(JSON.parse(localStorage.getItem('soundini-draft')) ?? {})"
-PLAYS = "!document.querySelector('.stage .source').paused"
 SHOWN = "Number(document.querySelector('.stage .edited').dataset.frame)"
 BRIGHTNESS = """() => { const edited = document.querySelector(".stage .edited"), { width, height } = edited;
     const pen = Object.assign(document.createElement("canvas"), { width, height }).getContext("2d", { willReadFrequently: true });
@@ -110,10 +108,10 @@ def test_half_the_strength_is_half_the_flames(film):
     film.until(f"({BRIGHTNESS})() - {source} < {0.7 * full}")
     film.click("Undo")
     film.until(f"({BRIGHTNESS})() - {source} > {0.9 * full}")
-    assert film.trouble == []
+    the_wipe_and_the_tools_share_the_viewer(film)
 
 
-def test_the_wipe_and_the_tools_share_the_viewer(film):
+def the_wipe_and_the_tools_share_the_viewer(film):
     page = film.page
     page.get_by_label("Wipe between source and edit").fill("40")
     assert (
@@ -123,28 +121,11 @@ def test_the_wipe_and_the_tools_share_the_viewer(film):
     assert page.get_by_label("Wipe between source and edit").input_value() == "40"
     film.choose_where()
     page.locator(".stage .edited").wait_for(state="hidden")
-    page.locator(".stage .above").click(position={"x": 60, "y": 60})
+    film.tap(0.3, 0.1)
     page.locator(".chosen").get_by_role("button", name="sky: leave it out").wait_for()
     page.keyboard.press("Escape")
     film.drawn()
     assert film.trouble == []
-
-
-@pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
-def test_the_first_sight_is_a_result(visit, width, height):
-    visitor = visit(viewport={"width": width, "height": height})
-    visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
-    visitor.until("document.querySelector('.example img').naturalWidth > 100")
-    visitor.click("rain", within=".examples")
-    visitor.drawn()
-    visitor.until(PLAYS)
-    assert visitor.page.evaluate(BEYOND) == []
-    strength = visitor.page.get_by_role("slider", name="Strength", exact=True)
-    if width > 1000:
-        assert visitor.in_sight(".tiles")
-    strength.scroll_into_view_if_needed()
-    assert visitor.in_sight(".stage")
-    assert visitor.trouble == []
 
 
 def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
@@ -159,12 +140,12 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
     visitor.drawn()
     visitor.until(PLAYS)
     assert page.evaluate(f"[{DRAFT}.start, {DRAFT}.end]") == [None, None]
-    with page.expect_request("**/plays?*draft=false"):
+    with page.expect_request("**/plays?*"):
         while not readings:
             page.wait_for_timeout(50)
         readings[0].continue_()
     page.unroute("**/api/v1/readings")
-    page.get_by_label("To (seconds)").fill("10")
+    visitor.part("To").fill("10")
     page.keyboard.press("Enter")
     visitor.until(f"{DRAFT}.end === 10")
     handle = page.locator(".handle.to").bounding_box()

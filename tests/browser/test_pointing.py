@@ -5,40 +5,9 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
-from web_visitor import BEYOND, LONG
+from web_visitor import BEYOND, DRAFT, LONG, SCREENS
 
-DRAFT = "JSON.parse(sessionStorage.getItem('soundini-draft'))"
-SCREENS = {
-    "desktop": {"viewport": {"width": 1440, "height": 900}},
-    "phone": {"viewport": {"width": 390, "height": 844}, "has_touch": True, "is_mobile": True},
-}
 BRIEF = ("region.size=64", "guidance.augment.views=1")
-
-
-def settled(visitor):
-    """Wait until the server has said where the handle and the markers are."""
-    visitor.until("document.querySelector('.mark-tools').ariaBusy === 'false'")
-
-
-def drag(visitor, selector, right, down, *, by_touch):
-    """Pull an element by so many pixels."""
-    page = visitor.page
-    settled(visitor)
-    element = page.locator(selector).first
-    element.scroll_into_view_if_needed()
-    box = element.bounding_box()
-    x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
-    if not by_touch:
-        page.mouse.move(x, y)
-        page.mouse.down()
-        page.mouse.move(x + right, y + down, steps=2)
-        page.mouse.up()
-        return
-    browser = visitor.context.new_cdp_session(page)
-    for kind, share in (("touchStart", 0), ("touchMove", 0.5), ("touchMove", 1)):
-        points = [{"x": x + share * right, "y": y + share * down}]
-        browser.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
-    browser.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
 
 
 @pytest.mark.parametrize("screen", SCREENS)
@@ -57,15 +26,17 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
         return [float(share) for share in written.partition("@")[0].split(",")]
 
     visitor.heard()
-    settled(visitor)
+    visitor.settled()
     page.locator(".spot").press("ArrowUp")
     x, y = place()
     way = -0.2 if x > 0.5 else 0.2
     stage = page.locator(".stage").bounding_box()
-    drag(visitor, ".spot", way * stage["width"], 0, by_touch=by_touch)
+    visitor.settled()
+    visitor.drag(".spot", way * stage["width"], 0)
     visitor.until(f"Math.abs(parseFloat({DRAFT}.place) - {x + way}) < 0.03")
     assert place()[1] == pytest.approx(y, abs=0.03)
-    drag(visitor, ".spot-corner", 0, -30, by_touch=by_touch)
+    visitor.settled()
+    visitor.drag(".spot-corner", 0, -30)
     visitor.until(f"{DRAFT}.effectSettings.size > 1")
     visitor.click("Undo")
     visitor.until(f"!{DRAFT}.effectSettings.size && {DRAFT}.place")
@@ -74,16 +45,15 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
 
     visitor.click("thunderstorm", within=".tiles")
     markers = page.locator(".hit")
-    settled(visitor)
+    visitor.settled()
     for _ in range(markers.count()):
         markers.first.press("Delete")
     visitor.until(f"{DRAFT}.times?.length === 0")
     page.get_by_label("Frame", exact=True).fill("5")
     visitor.click("Add a hit here (M)")
     visitor.until(f"String({DRAFT}.times) === '0.2'")
-    drag(
-        visitor, ".hit", 0.4 * page.locator(".track").bounding_box()["width"], 0, by_touch=by_touch
-    )
+    visitor.settled()
+    visitor.drag(".hit", 0.4 * page.locator(".track").bounding_box()["width"], 0)
     visitor.until(f"String({DRAFT}.times) === '0.6'")
     markers.first.press("ArrowRight")
     visitor.until(f"String({DRAFT}.times) === '0.64'")
@@ -102,7 +72,7 @@ def test_a_fire_is_dragged_and_lightning_is_timed(visit, media, axe, tmp_path, s
 
 
 @pytest.mark.parametrize("screen", SCREENS)
-def test_a_description_becomes_a_picture(visit, server, media, screen):
+def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
     """The server may not use the network, so its download fails, and a tiny CLIP is put in its place."""
     visitor = visit(**SCREENS[screen])
     page = visitor.page
@@ -113,7 +83,7 @@ def test_a_description_becomes_a_picture(visit, server, media, screen):
         heard = route.fetch().json()
         route.fulfill(json={**heard, "undrawn": "Clip-clop", "sure": False})
 
-    page.route("**/api/v1/heard", as_hooves)
+    page.route("**/api/v1/heard?*", as_hooves)
     visitor.bring(media)
     visitor.click("Describe it", within=".stage-question")
     page.unroute_all(behavior="ignoreErrors")
@@ -125,7 +95,7 @@ def test_a_description_becomes_a_picture(visit, server, media, screen):
         page.get_by_text("605 MB from huggingface.co").wait_for()
         assert downloads == []
         visitor.click("Download CLIP")
-        page.get_by_text("CLIP could not be downloaded").wait_for()
+        page.get_by_text("The model could not be downloaded").wait_for()
         paper_factory.import_tiny_clip(server.folder)
     visitor.click("Make it")
     page.locator(".stage .forming").wait_for(timeout=LONG)
@@ -133,7 +103,7 @@ def test_a_description_becomes_a_picture(visit, server, media, screen):
     visitor.click("Cancel", within=".describing")
     visitor.state("cancelled")
     visitor.set("sampling.steps=2", *BRIEF)
-    visitor.click("Make it")
+    visitor.click("gold")
     visitor.until("!document.querySelector('.stage .source').paused")
     visitor.drawn()
     with page.expect_response(
@@ -141,6 +111,9 @@ def test_a_description_becomes_a_picture(visit, server, media, screen):
     ) as played:
         page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     assert played.value.ok
+    assert played.value.request.post_data_json["description"] == "gold"
+    visitor.click("Pause")
+    assert visitor.faults(axe) == []
     assert page.locator(".job").count() == 2
     assert page.evaluate(BEYOND) == []
     assert visitor.trouble == []

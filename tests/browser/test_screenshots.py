@@ -1,62 +1,42 @@
-"""The page in pictures, as the docs show it.
+"""The page in a picture, as the docs show it.
 
-To make those of the docs: ``SOUNDINI_SCREENSHOTS`` names their folder. They show the example of a fire, or what
-``SOUNDINI_SCREENSHOT_CLIP`` and ``SOUNDINI_SCREENSHOT_SOUND`` name, edited by the preset as it is.
+To make that of the docs, ``SOUNDINI_SCREENSHOT`` names its file, and ``SOUNDINI_SCREENSHOT_CLIP`` a clip of about six seconds.
 """
 
 import os
 from pathlib import Path
 
 import numpy as np
-import pytest
 from PIL import Image
 
-FRAMES_DRAWN = """() => Promise.all([...document.querySelectorAll(".screen video")].map(
-    v => new Promise(drawn => { v.requestVideoFrameCallback(drawn); v.currentTime = v.duration / 2; })))
-    .then(() => new Promise(done => {
-        let left = 30;
-        const next = () => left-- ? requestAnimationFrame(next) : done();
-        next();
-    }))"""
-FOLDER = os.environ.get("SOUNDINI_SCREENSHOTS")
+import media_factory as make
+from web_visitor import DRAFT, SCREENS
 
 
-@pytest.mark.parametrize(
-    ("name", "width", "height"),
-    [
-        ("light", 1440, 900),
-        ("dark", 1280, 720),
-        ("phone", 390, 844),
-    ],
-)
-def test_screenshots(visit, tmp_path, name, width, height):
-    own = [os.environ.get(f"SOUNDINI_SCREENSHOT_{what}") for what in ("CLIP", "SOUND")]
-    scheme = "dark" if name == "dark" else "light"
-    visitor = visit(viewport={"width": width, "height": height}, color_scheme=scheme)
-    page, path = visitor.page, Path(FOLDER or tmp_path) / f"web-{name}.png"
-    if all(own):
-        visitor.bring((Path(own[0]), Path(own[1]))).drawn()
-        if name == "light":  # only tiles in sight get their pictures
-            visitor.until("!document.querySelector('.tile .is-plain')")
-    else:
-        page.get_by_role("button", name="fire", exact=True).click()
-        visitor.drawn()
-    visitor.save("film")
-    page.locator(".job").first.wait_for()
-    visitor.state("done")
+def test_screenshot(visit, tmp_path):
+    own = os.environ.get("SOUNDINI_SCREENSHOT_CLIP")
+    clip = Path(own) if own else make.write_video(tmp_path / "a.mp4", [make.field()] * 24, fps=4)
+    visitor = visit(has_thumbnails=True, **SCREENS["desktop"])
+    page, path = visitor.page, Path(os.environ.get("SOUNDINI_SCREENSHOT") or tmp_path / "web.webp")
+    visitor.choose("video", clip)
+    visitor.frame(0)
+    frames = page.evaluate(f"{DRAFT}.video.facts.frames")
+    visitor.take("rain")
+    visitor.drag(".is-open .bar-end", -0.6 * page.locator(".track").bounding_box()["width"])
+    visitor.go_to(round(0.44 * frames))
+    visitor.click("Effect")
+    visitor.take("explosion")
+    visitor.go_to(round(0.54 * frames))
     visitor.drawn()
+    visitor.settled()
+    visitor.until(
+        f"!document.querySelector('.tile{'' if own else '[data-effect=fire]'} .is-plain')", 600_000
+    )
     page.mouse.move(0, 0)
-    page.get_by_label("Wipe between source and edit").fill("35" if name == "dark" else "0")
-    page.evaluate(FRAMES_DRAWN)
-    if name == "phone":
-        page.evaluate("document.querySelector('.stage').scrollIntoView({ block: 'center' })")
-    else:
-        page.evaluate("document.querySelector('.work').scrollTo(0, 0)")
-    assert visitor.in_sight(".stage")
-    assert visitor.in_sight(".download")
-    page.screenshot(path=path)
-    with Image.open(path) as picture:
-        assert picture.size == (width, height)
-        brightness = np.asarray(picture.convert("L")).astype(float)
-    assert np.median(brightness) < 60 if name == "dark" else np.median(brightness) > 150
+    assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
+    page.screenshot(path=tmp_path / "web.png")
+    with Image.open(tmp_path / "web.png") as picture:
+        picture.save(path, quality=80)
+        brightness = np.asarray(picture.convert("L"))
+    assert np.median(brightness) > 150
     assert brightness.std() > 20

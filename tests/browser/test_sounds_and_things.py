@@ -4,10 +4,11 @@ import numpy as np
 from PIL import Image
 
 import media_factory as make
-from soundini.media.synthetic.sounds import crackle
+from soundini.media.sound import Sound, resample
+from soundini.media.synthetic.sounds import crackle, shower
+from web_visitor import DRAFT
 
 RATE = 44_100
-DRAFT = "JSON.parse(localStorage.getItem('soundini-draft'))"
 
 
 def test_a_new_sound_is_not_repeated_unless_one_says_so(visit, media):
@@ -43,64 +44,50 @@ def test_a_late_bang_is_found(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
-def test_a_click_chooses_one_thing_and_another_click_leaves_it_out(visit, tmp_path):
-    frame = make.field()
-    height, width = frame.shape[:2]
-    ball = (
-        np.hypot(*np.mgrid[-0.6 * height : 0.4 * height, -0.3 * width : 0.7 * width])
-        < 0.15 * height
-    )
-    other = (
-        np.hypot(*np.mgrid[-0.6 * height : 0.4 * height, -0.7 * width : 0.3 * width])
-        < 0.15 * height
-    )
-    frame = np.where((ball | other)[..., None], np.uint8([200, 30, 30]), frame)
+def test_what_is_heard_in_the_video_becomes_bars(visit, tmp_path):
+    samples = np.concatenate([shower(7.0).samples, crackle(7.0).samples], 1)
+    sound = resample(Sound(samples, RATE), 48_000).samples
     visitor = visit()
-    visitor.choose("video", make.write_video(tmp_path / "balls.mp4", [frame] * 4))
+    visitor.choose("video", make.write_video(tmp_path / "a.mp4", 28, fps=2, audio=sound))
     visitor.frame(0)
-    visitor.choose_where()
-    canvas = visitor.page.locator(".stage .above")
-    box = canvas.bounding_box()
-    place = {"x": 0.3 * box["width"], "y": 0.6 * box["height"]}
-    canvas.click(position=place)
-    visitor.page.locator(".chosen .chip").wait_for()
-    visitor.until_painted((0.3, 0.6))
-    assert visitor.painted((0.7, 0.6), (0.5, 0.1)) == [0, 0]
-    canvas.click(position=place)
-    visitor.page.locator(".chosen .chip").wait_for(state="detached")
+    visitor.click("Video's own")
+    visitor.until(f"{DRAFT}.others.length > 0")
+    rain, *_, fire = visitor.page.evaluate(f"[{DRAFT}, ...{DRAFT}.others]")
+    assert (rain["heardAs"], fire["heardAs"]) == ("rain", "fire")
+    assert 0 == rain["span"][0] < rain["span"][1] <= fire["span"][0] < fire["span"][1] == 14
+    visitor.click("Undo")
+    visitor.until(f"{DRAFT}.sound === null && !{DRAFT}.others.length")
     assert visitor.trouble == []
 
 
 def test_two_sounds_have_two_places(visit, media, tmp_path):
-    """Each is a row of the timeline, and both are in one edit."""
+    """Each is a bar of the timeline, and both are in one edit, which comes back as bars."""
     visitor = visit()
-    visitor.choose("video", make.write_video(tmp_path / "field.mp4", [make.field()] * 12, fps=12))
-    visitor.frame(0)
-    visitor.choose("sound", media[1])
+    page = visitor.page
+    visitor.drop(make.write_video(tmp_path / "field.mp4", [make.field()] * 24, fps=12), media[1])
     visitor.heard()
-    visitor.drawn()
     visitor.choose_where()
-    canvas = visitor.page.locator(".stage .above")
-    canvas.click(position={"x": 60, "y": 20})
-    visitor.page.locator(".chosen").get_by_role("button", name="sky").wait_for()
-    visitor.click("Add another sound, with a place of its own")
-    row = visitor.page.locator(".row-open")
-    row.get_by_text("fire.wav · sky").wait_for()
-    visitor.page.locator(".chosen .chip").wait_for(state="detached")
+    visitor.tap(0.3, 0.1)
+    chip = page.locator(".chosen").get_by_role("button", name="sky: leave it out")
+    visitor.until_painted((0.5, 0.1))
+    assert visitor.painted((0.5, 0.9)) == [0]
+    visitor.go_to(6)
+    visitor.click("Effect")
+    chip.wait_for(state="detached")
     visitor.click("rain", within=".tiles")
     visitor.until(f"{DRAFT}.heardAs === 'rain' && {DRAFT}.others.length === 1")
-    row.click()
-    row.get_by_text("rain").wait_for()
-    visitor.page.locator(".chosen").get_by_role("button", name="sky").wait_for()
-    visitor.click("Choose where")
-    visitor.drawn()
+    page.get_by_role("slider", name="· sky").click()
+    chip.wait_for()
     visitor.save("picture")
     visitor.state("done")
-    form = visitor.page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")[0]["form"]
-    # the rain is drawn first, or it would dull the flames
-    assert (form["heard_as"], [more["region"] for more in form["also"]]) == ("rain", ["sky"])
-    visitor.click("Remove this sound")
-    row.wait_for(state="detached")
+    form = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")[0]["form"]
+    assert (form["region"], [more["during"] for more in form["also"]]) == ("sky", ["0.5s-3.5s"])
+    chip.click()
+    chip.wait_for(state="detached")
+    visitor.click("Delete the chosen bar")
+    page.locator(".job-open").click()
+    visitor.click("Put its settings back")
+    visitor.until(f"String({DRAFT}.others[0]?.span) === '0.5,3.5' && {DRAFT}.layers.length")
     assert visitor.trouble == []
 
 
@@ -113,7 +100,7 @@ def test_what_is_dropped_and_not_used_is_named(visit, media, tmp_path):
     visitor.drop(video, media[0], media[1], second)
     visitor.page.get_by_text("Left out: other.mp4").wait_for()
     visitor.page.locator(".pill-name").get_by_text("second.wav").wait_for()
-    visitor.page.locator(".row-open").get_by_text("fire.wav").wait_for()
+    visitor.until(f"{DRAFT}.others[0]?.sound.label === 'fire.wav'")
     visitor.frame(0)
     photo = tmp_path / "photo.png"
     Image.fromarray(make.field()).save(photo)

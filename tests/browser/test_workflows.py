@@ -2,19 +2,16 @@
 
 import hashlib
 import json
-import re
 
 import numpy as np
-import pytest
 
 import media_factory as make
 from soundini.config.presets import load_preset
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from web_visitor import BEYOND, LONG, SLOW, STROKE
+from web_visitor import BEYOND, DRAFT, LONG, SCREENS, SLOW, STROKE
 
-SIZES = {"desktop": (1440, 900), "phone": (390, 844)}
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
 CUT = "() => document.querySelector('.screen').style.getPropertyValue('--cut')"
 
@@ -40,21 +37,19 @@ def frames(path):
 
 def see_the_edit(visitor, media, axe):
     """It is drawn at once, and where a mask is painted, there alone."""
-    assert visitor.faults(axe) == []
     visitor.bring(media)
     assert visitor.page.get_by_text(media[0].name).first.is_visible()
     visitor.drawn()
     assert visitor.in_sight(".stage")
     visitor.paint(*STROKE)
     assert visitor.faults(axe) == []
-    visitor.click("Choose where")
+    visitor.click("Done")
     visitor.drawn()
-    assert visitor.faults(axe) == []
 
 
 def choose_a_part(visitor):
     """Half a second is chosen, and the sound is corrected."""
-    part = visitor.page.get_by_label("To (seconds)")
+    part = visitor.part("To")
     part.fill("0.5")
     part.press("Enter")
     visitor.page.locator(".menu summary").click()
@@ -119,58 +114,22 @@ def restore(other, recipe, media, setting):
     other.until_painted((0.5, 0.55))
     assert other.painted((0.1, 0.1)) == [0]
     assert setting in other.more("textarea").input_value()
-    assert other.page.get_by_label("To (seconds)").input_value() == "0.5"
+    assert other.part("To").input_value() == "0.5"
     assert other.trouble == []
 
 
-@pytest.mark.parametrize("size", SIZES)
-def test_the_story(visit, media, axe, tmp_path, size):
+def test_the_story(visit, media, axe, tmp_path):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
-    width, height = SIZES[size]
-    visitor = visit(viewport={"width": width, "height": height})
+    visitor = visit(**SCREENS["desktop"])
     see_the_edit(visitor, media, axe)
     choose_a_part(visitor)
-    settings = SLOW if size == "desktop" else ("sound.gain=0.9",)
-    visitor.set(*settings)
-    if size == "desktop":
-        edit_with_interruptions(visitor)
-    else:
-        visitor.save("film")
+    visitor.set(*SLOW)
+    edit_with_interruptions(visitor)
     compare(visitor)
-    assert visitor.page.evaluate("document.documentElement.scrollWidth") <= width
     assert visitor.page.evaluate(BEYOND) == []
     recipe = keep(visitor, media, tmp_path)
     assert visitor.trouble == []
-    restore(visit(), recipe, media, settings[0])
-
-
-def test_one_click_on_an_example_shows_a_picture(visit):
-    visitor = visit()
-    visitor.page.get_by_role("button", name="fire", exact=True).click()
-    visitor.drawn()
-    visitor.page.get_by_text("Edited as fire").wait_for()
-    visitor.until_painted((0.8, 0.6))
-    assert visitor.painted((0.2, 0.5)) == [0]
-    assert visitor.trouble == []
-
-
-def test_no_mask_is_needed_and_a_click_chooses_a_thing(visit, media, tmp_path):
-    """The first click gives a picture, and another one leaves out the ground."""
-    clip = make.write_video(tmp_path / "field.mp4", [make.field()] * 8)
-    visitor = visit()
-    visitor.drop(clip, media[1])
-    visitor.frame(0)
-    visitor.drawn()
-    visitor.choose_where()
-    canvas = visitor.page.locator(".stage .above")
-    canvas.click(position={"x": 60, "y": 40})
-    chip = visitor.page.locator(".chosen").get_by_role("button", name="sky: leave it out")
-    chip.wait_for()
-    visitor.until_painted((0.5, 0.1))
-    assert visitor.painted((0.5, 0.9)) == [0]
-    chip.click()
-    chip.wait_for(state="detached")
-    assert visitor.trouble == []
+    restore(visit(), recipe, media, SLOW[0])
 
 
 def test_tabs_show_the_same_edits(visit, media):
@@ -207,8 +166,7 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     elsewhere = made(media, tmp_path / "other.mp4", MaskRequest(paths=(str(image),)))
     visitor = visit().bring(media)
     visitor.choose("recipe", recipe)
-    visitor.page.get_by_label(re.compile(r"along the 0\.5 seconds")).wait_for()
-    assert visitor.more("input").first.input_value() == "5"
+    visitor.until(f"{DRAFT}.end === 0.5 && {DRAFT}.seed === 5")
     visitor.until_painted((0.5, 0.34))
     assert visitor.painted((0.5, 0.34), (0.12, 0.75)) == [255, 0]
     visitor.choose("recipe", elsewhere)

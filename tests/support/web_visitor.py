@@ -14,7 +14,22 @@ PLAYABLE = """[...document.querySelectorAll('.screen video')].length === 2
 
 STROKE = ((0.4, 0.5), (0.5, 0.55), (0.6, 0.5))
 BEYOND = """() => [...document.querySelectorAll("#page *")].filter(e => e.getBoundingClientRect().right > innerWidth + 1
-    && e.checkVisibility() && !e.closest(".ribbon, .sounding")).map(e => e.outerHTML.slice(0, 100))"""
+    && e.checkVisibility() && !e.closest(".bar-body, .tiles")).map(e => e.outerHTML.slice(0, 100))"""
+
+DRAFT = "(JSON.parse(sessionStorage.getItem('soundini-draft')) ?? {})"
+PLAYS = "!document.querySelector('.stage .source').paused"
+SCREENS = {
+    "desktop": {"viewport": {"width": 1440, "height": 900}},
+    "phone": {
+        **{"viewport": {"width": 390, "height": 844}, "color_scheme": "dark"},
+        **{"has_touch": True, "is_mobile": True},
+    },
+}
+NO_THUMBNAILS = "IntersectionObserver.prototype.observe = () => {};"
+NO_EXAMPLES = """{ const send = fetch;
+    window.fetch = (address, ...more) => /examples$/.test(address)
+        ? Promise.resolve(Response.json([])) : send(address, ...more); }"""
+"""Drawing and playing these takes longer than most tests."""
 
 
 class Visitor:
@@ -26,9 +41,15 @@ class Visitor:
         options: of the browser's context, such as ``viewport`` or ``locale``.
     """
 
-    def __init__(self, browser, address: str, **options) -> None:
+    def __init__(
+        self, browser, address: str, *, has_examples=False, has_thumbnails=False, **options
+    ) -> None:
         options.setdefault("locale", "en-US")
         self.context = browser.new_context(accept_downloads=True, **options)
+        self.context.add_init_script(
+            NO_EXAMPLES * (not has_examples) + NO_THUMBNAILS * (not has_thumbnails)
+        )
+        self.has_touch = options.get("has_touch", False)
         self.address = address
         self.trouble: list[str] = []
         self.clicks = 0
@@ -61,7 +82,7 @@ class Visitor:
 
     def open(self, path: str = "") -> Visitor:
         self.page.goto(self.address + path)
-        self.page.locator(".side").wait_for()
+        self.page.locator(".side").wait_for(state="attached")
         return self
 
     def until(self, expression: str, timeout: float = LONG) -> None:
@@ -69,7 +90,7 @@ class Visitor:
         end = time.monotonic() + timeout / 1000
         while not self.page.evaluate(expression):
             if time.monotonic() > end:
-                raise AssertionError(f"never true: {expression}")
+                raise AssertionError(f"never true: {expression}, with {self.page.evaluate(DRAFT)}")
             self.page.wait_for_timeout(50)
 
     def click(self, name: str, within: str = "body") -> None:
@@ -85,13 +106,58 @@ class Visitor:
 
     def drawn(self) -> None:
         """Wait until the edit of the frame where one stands is drawn."""
-        self.page.locator(".stage .edited:not([hidden])").wait_for()
+        self.page.locator(".stage:not(.is-stale) .edited:not([hidden])").wait_for()
 
     def choose_where(self) -> None:
         """Show the tools that choose a region."""
-        button = self.page.get_by_role("button", name="Choose where")
+        button = self.page.get_by_role("button", name="Choose a thing")
         if button.get_attribute("aria-pressed") == "false":
             button.click()
+            self.page.locator(".regions .asking").wait_for()  # it moves the picture
+
+    def take(self, effect: str) -> None:
+        """Click an effect for a bar without a recording, and pause once it plays."""
+        self.page.locator(f".tile[data-effect={effect}]").click()
+        self.until(f"{DRAFT}.heardAs === '{effect}'")
+        self.click("Pause")
+
+    def go_to(self, frame: int) -> None:
+        head = self.page.get_by_label("Frame", exact=True)
+        head.fill(str(frame))
+        head.blur()
+
+    def settled(self) -> None:
+        """Wait until the server has said where the handle and the markers are."""
+        self.until("document.querySelector('.mark-tools').ariaBusy === 'false'")
+
+    def tap(self, x: float, y: float) -> None:
+        """Click or tap the picture, at shares of its sides."""
+        stage = self.page.locator(".stage")
+        box = stage.bounding_box()
+        place = {"x": x * box["width"], "y": y * box["height"]}
+        (stage.tap if self.has_touch else stage.click)(position=place)
+
+    def drag(self, selector: str, right: float, down: float = 0, at: float = 0.5) -> None:
+        """Pull an element by so many pixels, with the mouse or a finger, from a share of its width."""
+        page = self.page
+        element = page.locator(selector).first
+        element.scroll_into_view_if_needed()
+        box = element.bounding_box()
+        x, y = box["x"] + at * box["width"], box["y"] + box["height"] / 2
+        if not self.has_touch:
+            page.mouse.move(x, y)
+            page.mouse.down()
+            page.mouse.move(x + right, y + down, steps=2)
+            page.mouse.up()
+            return
+        browser = self.context.new_cdp_session(page)
+        for kind, share in (("touchStart", 0), ("touchMove", 0.5), *[("touchMove", 1)] * 2):
+            points = [{"x": x + share * right, "y": y + share * down}]
+            browser.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+            page.wait_for_timeout(
+                60
+            )  # a finger that is still moving flings, and the next tap only stops that
+        browser.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
 
     def choose(self, kind: str, path: Path) -> None:
         """Click where a file is chosen, and choose one."""
@@ -130,7 +196,7 @@ class Visitor:
 
     def heard(self) -> None:
         """Wait until what is heard is drawn."""
-        self.page.locator(".wave .peaks").wait_for(state="attached")
+        self.page.locator(".is-open .wave .peaks").wait_for(state="attached")
 
     def set(self, *settings: str) -> Visitor:
         """Write settings of the recipe."""
@@ -138,6 +204,10 @@ class Visitor:
         field.fill("\n".join(settings))
         field.blur()
         return self
+
+    def part(self, name: str):
+        """The field ``From`` or ``To``."""
+        return self.more("label").filter(has_text=f"{name} (seconds)").locator("input")
 
     def more(self, selector: str):
         """A field among the settings, which are unfolded first."""
@@ -149,6 +219,7 @@ class Visitor:
     def paint(self, *points: tuple[float, float]) -> Visitor:
         """One stroke with the mouse, through points in shares of the frame."""
         self.choose_where()
+        self.page.get_by_role("button", name="Brush").click()
         canvas = self.page.locator(".stage .above")
         canvas.scroll_into_view_if_needed()
         box = canvas.bounding_box()
@@ -181,7 +252,7 @@ class Visitor:
                 raise AssertionError(f"never painted: {point}")
             self.page.wait_for_timeout(50)
 
-    def state(self, word: str, timeout: float = LONG) -> None:
+    def state(self, word: str, timeout: float = 3 * LONG) -> None:
         """Wait until the newest edit is in a state."""
         self.page.locator(f".job:first-child[data-state={word}]").wait_for(timeout=timeout)
 

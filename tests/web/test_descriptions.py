@@ -88,6 +88,18 @@ def test_clip_is_downloaded_only_when_somebody_asks(service, service_in, form, f
     assert shared.view().state == "ready"
 
 
+def test_sam_is_downloaded_on_request_if_it_can_run(service, fetches, visitor, monkeypatch):
+    with serving(service) as address:
+        client = visitor(address)
+        assert client.get("/api/v1/sam").json()["state"] == "missing"
+        client.post("/api/v1/sam/download").raise_for_status()
+        until(lambda: fetches[0] == [["objects"]])
+        client.delete("/api/v1/sam/download").raise_for_status()
+        until(lambda: service.sam.view().state == "missing")
+        monkeypatch.setattr("soundini.scene.objects.following.can_run_network", lambda: False)
+        assert 'pip install ".[objects]"' in client.get("/api/v1/sam").json()["detail"]
+
+
 def test_the_log_says_why_an_address_failed(service, monkeypatch, caplog):
     def refused(plan):
         yield fetching.AddressFailed(plan.needs[0].entry, "https://example.org/a", "HTTP 403")

@@ -17,6 +17,7 @@ from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.errors import ConfigError
 from soundini.events import FrameDone
+from soundini.media.sound import load_sound
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest
@@ -24,7 +25,7 @@ from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
 from soundini.web.service import EditService
 
-from .conftest import ME, YOU, follow, painted, serving, wait
+from .conftest import ME, YOU, follow, frames_of, painted, serving, wait
 
 
 @pytest.fixture(scope="module")
@@ -108,6 +109,41 @@ def test_a_single_picture_shows_the_effect_where_it_plays(service, form):
     assert np.abs(picture - played).mean() < 0.3 * np.abs(played - source).mean()
 
 
+def test_trimming_reads_nothing_again_and_shows_what_is_downloaded(service, form, monkeypatch):
+    list(service.play(ME, form, side=64))
+    part = form.model_copy(update={"start": "3", "end": "10", "at": 8})
+    with monkeypatch.context() as patch:
+        patch.delattr("soundini.scene.camera.CameraPath.add")
+        played = rgb(dict(service.play(ME, part))[8])
+    job = wait(service, ME, service.submit(ME, part))
+    saved = frames_of(service.result(ME, job.id).video)[5].astype(int)
+    assert np.abs(saved - played).mean() < 0.3 * np.abs(played - make.field() // 3).mean()
+
+
+def test_a_draft_shows_a_thing_as_far_as_it_is_followed(service, form, tmp_path):
+    plain = make.field()
+    ball = np.where(make.disc_mask(plain.shape[:2])[..., None] > 0, np.uint8([200, 30, 30]), plain)
+    clip = make.write_video(tmp_path / "ball.mp4", [ball] * 6 + [plain] * 6, fps=12)
+    video = service.uploads.keep(ME, "video", clip.read_bytes(), clip.name)
+    form = form.model_copy(update={"video": video, "object": "0.5,0.5@2", "at": 2})
+    outline = service.outline(ME, form) > 127
+    assert (outline == (ball != plain).any(-1)).mean() > 0.95
+
+    def burning():
+        pictures = dict(service.play(ME, form, draft=True))
+        return [n for n in range(6) if np.abs(rgb(pictures[n]) - ball).mean() > 6]
+
+    assert burning() == [2]
+    first, *_, last = service.follow(ME, form)
+    assert (first.share, first.followed) == (0, ((2, 3),))
+    assert (last.share, last.followed, last.lost) == (1, ((0, 12),), ((6, 12),))
+    assert set(burning()) >= {2, 3, 4, 5}
+    with pytest.raises(MissingError):
+        service.outline(YOU, form)
+    with pytest.raises(ConfigError, match="click the thing"):
+        next(service.follow(ME, form.model_copy(update={"object": None})))
+
+
 def test_a_silent_part_has_no_frames(service, form):
     silent = form.model_copy(update={"settings": ("sound.offset=30",)})
     assert list(service.play(ME, silent)) == []
@@ -151,6 +187,15 @@ def test_an_effect_has_a_picture_and_a_synthetic_sound(service, form):
     sound = service.effect_sound(ME, "snow_wind", 1)
     assert sound.label == "snow and wind (synthetic).wav"
     assert service.effect_sound(ME, "snow_wind", 1).id == sound.id
+    bang = load_sound(
+        service.uploads.find(ME, service.effect_sound(ME, "explosion", 2, [1.5]).id).path
+    )
+    assert np.flatnonzero(bang.samples[0])[0] / bang.sample_rate == pytest.approx(1.5, abs=0.01)
+    styles = [
+        service.effect_picture(ME, form.video, 2, "music", [f"style={s}"])
+        for s in ("lights", "glitch")
+    ]
+    assert np.abs(styles[0].astype(int) - styles[1]).mean() > 3
     with pytest.raises(ConfigError, match="rian"):
         service.effect_sound(ME, "rian", 1)
 

@@ -11,7 +11,7 @@ from soundini.errors import MaskError, Message, Option, message_of
 from soundini.events import MaskMade
 from soundini.masks.shapes import read_numbers
 from soundini.scene.footage import Footage, FootageReader
-from soundini.scene.objects.followed import FollowedObjects, following, subjects_of
+from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
 from soundini.scene.objects.following import READ_SIDE, load_network
 from soundini.scene.objects.prompts import Prompt
 
@@ -32,6 +32,9 @@ class Mark:
     width: float
     height: float
     adds: bool
+
+    def prompt(self, frame: int) -> Prompt:
+        return Prompt(frame, self.point.x, self.point.y, self.width, self.height, self.adds)
 
 
 def parse_marks(text: str, size: tuple[int, int]) -> tuple[list[Mark], bool]:
@@ -75,7 +78,12 @@ def _mark(text: str, size: tuple[int, int]) -> Mark:
 
 
 def following_marks(
-    text: str, reader: FootageReader, size: tuple[int, int], device: str, notes: list[Message]
+    text: str,
+    reader: FootageReader,
+    size: tuple[int, int],
+    device: str,
+    notes: list[Message],
+    begun: Begun = lambda *_: None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
 
@@ -91,11 +99,7 @@ def following_marks(
     placed = [(_row_of(mark, footage), mark) for mark in marks]
     prompts = {}
     for shot in footage.camera.shots:
-        own = [
-            Prompt(row - shot.first, m.point.x, m.point.y, m.width, m.height, m.adds)
-            for row, m in placed
-            if 0 <= row - shot.first < len(shot)
-        ]
+        own = [m.prompt(row - shot.first) for row, m in placed if 0 <= row - shot.first < len(shot)]
         if has_subject and not any(prompt.adds for prompt in own):
             found = subjects_of(shot, footage.mattes)
             own = found and [*found, *own]
@@ -112,7 +116,7 @@ def following_marks(
                 'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
             )
         )
-    objects = yield from following(reader, prompts, network)
+    objects = yield from following(reader, prompts, network, begun=begun)
     notes += _losses(objects, footage)
     return objects
 

@@ -55,7 +55,7 @@ _KEEP_ALIVE_SECONDS = 15.0
 Item = TypeVar("Item")
 Draft = Annotated[
     bool,
-    Query(description="Do not wait until a long part is read, but let its camera stand still."),
+    Query(description="Do not wait until a long part is read and its objects are followed."),
 ]
 
 
@@ -80,7 +80,8 @@ def make_router(service: EditService) -> APIRouter:
     router = APIRouter(prefix=PREFIX)
     _add_file_routes(router, service)
     _add_effect_routes(router, service)
-    _add_clip_routes(router, service)
+    _add_model_routes(router, service)
+    _add_object_routes(router, service)
     _add_example_routes(router, service)
     _add_mask_and_sound_routes(router, service)
     _add_play_routes(router, service)
@@ -209,21 +210,35 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         tags=["files"],
         response_class=Response,
     )
-    def effect_picture(owner: Owner, file_id: str, index: int, name: str) -> Response:
+    def effect_picture(
+        owner: Owner,
+        file_id: str,
+        index: int,
+        name: str,
+        setting: Annotated[
+            list[str] | None, Query(max_length=20, description="One of its own, as `style=neon`.")
+        ] = None,
+    ) -> Response:
         """Get a small picture of an effect on a frame of a video."""
-        return picture_reply(service.effect_picture(owner, file_id, index, name), "JPEG")
+        picture = service.effect_picture(owner, file_id, index, name, setting or ())
+        return picture_reply(picture, "JPEG")
 
     @router.post("/effects/{name}/sound", tags=["examples"])
     def effect_sound(
         owner: Owner,
         name: str,
-        seconds: Annotated[int, Query(ge=1, le=10, description="Its length.")] = 10,
+        seconds: Annotated[
+            int, Query(ge=1, le=120, description="Its length; at most 10 without hits.")
+        ] = 10,
+        hit: Annotated[
+            list[float] | None, Query(max_length=500, description="A second at which it hits.")
+        ] = None,
     ) -> FileView:
         """Add a synthetic sound that suits an effect to your files."""
-        return service.effect_sound(owner, name, seconds)
+        return service.effect_sound(owner, name, seconds, hit or ())
 
 
-def _add_clip_routes(router: APIRouter, service: EditService) -> None:
+def _add_model_routes(router: APIRouter, service: EditService) -> None:
     @router.get("/clip", tags=["settings"])
     def clip() -> ClipView:
         """Say whether CLIP is installed, which a description needs. Without torch, this is an error that says what to install."""
@@ -231,7 +246,7 @@ def _add_clip_routes(router: APIRouter, service: EditService) -> None:
 
     @router.post("/clip/download", status_code=202, tags=["settings"])
     def download() -> ClipView:
-        """Begin to download CLIP. No other request downloads anything."""
+        """Begin to download CLIP. Nothing is downloaded unasked."""
         service.clip.download()
         return service.clip.view()
 
@@ -239,6 +254,46 @@ def _add_clip_routes(router: APIRouter, service: EditService) -> None:
     def stop_download() -> None:
         """Stop that download. The next one goes on where it stopped."""
         service.clip.cancel()
+
+    @router.get("/sam", tags=["settings"])
+    def sam() -> ClipView:
+        """Say the same of SAM, which follows objects exactly, and load it if it is there."""
+        service.warm_network()
+        return service.sam.view()
+
+    @router.post("/sam/download", status_code=202, tags=["settings"])
+    def download_sam() -> ClipView:
+        """Begin to download SAM."""
+        service.sam.download()
+        return service.sam.view()
+
+    @router.delete("/sam/download", status_code=204, tags=["settings"])
+    def stop_sam_download() -> None:
+        """Stop that download."""
+        service.sam.cancel()
+
+
+def _add_object_routes(router: APIRouter, service: EditService) -> None:
+    @router.post("/outlines", tags=["looking first"], response_class=Response)
+    def outline(owner: Owner, form: EditForm) -> Response:
+        """Show the ``object`` of a form in frame ``at``: a small grey picture, white inside.
+
+        It is known at once in the frames whose numbers its marks name, and in others once it has been followed there.
+        """
+        return picture_reply(service.outline(owner, form))
+
+    @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
+    async def follow(owner: Owner, form: EditForm) -> StreamingResponse:
+        """Follow the ``object`` of a form through its part, and stream how far that is, as JSON in a line each.
+
+        A line has the ``share`` that is done, and the stretches of frames that are ``followed`` and in which it is ``lost``.
+        Close the connection to stop; what is done is kept.
+        """
+        return await _streamed(
+            service.follow(owner, form),
+            lambda known: f"{known.model_dump_json()}\n".encode(),
+            "application/x-ndjson",
+        )
 
 
 def _add_example_routes(router: APIRouter, service: EditService) -> None:
@@ -266,9 +321,13 @@ def _add_example_routes(router: APIRouter, service: EditService) -> None:
 
 def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/heard", tags=["looking first"])
-    def heard(owner: Owner, form: EditForm) -> Heard:
+    def heard(
+        owner: Owner,
+        form: EditForm,
+        kinds: Annotated[bool, Query(description="Also recognise what it is.")] = True,
+    ) -> Heard:
         """Analyse the sound along the part that a form names."""
-        return service.hear(owner, form)
+        return service.hear(owner, form, kinds=kinds)
 
     @router.post("/price", tags=["looking first"])
     def price(owner: Owner, form: EditForm) -> Price:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import tempfile
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from fractions import Fraction
 from pathlib import Path
@@ -12,6 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.generators import finish
+from soundini.config.presets import override
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
@@ -48,21 +49,30 @@ class EffectPictures:
         self._footage: dict[tuple[Path, int, int | None], Footage] = {}
         self._stills: dict[tuple[str, int], Path] = {}
 
-    def draw(self, key: tuple[str, int], frame: Callable[[], np.ndarray], name: str) -> np.ndarray:
+    def draw(
+        self,
+        key: tuple[str, int],
+        frame: Callable[[], np.ndarray],
+        name: str,
+        settings: Sequence[str],
+    ) -> np.ndarray:
         """Return the picture of an effect, ``uint8 [H, W, 3]``.
 
         Args:
             key: the id of the video and the number of the frame.
             frame: returns the frame, with at most :data:`SIDE` pixels a side.
+            settings: the effect's own, ``name=value`` each.
         """
         with self._working:
             still = self._still(key, frame)
+            own = [f"effect.settings.{setting}" for setting in settings]
+            recipe = override(preset_for(self._pack, "fast"), own)
             request = EditRequest(
                 video=still,
                 sound=str(synthetic_sound(name, _SECONDS, self._folder)),
                 output=still.with_name("edit.mp4"),
                 models=self._pack,
-                recipe=preset_for(self._pack, "fast").replace(sound__heard_as=name),
+                recipe=recipe.replace(sound__heard_as=name),
             )
             request = play_request(request)
             reading = Reading(known=self._footage)

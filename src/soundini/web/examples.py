@@ -2,7 +2,7 @@
 
 import io
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -48,6 +48,16 @@ def synthetic_sound(effect: str, seconds: int, folder: Path) -> Path:
         if not path.exists():
             path.parent.mkdir(parents=True, exist_ok=True)
             write_wav(path, SYNTHETIC[name](seconds))
+    return path
+
+
+def hitting_sound(effect: str, seconds: int, times: Sequence[float], folder: Path) -> Path:
+    """Write a WAV file into a folder in which the sound of an effect hits at some seconds, if it is one that hits."""
+    from soundini.media.synthetic.sounds import write_wav
+    from soundini.media.synthetic.synthetic import SYNTHETIC, file_name, sound_of
+
+    name = effect if effect in SYNTHETIC else _ANY_EFFECT
+    write_wav(path := folder / file_name(name), sound_of(name, seconds, times, 0))
     return path
 
 

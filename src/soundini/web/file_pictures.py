@@ -1,20 +1,32 @@
-"""Pictures of the videos that visitors uploaded: their frames, and the parts and objects in them."""
+"""What visitors get of their files: frames, the parts and objects in them, effects on them, and sounds for these."""
 
 from __future__ import annotations
 
+import tempfile
 import threading
+from collections.abc import Sequence
+from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from soundini.errors import ConfigError
+from soundini.web.examples import hitting_sound, synthetic_sound
+from soundini.web.latest import Latest
+from soundini.web.limits import in_labels
 from soundini.web.uploads import Uploads
+from soundini.web.views import FileView
 
 if TYPE_CHECKING:
     from soundini.scene.objects.colours import ParsedPicture
+    from soundini.scene.objects.following import ObjectNetwork
+    from soundini.web.effect_pictures import EffectPictures
 
 _PARSED_SIDE = 512
 """Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
+_LONGEST_KEPT = 10
+"""Seconds of the longest synthetic sound without hits. All visitors share these on disk."""
 _KEPT_FINDERS = 16
 """Frames whose objects are kept in memory, so that the next click in one of them is answered at once."""
 
@@ -22,12 +34,69 @@ _KEPT_FINDERS = 16
 class FilePictures:
     """The part of :class:`soundini.web.service.EditService` that needs a file and no edit."""
 
-    def __init__(self, uploads: Uploads, models: str) -> None:
+    def __init__(self, uploads: Uploads, models: str, folder: Path) -> None:
+        self.folder = folder
         self.uploads = uploads
         self.models = models
         # If two threads import diffusers at once, one of them finds it half imported.
         self._loading = threading.Lock()
-        self._finders: dict[tuple[str, int], ParsedPicture] = {}
+        self._copying = threading.Lock()
+        self._finders: Latest[ParsedPicture] = Latest(_KEPT_FINDERS)
+        self._network: ObjectNetwork | None = None
+
+    def playable(self, owner: str, file_id: str) -> Path:
+        """Return a copy of a video or a sound that every browser plays."""
+        from soundini.web.playable import playable_copy
+
+        file = self.uploads.find(owner, file_id)
+        with self._copying, in_labels({file.path: file.label, file.path.parent: ""}):
+            return playable_copy(file)
+
+    def effect_sound(
+        self, owner: str, name: str, seconds: int, times: Sequence[float] = ()
+    ) -> FileView:
+        """Add a synthetic sound that suits an effect to the owner's files. If it has hits, they are at these seconds."""
+        from soundini.effects.registry import find_effect
+
+        name = find_effect(name).name
+        hits = [time for time in times if 0 <= time < seconds]
+        with tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place:
+            if hits:
+                path = hitting_sound(name, seconds, hits, Path(place))
+            else:
+                path = synthetic_sound(name, min(seconds, _LONGEST_KEPT), self.folder)
+            file_id = self.uploads.keep(owner, "sound", path.read_bytes(), path.name)
+        return self.uploads.find(owner, file_id)
+
+    def effect_picture(
+        self, owner: str, file_id: str, index: int, name: str, settings: Sequence[str] = ()
+    ) -> np.ndarray:
+        """Return a small picture of an effect with some of its own settings on a frame of a video, ``uint8 [H, W, 3]``."""
+        from soundini.effects.registry import find_effect
+        from soundini.web.effect_pictures import SIDE
+
+        self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
+        return self._effect_pictures.draw(
+            (file_id, index),
+            lambda: self.small_frame(owner, file_id, index, SIDE),
+            find_effect(name).name,
+            settings,
+        )
+
+    @cached_property
+    def _effect_pictures(self) -> EffectPictures:
+        from soundini.web.effect_pictures import EffectPictures
+
+        with self._loading:
+            return EffectPictures(self.folder, self.models)
+
+    def warm_network(self) -> None:
+        """Load the network for objects if it is installed, and keep it."""
+        from soundini.scene.objects.following import load_network
+
+        self._network = load_network()
+        with self._loading:
+            _ = self._network and self._network.sam
 
     def frame(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``."""
@@ -65,13 +134,13 @@ class FilePictures:
         from soundini.scene.parser import load_parser
 
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
-        frame = file_id, index
+
+        def parsed() -> ParsedPicture:
+            picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
+            return ParsedPicture(picture, load_parser(self.models))
+
         with self._loading:
-            if frame not in self._finders:
-                picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
-                finder = ParsedPicture(picture, load_parser(self.models))
-                self._finders = dict([*self._finders.items(), (frame, finder)][-_KEPT_FINDERS:])
-            finder = self._finders[frame]
+            finder = self._finders.get((file_id, index), parsed)
             return finder.smaller_at(x, y) if smaller else finder.at(x, y)
 
     def strip(

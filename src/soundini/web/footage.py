@@ -1,17 +1,26 @@
-"""Read a long part of a video while a draft of its edit plays, which takes the camera for one that stands still."""
+"""Get the footage of a part without waiting: read it while a draft plays, or cut it out of a longer part."""
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterable, Iterator
+from dataclasses import dataclass, replace
 from itertools import islice
 
+import cv2
+import numpy as np
+
+from soundini.base.resize import fit_within
 from soundini.cues.layouts import shot_layouts
 from soundini.effects.registry import all_effects
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.request.part import FootageKey
+from soundini.scene.camera import JPEG, VIEW_SIDE, VIEW_STEP, CameraPath
+from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage, FootageReader, footage_reader
-from soundini.scene.mattes import MatteSource
+from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.mattes import KEYFRAME_STEP, Mattes, MatteSource
+from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -62,3 +71,68 @@ def still_footage(reader: Video, key: FootageKey, mattes: MatteSource) -> Footag
     frames = [VideoFrame(index, time, step, picture) for index, time in enumerate(times, first)]
     aspect = float(reader.info.sample_aspect_ratio)
     return FootageReader(lambda *_: frames, mattes, pixel_aspect=aspect, is_still=True).read(None)
+
+
+def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrames) -> Footage:
+    """Return some frames of what was read.
+
+    Shots get the copies that reading only these frames would keep, so that effects choose the same places.
+    """
+    start = frames.start - whole.frames.start
+    stop = start + len(frames)
+    shots = []
+    for shot in whole.camera.shots:
+        first, last = max(start - shot.first, 0), min(stop - shot.first, len(shot))
+        if first >= last:
+            continue
+        copies = {n: copy for n, copy in shot.copies.items() if n < last}
+        if first or not copies:
+            numbers = whole.frames[shot.first + first : shot.first + last : VIEW_STEP]
+            small = (fit_within(rgb, VIEW_SIDE) for rgb in kept.read(info, numbers, FLOW_SIDE))
+            coded = (cv2.imencode(".jpg", rgb[..., ::-1], JPEG)[1] for rgb in small)
+            copies = {VIEW_STEP * n: copy for n, copy in enumerate(coded)}
+        by_frame = {
+            name: getattr(shot, name)[first:last] for name in ("fades", "is_hidden", "marks")
+        }
+        matches = shot.matches[first : last - 1]
+        begins = shot.first + first - start
+        shots.append(replace(shot, first=begins, matches=matches, copies=copies, **by_frame))
+    camera = _CutPath(shots, whole.camera.pixel_aspect)
+    return replace(whole, frames=frames, times=whole.times[start : stop + 1], camera=camera)
+
+
+class _CutPath(CameraPath):
+    """A camera whose shots are known."""
+
+    def __init__(self, shots: list[ShotFootage], pixel_aspect: float) -> None:
+        super().__init__(pixel_aspect)
+        self._shots = shots
+
+    def __len__(self) -> int:
+        return sum(map(len, self._shots))
+
+
+@dataclass(frozen=True)
+class FadedMattes:
+    """A :class:`~soundini.scene.mattes.MatteSource` for coarse playing. It fades from one parsed picture to the next."""
+
+    exact: MatteSource
+
+    def parts(self, picture: np.ndarray) -> np.ndarray:
+        return self.exact.parts(picture)
+
+    def follow(
+        self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
+    ) -> Iterator[Mattes]:
+        stream = iter(pictures)
+        before = None
+        count = 1
+        while group := list(islice(stream, count)):
+            after = self.parts(group[-1])
+            for share in np.linspace(0, 1, len(group) + 1, dtype=np.float32)[1:]:
+                parts = after if before is None else before + share * (after - before)
+                front = parts[np.isin(PARTS, FOREGROUND)].sum(0)
+                yield Mattes(parts, tracker and tracker.figures(front))
+            before = after
+            first += len(group)
+            count = KEYFRAME_STEP - first % KEYFRAME_STEP

@@ -133,7 +133,7 @@ class EditForm(Section):
     """``auto`` for the preset's, ``soundini`` to sample, ``drawn`` for effects without sampling, or a baseline."""
     layer: Literal["mov", "webm"] | None = None
     """Write the effect of the whole part by itself too, transparent: ProRes 4444, or VP9."""
-    also: tuple[FurtherSound, ...] = Field(default=(), max_length=3)
+    also: tuple[FurtherSound, ...] = Field(default=(), max_length=7)
     """More sounds, each with its place. Each changes the result of those before it, and all of them are heard."""
 
     @model_validator(mode="after")
@@ -170,11 +170,8 @@ class EditForm(Section):
 
     @property
     def has_fixed_masks(self) -> bool:
-        """Whether all masks are known without looking at a frame."""
-        return not any(
-            one.tracks or one.region or one.object or one.description is not None
-            for one in self.each
-        )
+        """Whether all masks are known without looking at a frame. Objects count: a draft shows what is known of them."""
+        return not any(one.tracks or one.region or one.description is not None for one in self.each)
 
     @property
     def is_described(self) -> bool:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Hashable
+import math
+from collections.abc import Generator, Hashable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, fields, replace
-from typing import Generic, TypeVar
 
 from soundini.base.generators import finish
 from soundini.base.resize import size_within
@@ -16,15 +16,19 @@ from soundini.editing.inputs import Reading
 from soundini.editing.replanning import ReadEdit
 from soundini.editing.source import open_source
 from soundini.effects.registry import all_effects
+from soundini.masks.requested import edge_settings
 from soundini.media.video import VideoFrame
+from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
-from soundini.request.edit import NO_SOUND, EditRequest
+from soundini.request.edit import NO_SOUND, EditRequest, MaskRequest
 from soundini.request.part import FootageKey, key_of
 from soundini.scene.footage import Footage
 from soundini.scene.mattes import matte_source
-from soundini.web.footage import still_footage
+from soundini.web.footage import cut_footage, still_footage
 from soundini.web.form import EditForm
+from soundini.web.latest import Latest
 from soundini.web.small_frames import SmallFrames
+from soundini.web.things import Trace
 
 _KEPT = 4
 """Number of parts of videos, of their masks and of plans that are kept."""
@@ -38,28 +42,9 @@ _OF_MASKS = {
     "ellipse",
     "whole_frame",
     "region",
-    "object",
     "material",
 }
-"""Fields of a form on which its masks depend, besides the settings of the region."""
-
-Item = TypeVar("Item")
-
-
-class _Latest(Generic[Item]):
-    """The things that were used last."""
-
-    def __init__(self) -> None:
-        self._items: dict[Hashable, Item] = {}
-
-    def __contains__(self, key: Hashable) -> bool:
-        return key in self._items
-
-    def get(self, key: Hashable, make: Callable[[], Item]) -> Item:
-        item = self._items[key] if key in self._items else make()
-        others = [(other, kept) for other, kept in self._items.items() if other != key]
-        self._items = dict([*others, (key, item)][-_KEPT:])
-        return item
+"""Fields of a form on which its masks depend, besides the settings of the region. Objects have their traces."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -67,7 +52,7 @@ class PlayedEdit(FileEdit):
     """An edit whose frames come from small copies. It need not be closed.
 
     Args:
-        read: holds the masks.
+        read: holds the masks that are on disk.
     """
 
     read: ReadEdit
@@ -98,55 +83,110 @@ class KeptEdits:
         self.small_frames = SmallFrames()
         self._side = side
         self._footage: dict[FootageKey, Footage] = {}
-        self._reads = _Latest[ReadEdit]()
-        self._plans = _Latest[PlayedEdit]()
+        self._cuts = Latest[Footage](_KEPT)
+        self._reads = Latest[tuple[FileEdit, ReadEdit]](_KEPT)
+        self._plans = Latest[PlayedEdit](_KEPT)
 
     def has_footage(self, key: FootageKey) -> bool:
-        return key in self._footage
+        """Return whether a part was read, alone or within a longer one. Any thread may ask."""
+        return self._around(key) is not None
+
+    def _around(self, key: FootageKey) -> FootageKey | None:
+        path, first, stop = key
+        around = (
+            known
+            for known in self._footage
+            if known[0] == path
+            and known[1] <= first
+            and (stop or math.inf) <= (known[2] or math.inf)
+        )
+        return key if key in self._footage else next(around, None)
+
+    def footage(self, info: VideoInfo, key: FootageKey) -> Footage | None:
+        if (around := self._around(key)) is None:
+            return None
+        whole = self._footage[around]
+        frames = range(key[1], min(key[2] or whole.frames.stop, whole.frames.stop))
+        if around == key or not frames:
+            return whole if frames else None
+        return self._cuts.get(key, lambda: cut_footage(whole, frames, info, self.small_frames))
 
     def add_footage(self, key: FootageKey, footage: Footage) -> None:
         self._footage = dict([*self._footage.items(), (key, footage)][-_KEPT:])
 
     def has_masks(self, form: EditForm, request: EditRequest) -> bool:
-        return _key_of_masks(form, request, is_draft=False) in self._reads
+        return self._reads.peek(_key_of_masks(form, request, is_draft=False)) is not None
 
     def plan(
-        self, form: EditForm, request: EditRequest, pack: Pack, *, is_draft: bool
+        self,
+        form: EditForm,
+        request: EditRequest,
+        pack: Pack,
+        traces: Sequence[Trace | None],
+        *,
+        is_draft: bool,
     ) -> PlayedEdit:
         """Plan the edit of a form.
 
         Args:
+            traces: what is known of the object of each sound that has one.
             is_draft: whether to decode one frame only, see :func:`still_footage`. The masks must not depend
                 on the frames.
         """
 
         def planned() -> PlayedEdit:
             masks = _key_of_masks(form, request, is_draft=is_draft)
-            plain = request if form.is_described else _without_sounds(request)
-            read = self._reads.get(masks, lambda: self._read(plain, pack, is_draft=is_draft))
-            edit = read.planned(request, pack)
+            plain = _without_objects(request if form.is_described else _without_sounds(request))
+            first, read = self._reads.get(masks, lambda: self._read(plain, pack, is_draft=is_draft))
+            traced = _with_objects(first, request, traces) if any(traces) else read
+            edit = traced.planned(request, pack)
             same = {field.name: getattr(edit, field.name) for field in fields(edit)}
             return PlayedEdit(**same, read=read, small_frames=self.small_frames)
 
         settings = form.model_dump_json(exclude={"at", "scope", "layer"})
-        return self._plans.get((settings, is_draft), planned)
+        known = [trace and trace.name for trace in traces]
+        return self._plans.get((settings, is_draft, *known), planned)
 
-    def _read(self, request: EditRequest, pack: Pack, *, is_draft: bool) -> ReadEdit:
-        known: dict[FootageKey, Footage] = dict(self._footage)
+    def _read(
+        self, request: EditRequest, pack: Pack, *, is_draft: bool
+    ) -> tuple[FileEdit, ReadEdit]:
         with open_source(request) as reader:
             key = key_of(reader, request.start, request.end)
+            footage = self.footage(reader.info, key)
             if is_draft:
-                known = {key: still_footage(reader, key, matte_source(request.models))}
-        edit = finish(preparing_edit(request, pack, reading=Reading(side=self._side, known=known)))
-        if not is_draft:
+                footage = still_footage(reader, key, matte_source(request.models))
+        reading = Reading(side=self._side, known={key: footage} if footage else {})
+        edit = finish(preparing_edit(request, pack, reading=reading))
+        if footage is None:
             self.add_footage(key, edit.passes[0].footage)
-        return ReadEdit(edit)
+        return edit, ReadEdit(edit)
+
+
+def _without_objects(request: EditRequest) -> EditRequest:
+    def mask_of(mask: MaskRequest) -> dict[str, MaskRequest]:
+        return {"mask": mask if mask.object is None else MaskRequest(whole_frame=True)}
+
+    also = tuple(more.model_copy(update=mask_of(more.mask)) for more in request.also)
+    return request.model_copy(update={**mask_of(request.mask), "also": also})
+
+
+def _with_objects(edit: FileEdit, request: EditRequest, traces: Sequence[Trace | None]) -> ReadEdit:
+    passes = list(edit.passes)
+    for number, (alone, trace) in enumerate(zip(request.each, traces, strict=True)):
+        if trace is not None:
+            edge = edge_settings(alone.mask, alone.recipe.region)
+            one = passes[number]
+            masks, boxes = trace.masks(one.footage.frames, edge)
+            region = replace(one.region, masks=masks, bounds=boxes, is_object=not edge.invert)
+            passes[number] = replace(one, region=region)
+    return ReadEdit(replace(edit, passes=tuple(passes), spools=()))
 
 
 def _key_of_masks(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:
     places = [alone.model_dump_json(include=_OF_MASKS) for alone in form.each]
     regions = [recipe.region.model_dump_json() for recipe in request.recipes]
-    return *places, *regions, request.end, is_draft
+    objects = [alone.object is None for alone in form.each]
+    return *places, *regions, *objects, request.end, is_draft
 
 
 def _without_sounds(request: EditRequest) -> EditRequest:

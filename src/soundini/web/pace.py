@@ -31,9 +31,10 @@ PAINTING = (0.07, 0.23)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
-"""Times of a view in a step of the light pack, and of loading it, in products of two matrices."""
-_MATRIX_SIDE = 512
-_TIMED_SECONDS = 0.1
+"""Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
+_MATRICES = 512, 64, 64
+"""They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
+_TIMED_SECONDS = 0.2
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
@@ -49,6 +50,7 @@ class Pace:
         self._pixel_seconds = 0.0
         self._threads = 0
         self._correction = 1.0
+        self._described: float | None = None
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
@@ -78,7 +80,7 @@ class Pace:
             self._correction *= seconds / expected
 
     def seconds(
-        self, recipe: Recipe, frames: int, pixels: int, form: EditForm = _PLAIN
+        self, recipe: Recipe, frames: int, pixels: int, form: EditForm = _PLAIN, unfollowed: int = 0
     ) -> float | None:
         """Estimate the seconds of an edit, or return None before the models are loaded.
 
@@ -86,6 +88,7 @@ class Pace:
             frames: number of frames.
             pixels: of each frame.
             form: tells its sounds and their masks.
+            unfollowed: number of its objects that are still to be followed.
         """
         if not self._threads:
             return None
@@ -94,12 +97,13 @@ class Pace:
             PLAYED_SECONDS,
         )
         costs = [CODING]
-        if load_network() and (recipe.effect.figures == "followed" or form.object):
-            costs.append(FOLLOWING)
+        if load_network():
+            costs += [FOLLOWING] * (unfollowed or recipe.effect.figures == "followed")
         for alone in form.each:
             is_drawn = alone.description is None
             costs += [ENLARGING, (DOWNLOAD_FACTOR * played, 0.0)] if is_drawn else [PAINTING]
-            costs += [TRACKING] if alone.tracks else [PARSING] if alone.region and is_drawn else []
+            is_parsed = alone.object or (alone.region and is_drawn)
+            costs += [TRACKING] if alone.tracks else [PARSING] if is_parsed else []
         work = sum(each + more * pixels / 1e6 for each, more in costs)
         pixel_seconds = self._pixel_seconds or SAMPLING_SECONDS / self._threads
         samples = is_sampled(recipe, self._models) and not form.is_described
@@ -108,15 +112,20 @@ class Pace:
 
     def describing(self, recipe: Recipe) -> float:
         """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied now."""
-        matrix = np.ones((_MATRIX_SIDE, _MATRIX_SIDE), np.float32)
+        matrices = np.ones(_MATRICES, np.float32)
         began = time.perf_counter()
         count = 0
         while (spent := time.perf_counter() - began) < _TIMED_SECONDS or not count:
-            _ = matrix @ matrix
+            _ = matrices @ matrices
             count += 1
         views = steps_of(recipe) * recipe.guidance.augment.views * recipe.window.frames
-        threads = max(1, self._threads) ** (1 - THREADS_POWER)  # a network gains less by them
-        return (VIEW_PRODUCTS * views + LOADING_PRODUCTS) * threads * spent / count
+        products = VIEW_PRODUCTS * views + LOADING_PRODUCTS * (self._described is None)
+        threads = max(1, self._threads) ** THREADS_POWER
+        return (self._described or 1.0) * products * spent / count / threads
+
+    def learn_describing(self, promised: float, seconds: float) -> None:
+        """Correct that estimate by half of its error, of which the rest may be chance. The models stay loaded."""
+        self._described = (self._described or 1.0) * (seconds / promised) ** 0.5
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

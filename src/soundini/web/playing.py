@@ -7,7 +7,7 @@ import io
 import shutil
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cache
@@ -25,20 +25,21 @@ from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
-from soundini.media.video import Video
+from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
-from soundini.request.part import key_of
+from soundini.request.part import FootageKey
 from soundini.scene.mattes import KEYFRAME_STEP
-from soundini.web.footage import reading
+from soundini.web.footage import FadedMattes, reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
 from soundini.web.kept_edits import KeptEdits, PlayedEdit
 from soundini.web.limits import MIB
 from soundini.web.materials import Materials, with_materials
+from soundini.web.things import Things, Trace
 from soundini.web.uploads import folder_bytes
 from soundini.web.urgency import Urgency
-from soundini.web.views import HandleView, Marks
+from soundini.web.views import Following, HandleView, Marks
 
 MAX_SIDE = 800
 """Maximum length of a side of a frame, in pixels."""
@@ -46,6 +47,7 @@ _DETAIL = 640
 """Pixels of a region that effects are drawn with. Fewer take less time."""
 _DRAWN = {"method": "drawn", "effect__exposures": 1, "effect__figures": "parsed"}
 _PAINTED = {
+    "effect__figures": "parsed",
     "window__stride": 3,
     "compute__chunk": 0,
     "compute__checkpoint": False,
@@ -78,6 +80,7 @@ class Played:
 
     Args:
         is_draft: whether it does not wait for its part to be read, see :mod:`soundini.web.footage`.
+        traces: what is known of the object of each sound that has one.
     """
 
     form: EditForm
@@ -85,10 +88,12 @@ class Played:
     materials: Materials
     is_draft: bool
     frame_rate: float
+    traces: Sequence[Trace | None]
 
     def name(self, side: int) -> str:
         """Return the name of its drawn frames. It changes with every setting that changes them."""
         settings = self.form.model_dump_json(exclude={"scope", "at", "layer", "method"})
+        settings += "".join(trace.name for trace in self.traces if trace)
         return hashlib.sha256(f"{side} {self.is_draft} {settings}".encode()).hexdigest()[:32]
 
 
@@ -117,21 +122,27 @@ class FramePlayer:
     """
 
     def __init__(
-        self, observe: Callable[[float, float], None], light_pack: Callable[[EditRequest], Pack]
+        self,
+        observe: Callable[[float, float], None],
+        light_pack: Callable[[EditRequest], Pack],
+        models: str,
     ) -> None:
         self._observe = observe
         self._light_pack = light_pack
         self._working = threading.Lock()
         self._reading = threading.Lock()
         self._urgency = Urgency()
+        self._pack = models
         self._models = ModelCache()
+        self.things = Things(MAX_SIDE, models)
         self._edits = KeptEdits(MAX_SIDE)
 
-    def read(self, video: Path, start: str | None, end: str | None, models: str) -> Iterator[float]:
+    def is_read(self, key: FootageKey) -> bool:
+        return self._edits.has_footage(key)
+
+    def read(self, info: VideoInfo, key: FootageKey) -> Iterator[float]:
         """Read a part of a video unless that was done, and yield the share that is done. Frames are drawn meanwhile."""
-        with Video(video) as reader:
-            key = key_of(reader, start, end)
-        with closing(reading(reader.info, key, models, self._edits.small_frames)) as steps:
+        with closing(reading(info, key, self._pack, self._edits.small_frames)) as steps:
             while not self._edits.has_footage(key):
                 self._urgency.wait()
                 try:
@@ -143,6 +154,17 @@ class FramePlayer:
                 else:
                     yield share
         yield 1.0
+
+    def follow(self, trace: Trace) -> Iterator[Following]:
+        """Follow an object through its part unless that was done, and tell how far that is. Frames are drawn meanwhile."""
+        if not trace.is_done:
+            yield trace.view(0.0)
+        for _ in self.read(trace.info, trace.key):
+            yield trace.view(1.0 if trace.is_done else 0.0)
+        with self._working:
+            footage = self._edits.footage(trace.info, trace.key)
+        assert footage is not None
+        yield from self.things.follow(trace, footage)
 
     def play(self, folder: Path, played: Played, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.
@@ -168,7 +190,7 @@ class FramePlayer:
         )
         if not listed.is_file():
             keyframes = (mask.frame for one in form.each if one.tracks for mask in one.masks)
-            if form.at in keyframes and not form.is_described:
+            if form.at in keyframes and not form.is_described and not any(played.traces):
                 yield from self._still(form, play_request(played.request))
             write_whole(listed, " ".join(map(str, edit().frames)))
         numbers = [int(number) for number in listed.read_text().split()]
@@ -178,9 +200,12 @@ class FramePlayer:
             for done, place in enumerate(part):
                 path = folder / f"{numbers[place]}.jpg"
                 if not path.is_file():
-                    for number, picture in self._draw(edit(), part[done:]):
-                        _keep(picture, folder / f"{number}.jpg")
-                        yield number, picture
+                    # Frames are drawn in groups. The one that is looked at does not wait for others.
+                    alone = done + (place == start)
+                    for places in filter(None, (part[done:alone], part[alone:])):
+                        for number, picture in self._draw(edit(), places):
+                            _keep(picture, folder / f"{number}.jpg")
+                            yield number, picture
                     break
                 yield numbers[place], path.read_bytes()
 
@@ -215,7 +240,9 @@ class FramePlayer:
         pack = self._light_pack(played.request) if played.form.is_described else None
         with self._working:
             pack = pack or self._models.open(request)
-            return self._edits.plan(played.form, request, pack, is_draft=played.is_draft)
+            return self._edits.plan(
+                played.form, request, pack, played.traces, is_draft=played.is_draft
+            )
 
     def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
         paints = any(one.sampler for one in edit.passes)  # on a plane that follows the camera
@@ -230,7 +257,9 @@ class FramePlayer:
         spent = np.zeros(2)
         with (
             closing(chosen.sources()) as sources,
-            closing(_as_neighbours(chosen).run(frame.rgb for frame in sources)) as events,
+            closing(
+                _as_neighbours(chosen, places.step).run(frame.rgb for frame in sources)
+            ) as events,
         ):
             while True:
                 with self._working:  # not while a visitor receives a frame, which may take long
@@ -251,11 +280,14 @@ def _clocks() -> np.ndarray:
     return np.array([time.perf_counter(), time.process_time()])
 
 
-def _as_neighbours(edit: FileEdit) -> FileEdit:
+def _as_neighbours(edit: FileEdit, step: int) -> FileEdit:
     """Give the frames of an edit consecutive numbers. The scene is then parsed in every few of them, and not in each."""
     frames = edit.frames[0] + np.arange(len(edit.frames))
-    passes = tuple(one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
-    return replace(edit, passes=passes)
+    first, *others = (one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
+    if step > 1:
+        footage = replace(first.footage, mattes=FadedMattes(first.footage.mattes))
+        first = replace(first, footage=footage)
+    return replace(edit, passes=(first, *others))
 
 
 def _keep(picture: bytes, path: Path) -> None:

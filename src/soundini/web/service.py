@@ -9,6 +9,7 @@ import os
 import tempfile
 import threading
 import time
+from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
@@ -21,30 +22,41 @@ from filelock import FileLock
 
 from soundini.base.files import home_folder, take_lock, write_error, write_whole
 from soundini.config.recipe import Recipe
-from soundini.errors import ConfigError, Message, SoundiniError, UnheardError
+from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
+from soundini.models.store import LIGHT_PACK, OBJECTS, entries
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
-from soundini.web.clip import SharedClip
-from soundini.web.examples import bring_example, synthetic_sound
+from soundini.web.downloads import SharedModel
+from soundini.web.examples import bring_example
 from soundini.web.file_pictures import FilePictures, shrunk
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
 from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
-from soundini.web.views import FileView, Heard, Marks, Price, Restored, Result, VideoFacts
+from soundini.web.views import (
+    Following,
+    Heard,
+    Marks,
+    Price,
+    Restored,
+    Result,
+    VideoFacts,
+)
 
 if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
     from soundini.hearing.listener import Listener
+    from soundini.media.video_info import VideoInfo
     from soundini.models.pack import Pack
-    from soundini.web.effect_pictures import EffectPictures
+    from soundini.request.part import FootageKey
     from soundini.web.materials import Materials
     from soundini.web.overlays import OverlayState
     from soundini.web.playing import FramePlayer, Played
+    from soundini.web.things import Trace
 
 
 _EXAMPLES_OWNER = "examples"
@@ -68,15 +80,16 @@ class EditService(FilePictures):
         models: str = "embedded",
         keep: Keep = FOR_EVER,
     ) -> None:
-        self.folder = folder = (folder or home_folder() / "web").absolute()
+        folder = (folder or home_folder() / "web").absolute()
         self.limits = limits = limits or Limits()
         self._lock = _lock_folder(folder)
         try:
-            super().__init__(Uploads(folder, limits, lambda: self.queue.needed()), models)
+            super().__init__(Uploads(folder, limits, lambda: self.queue.needed()), models, folder)
             self._drawing = threading.Lock()
             self._listening = threading.Lock()
-            self._copying = threading.Lock()
-            self.clip = SharedClip(limits, self._loading)
+            clip = next(entry.name for entry in entries() if LIGHT_PACK in entry.packs)
+            self.clip = SharedModel(clip, limits, self._loading)
+            self.sam = SharedModel(OBJECTS, limits, self._loading)
             self._pace = Pace(models)
             self._overlays: dict[str, OverlayState] = {}
             self.queue = JobQueue(folder, limits, keep, self._load, self._run)
@@ -87,16 +100,9 @@ class EditService(FilePictures):
     def close(self) -> None:
         """Stop the running edit within a step. The next server can resume it."""
         self.clip.cancel()
+        self.sam.cancel()
         self.queue.close()
         self._lock.release()
-
-    def playable(self, owner: str, file_id: str) -> Path:
-        """Return a copy of a video or a sound that every browser plays."""
-        from soundini.web.playable import playable_copy
-
-        file = self.uploads.find(owner, file_id)
-        with self._copying, in_labels({file.path: file.label, file.path.parent: ""}):
-            return playable_copy(file)
 
     def _read(self, owner: str, form: EditForm) -> tuple[VideoFacts, tuple[float, float], Recipe]:
         """Return the facts of a form's video, the seconds at which the part begins and ends, and the settings."""
@@ -124,10 +130,11 @@ class EditService(FilePictures):
 
     def estimate(self, owner: str, form: EditForm) -> Price:
         """Estimate how long an edit takes. The form needs no mask."""
-        facts, (begin, end), recipe = self._read(owner, self._with_end(owner, form))
+        form = self._with_end(owner, form)
+        facts, (begin, end), recipe = self._read(owner, form)
         frames = max(1, round((end - begin) * facts.frame_rate))
         pixels = facts.width * facts.height
-        seconds = self._pace.seconds(recipe, frames, pixels, form)
+        seconds = self._pace.seconds(recipe, frames, pixels, form, self._unfollowed(owner, form))
         if form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
@@ -149,33 +156,6 @@ class EditService(FilePictures):
         with self._loading:
             return catalog()
 
-    def effect_sound(self, owner: str, name: str, seconds: int) -> FileView:
-        """Add a synthetic sound that suits an effect to the owner's files."""
-        from soundini.effects.registry import find_effect
-
-        path = synthetic_sound(find_effect(name).name, seconds, self.folder)
-        file_id = self.uploads.keep(owner, "sound", path.read_bytes(), path.name)
-        return self.uploads.find(owner, file_id)
-
-    def effect_picture(self, owner: str, file_id: str, index: int, name: str) -> np.ndarray:
-        """Return a small picture of an effect on a frame of a video, ``uint8 [H, W, 3]``."""
-        from soundini.effects.registry import find_effect
-        from soundini.web.effect_pictures import SIDE
-
-        self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
-        return self._effect_pictures.draw(
-            (file_id, index),
-            lambda: self.small_frame(owner, file_id, index, SIDE),
-            find_effect(name).name,
-        )
-
-    @cached_property
-    def _effect_pictures(self) -> EffectPictures:
-        from soundini.web.effect_pictures import EffectPictures
-
-        with self._loading:
-            return EffectPictures(self.folder, self.models)
-
     @cached_property
     def _listener(self) -> Listener | None:
         """A separate listener, so that analysing a sound does not wait for a running edit."""
@@ -184,8 +164,8 @@ class EditService(FilePictures):
         with self._loading:
             return load_listener(self.models)
 
-    def hear(self, owner: str, form: EditForm) -> Heard:
-        """Analyse the sound along the part of the video. The form needs no mask."""
+    def hear(self, owner: str, form: EditForm, *, kinds: bool = True) -> Heard:
+        """Analyse the sound along the part of the video, and recognise its ``kinds``. The form needs no mask."""
         from soundini.web.sound_analysis import analyse_sound
 
         refuse_gaps(form.model_copy(update={"effect": ""}))
@@ -194,8 +174,9 @@ class EditService(FilePictures):
         with about("sound"):
             sound = self.uploads.find(owner, form.video if own else form.sound)
             with self._listening, in_labels({sound.path: sound.label}):
+                listener = self._listener if kinds else None
                 return analyse_sound(
-                    self._listener, sound.path, part, recipe.sound, facts.frame_rate, own=own
+                    listener, sound.path, part, recipe.sound, facts.frame_rate, own=own
                 )
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
@@ -240,9 +221,41 @@ class EditService(FilePictures):
     def read(self, owner: str, form: EditForm) -> Generator[float, None, None]:
         """Read the part of a form if that takes long, so that its edits play at once, and yield the share that is done."""
         if self._is_slow_to_read(owner, form):
-            video = self.uploads.find(owner, form.video)
-            with in_labels({video.path: video.label}):
-                yield from self._player.read(video.path, form.start, form.end, self.models)
+            with in_labels(self._labels(owner, form)):
+                yield from self._player.read(*self._part(owner, form))
+
+    def _part(self, owner: str, form: EditForm) -> tuple[VideoInfo, FootageKey]:
+        from soundini.editing.source import open_source
+        from soundini.request.part import key_of
+
+        plain = EditForm(video=form.video, start=form.start, end=form.end)
+        request = self.edit_request(owner, plain, self.folder)
+        with open_source(request) as reader:
+            return reader.info, key_of(reader, request.start, request.end)
+
+    def _unfollowed(self, owner: str, form: EditForm) -> int:
+        return sum(
+            not self._player.things.is_followed(self._part(owner, form)[1], alone.object)
+            for alone in form.each
+            if alone.object
+        )
+
+    def _trace(self, owner: str, form: EditForm) -> Trace:
+        with about("object"):
+            if form.object is None:
+                raise ConfigError("click the thing that is to be followed first")
+            self.warm_network()
+            return self._player.things.trace(*self._part(owner, form), form.object)
+
+    def follow(self, owner: str, form: EditForm) -> Generator[Following, None, None]:
+        """Follow the object of a form through its part, and yield how far that is. The form needs no sound."""
+        with in_labels(self._labels(owner, form)), about("object"):
+            yield from self._player.follow(self._trace(owner, form))
+
+    def outline(self, owner: str, form: EditForm) -> np.ndarray:
+        """Return the matte of a form's object in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
+        with in_labels(self._labels(owner, form)):
+            return np.rint(255 * self._trace(owner, form).matte(form.at)).astype(np.uint8)
 
     def play(
         self,
@@ -260,7 +273,7 @@ class EditService(FilePictures):
         Args:
             side: most pixels of a side, if frames are to be smaller than usual.
             step: draw only every so many frames.
-            draft: do not wait for a part that takes long to :meth:`read`.
+            draft: wait neither for a part that takes long to :meth:`read`, nor for objects to be followed.
         """
         from soundini.web.playing import MAX_SIDE, Fineness, drop_old
 
@@ -304,8 +317,13 @@ class EditService(FilePictures):
             in_labels({**self._labels(owner, form), Path(place): "", self.folder: ""}),
         ):
             request = self.edit_request(owner, form, Path(place))
+            is_draft = is_draft and not self._player.is_read(self._part(owner, form)[1])
+            whole = form.model_copy(update={"end": request.end})
+            traces = [self._trace(owner, one) if one.object else None for one in whole.each]
+            for trace in filter(None, () if draft else traces):
+                deque(self._player.follow(trace), 0)
             frame_rate = self.uploads.facts(owner, form.video).frame_rate
-            yield Played(form, request, materials, is_draft, frame_rate)
+            yield Played(form, request, materials, is_draft, frame_rate, traces)
 
     def _is_slow_to_read(self, owner: str, form: EditForm) -> bool:
         from soundini.web.footage import is_slow_to_read
@@ -318,7 +336,7 @@ class EditService(FilePictures):
         from soundini.web.playing import FramePlayer
 
         with self._loading:
-            return FramePlayer(self._pace.observe, self._open)
+            return FramePlayer(self._pace.observe, self._open, self.models)
 
     def _materials(self, owner: str, form: EditForm, *, of_all: bool = False) -> Materials:
         """Check that the descriptions of a form can be carried out, and return the material of each sound.
@@ -330,8 +348,10 @@ class EditService(FilePictures):
 
         found: list[Path | None] = [None] * len(form.each)
         with about("description"):
-            if form.is_described:
-                self.clip.require()
+            if form.is_described and self.clip.view().state != "ready":
+                raise ModelError(
+                    "a description needs CLIP, which is not installed; download it first"
+                )
             for number, alone in enumerate(form.each):
                 if alone.description is None or not (alone.material or of_all):
                     continue
@@ -488,9 +508,13 @@ class EditService(FilePictures):
         with in_labels(labels):
             request = self.edit_request(job.owner, form, job.folder)
             materials = self._materials(job.owner, form)
+            describes = form.description is not None and not form.material and form.scope != "all"
+            promised = self._pace.describing(request.recipe) if describes else 0.0
+            asked = time.monotonic()
             self._pace.calibrate(self._open(request))
             # previews take most of their time to read the whole part
             is_timed = form.scope == "all" and not form.layer and not form.is_described
+            is_timed = is_timed and not self._unfollowed(job.owner, form)
             began = time.monotonic()
             frames = 0
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
@@ -501,6 +525,8 @@ class EditService(FilePictures):
                         facts = self.uploads.facts(job.owner, form.video)
                         pixels = facts.width * facts.height
                         self._pace.learn(request.recipe, frames, pixels, spent, form)
+                    if isinstance(event, FileDone) and promised:
+                        self._pace.learn_describing(promised, time.monotonic() - asked)
                     if isinstance(event, FileDone):
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)

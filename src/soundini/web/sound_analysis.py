@@ -12,8 +12,8 @@ from soundini.hearing.table import SAMPLED
 from soundini.media.loudness import full_level, peaks
 from soundini.media.sound import Sound, load_sound
 from soundini.soundtrack.align import PlacedSound
-from soundini.soundtrack.hearing import listen
-from soundini.soundtrack.passages import sound_doubts
+from soundini.soundtrack.hearing import is_drawn, listen
+from soundini.soundtrack.passages import NOTICED, passages, sound_doubts
 from soundini.soundtrack.timeline import plays_of
 from soundini.web.views import Heard
 
@@ -61,6 +61,7 @@ def analyse_sound(
     mean: Mapping[str, float] = {}
     sure = True
     undrawn = ""
+    stretches: tuple[tuple[float, float, str], ...] = ()
     if aligned is not None and listener is not None:
         track = listen(placed.along(part[0] + moments, part), listener)
         rows = (_drawable(track.heard[[i]].mean) for i in range(len(moments)))
@@ -69,6 +70,8 @@ def analyse_sound(
         if (heard := track.main_class) is not None and heard.effect == SAMPLED:
             undrawn = heard.name
         sure = next(iter(mean), None) != NO_EFFECT and not any(sound_doubts(track))
+        clear = (each for each in passages(track) if each.weight >= NOTICED and each.is_clear)
+        stretches = tuple((p.begin, p.end, p.effect) for p in clear if is_drawn(p.effect))
     return Heard(
         seconds=seconds,
         peaks=(0.0,) * _PEAKS if aligned is None else _waveform(aligned),
@@ -78,6 +81,7 @@ def analyse_sound(
         mean=mean,
         sure=sure,
         undrawn=undrawn,
+        stretches=stretches,
         recording=_waveform(sound),
         recording_seconds=sound.duration,
         loudest=loudest,

@@ -134,6 +134,8 @@ class Heard(JsonRecord):
     """Whether it is clear what the sound is; an edit warns if it is not."""
     undrawn: str = ""
     """What the sound is heard as, if no effect draws that. An empty ``description`` samples it."""
+    stretches: tuple[tuple[float, float, str], ...] = ()
+    """Where an effect is clearly heard: from and to which second since the part's first frame, and its name."""
     recording: tuple[float, ...] = ()
     """The waveform of the whole recording, like ``peaks``."""
     recording_seconds: float = 0.0
@@ -185,8 +187,19 @@ class Marks(JsonRecord):
     """Where it stands in frame ``at``."""
 
 
+class Following(JsonRecord):
+    """How far an object has been followed. A stretch is its first frame in the video, and one past its last."""
+
+    share: float
+    """Of the work that is done, 0 to 1."""
+    followed: tuple[tuple[int, int], ...]
+    """The stretches that have been looked at."""
+    lost: tuple[tuple[int, int], ...]
+    """Those in which it is not seen."""
+
+
 class ClipView(JsonRecord):
-    """CLIP, the model that a ``description`` needs."""
+    """A model that the server downloads on request: CLIP for a ``description``, or SAM for an ``object``."""
 
     state: ClipState
     """``failed`` if the last download did; ``forbidden`` if it is missing, and larger than the limit ``models_mib``."""

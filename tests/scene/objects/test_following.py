@@ -79,6 +79,18 @@ def test_later_points_add_and_take_away(make_film, parse):
     assert overlap(found[12], film.mask(12, lower=True)) > 0.85
 
 
+def test_a_correction_keeps_what_comes_before_it(make_film, parse, sought):
+    film = make_film(count=29)
+    prompts = [Prompt(4, *film.centre(4)), Prompt(26, *film.centre(26, lower=True))]
+    anew = mattes(film, finish(follow(film, prompts, parse, None)))
+    whole = len(sought)
+    store.clear()
+    finish(follow(film, prompts[:1], parse, None))
+    sought.clear()
+    assert (mattes(film, finish(follow(film, prompts, parse, None))) == anew).all()
+    assert len(sought) < 0.7 * whole
+
+
 @pytest.mark.parametrize(
     ("prompt", "said"),
     [

@@ -24,6 +24,11 @@ _CLEAR = 0.12
 """Share of the other colour that a pixel may have and still be pure."""
 
 
+def plain_matte(odds: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Return the object's share of each pixel at some height and width, by its odds alone."""
+    return smoothstep(shrink(odds, (size[1], size[0])), -_SOFTNESS, _SOFTNESS)
+
+
 def fitted_matte(odds: np.ndarray, picture: np.ndarray) -> np.ndarray:
     """Return the object's share of each pixel of a picture, which is ``uint8`` or in [0, 1] and of any size."""
     height, width = picture.shape[:2]

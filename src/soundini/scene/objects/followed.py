@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
@@ -36,6 +36,9 @@ MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
+
+Begun = Callable[[range, Followed], None]
+"""Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
 
 _IS_FIGURE = np.isin(PARTS, FOREGROUND)
 
@@ -82,6 +85,7 @@ def following(
     network: ObjectNetwork | None,
     *,
     is_optional: bool = False,
+    begun: Begun = lambda *_: None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow objects through their shots, each by its own prompts.
 
@@ -98,7 +102,7 @@ def following(
         pictures = partial(reader.pictures, READ_SIDE, rows)
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
-            work = follow(pictures, own, footage.mattes.parts, network)
+            work = follow(pictures, own, footage.mattes.parts, network, partial(begun, rows))
             progress = partial(_progress, done, total)
             try:
                 found[shot].append((yield from map_events(work, progress)))

@@ -10,6 +10,7 @@ import hashlib
 import io
 import shutil
 import tempfile
+import zlib
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -19,6 +20,7 @@ from importlib.util import find_spec
 from itertools import groupby, pairwise
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
+from weakref import WeakValueDictionary
 from zipfile import BadZipFile
 
 import cv2
@@ -54,6 +56,9 @@ _RIVAL_SHARE = 0.3
 """Least share of a sighting that a separate piece has to have to be taken for another object."""
 _STEADY = 0.55
 """Mean trust in the flow of one frame from which a piece counts as having been there before."""
+_WAYS = ("forwards", "backwards")
+_TRAIL_STEP = 16
+"""Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
 """Stored levels for each unit of log odds."""
 
@@ -76,13 +81,27 @@ class ObjectNetwork:
         return Sam.load(self.weights, self.device)
 
 
+_IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDictionary()
+"""Whoever holds a network keeps it loaded for all."""
+
+
+def can_run_network() -> bool:
+    """Return whether torch and a recent enough transformers are installed."""
+    if not (find_spec("torch") and find_spec("transformers")):
+        return False
+    return int(metadata.version("transformers").partition(".")[0]) >= 5
+
+
 def load_network(device: str = "auto") -> ObjectNetwork | None:
-    """Return None if the weights, torch or a recent enough transformers are missing."""
+    """Return None if the weights or the packages are missing."""
     weights = converted_file(OBJECTS)
-    if not (weights.is_file() and find_spec("torch") and find_spec("transformers")):
+    if not (weights.is_file() and can_run_network()):
         return None
-    is_recent = int(metadata.version("transformers").partition(".")[0]) >= 5
-    return ObjectNetwork(weights, device) if is_recent else None
+    return _IN_USE.setdefault((weights, device), ObjectNetwork(weights, device))
+
+
+def seeker_of(network: ObjectNetwork | None, parse: Parse) -> NetworkSeeker | ColourSeeker:
+    return NetworkSeeker(network.sam, parse) if network else ColourSeeker(parse)
 
 
 @dataclass(frozen=True)
@@ -101,7 +120,18 @@ class Followed:
         """
         if any(frame in frames for frames in self.lost):
             return np.zeros(picture.shape[:2], np.float32)
-        return fitted_matte(_read_odds(self.folder, frame), picture)
+        return fitted_matte(self.odds(frame), picture)
+
+    def odds(self, frame: int) -> np.ndarray:
+        with suppress(OSError, cv2.error):
+            data = np.fromfile(_file(self.folder, frame), np.uint8)
+            if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
+                return levels.astype(np.float32) / _LEVELS - SURE
+        raise _gone(self.folder)
+
+    def stored(self) -> dict[int, bool]:
+        """Return whether the object is seen in each frame that it has been followed to."""
+        return {int(file.stem): file.stat().st_size > 0 for file in self.folder.glob("[0-9]*.png")}
 
 
 def follow(
@@ -109,28 +139,39 @@ def follow(
     prompts: Sequence[Prompt],
     parse: Parse,
     network: ObjectNetwork | None,
+    begun: Callable[[Followed], None] = lambda _: None,
 ) -> Generator[int, None, Followed]:
     """Follow an object forwards and backwards from the first prompt that adds, and yield the number of frames done.
 
     A prompt on another frame holds from there on, away from the first: a point corrects the object, and a box names it anew.
-    Results are stored as they come, so the same call later goes on where this one ended.
+    Results are stored as they come, so the same call later goes on where this one ended. So does one with a further
+    prompt, for the frames that it does not change.
 
     Args:
         pictures: decodes the frames of the shot, ``uint8 [H, W, 3]`` within :data:`READ_SIDE`. It is called once or twice.
         network: None to follow with the parser and colours, which is much coarser.
+        begun: gets the mattes while they are still being stored.
     """
-    digest = hashlib.sha256(
-        repr((_METHOD, list(prompts), network and network.fingerprint)).encode()
-    )
+    digests = [
+        hashlib.sha256(repr((_METHOD, list(some), network and network.fingerprint)).encode())
+        for some in (prompts, prompts[:-1])
+    ]
     count = 0
     for picture in pictures():
-        digest.update(repr(picture.shape).encode() + picture.tobytes())
+        for digest in digests:
+            digest.update(repr(picture.shape).encode() + picture.tobytes())
         count += 1
         yield 0
     start = _first_frame(prompts, count)
-    folder = store.use(digest.hexdigest()[:32])
-    if not (folder / "done").is_file() or _stored(folder) < count:
-        seeker = NetworkSeeker(network.sam, parse) if network else ColourSeeker(parse)
+    folder, uncorrected = (store.use(digest.hexdigest()[:32]) for digest in digests)
+    so_far = Followed(folder, ())
+    if (folder / "done").is_file() and len(so_far.stored()) < count:
+        shutil.rmtree(folder, ignore_errors=True)
+    if not folder.exists() and (corrected := prompts[-1].frame) != start:
+        _take_over(uncorrected, folder, start, corrected)
+    begun(so_far)
+    if not (folder / "done").is_file():
+        seeker = seeker_of(network, parse)
         with tempfile.TemporaryFile() as file:
             reel = _Reel(file)
             for picture in pictures():
@@ -140,6 +181,24 @@ def follow(
         store.trim(keep=folder)
     yield count
     return Followed(folder, _lost(folder, count))
+
+
+def _take_over(before: Path, folder: Path, start: int, corrected: int) -> None:
+    """Copy the trails and the frames that a correction leaves as they are: all that were reached before its frame."""
+    with suppress(OSError):
+        for way in _WAYS:
+            trails = [(file, _Trail.load(file)) for file in sorted(before.glob(f"{way}-*.npz"))]
+            kept = [
+                (file, trail.frame)
+                for file, trail in trails
+                if trail and (corrected - trail.frame) * (corrected - start) > 0
+            ]
+            if kept:
+                low, high = sorted((start, kept[-1][1]))
+                frames = [_file(before, frame) for frame in range(low, high + 1)]
+                for file in (*frames, *(file for file, _ in kept)):
+                    make_folder_of(folder / file.name)
+                    write_whole(folder / file.name, file.read_bytes())
 
 
 def _first_frame(prompts: Sequence[Prompt], count: int) -> int:
@@ -193,12 +252,14 @@ class _Trail:
         data = io.BytesIO()
         memories = np.stack([self.anchor, *self.recent])
         fields = np.stack([self.odds, self.rival])
-        np.savez(data, frame=self.frame, fields=fields, memories=memories, leap=self.leap)
+        np.savez_compressed(
+            data, frame=self.frame, fields=fields, memories=memories, leap=self.leap
+        )
         write_whole(path, data.getvalue())
 
     @classmethod
     def load(cls, path: Path) -> _Trail | None:
-        with suppress(OSError, ValueError, KeyError, EOFError, BadZipFile):
+        with suppress(OSError, ValueError, KeyError, EOFError, BadZipFile, zlib.error):
             saved = np.load(io.BytesIO(path.read_bytes()))
             anchor, *recent = saved["memories"]
             odds, rival = saved["fields"]
@@ -233,17 +294,16 @@ class _Follower:
         _write_odds(self._folder, start, first.odds)
         nobody = nowhere(first.odds.shape)
         done = 1
-        files = self._folder / "forwards.npz", self._folder / "backwards.npz"
-        for file, end in zip(files, (count - 1, 0), strict=True):
-            trail = _Trail.load(file) or _Trail(start, first.odds, nobody, first.memory)
+        for way, end in zip(_WAYS, (count - 1, 0), strict=True):
+            files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
+            trail = next(filter(None, map(_Trail.load, files)), None)
+            trail = trail or _Trail(start, first.odds, nobody, first.memory)
             while trail.frame != end:
                 yield done + abs(trail.frame - start)
                 self._leap(trail, end)
-                trail.save(file)
+                trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
             done += abs(end - start)
         write_whole(self._folder / "done", b"")
-        for file in files:
-            file.unlink(missing_ok=True)
 
     def _leap(self, trail: _Trail, end: int) -> None:
         """Move a trail to its next keyframe, and store the frames on the way."""
@@ -356,23 +416,11 @@ def _file(folder: Path, frame: int) -> Path:
     return folder / f"{frame:06}.png"
 
 
-def _stored(folder: Path) -> int:
-    return sum(1 for _ in folder.glob("[0-9]*.png"))
-
-
 def _write_odds(folder: Path, frame: int, odds: np.ndarray) -> None:
     """Store the odds of a frame. Its file is empty if the object is not seen."""
     levels = cv2.convertScaleAbs(odds, alpha=_LEVELS, beta=SURE * _LEVELS)
     data = cv2.imencode(".png", levels)[1].tobytes() if odds.max() > 0 else b""
     write_whole(_file(folder, frame), data)
-
-
-def _read_odds(folder: Path, frame: int) -> np.ndarray:
-    with suppress(OSError, cv2.error):
-        levels = cv2.imdecode(np.fromfile(_file(folder, frame), np.uint8), cv2.IMREAD_GRAYSCALE)
-        if levels is not None:
-            return levels.astype(np.float32) / _LEVELS - SURE
-    raise _gone(folder)
 
 
 def _lost(folder: Path, count: int) -> list[range]:

@@ -39,16 +39,14 @@ export const remove = (path) => ask("DELETE", path);
 export const url = {
   content: (file) => `${API}/files/${file}/content`,
   playable: (file) => `${API}/files/${file}/content?view=true`,
-  effectPicture: (file, index, name) => `${API}/files/${file}/frames/${index}/effects/${name}.jpg`,
+  effectPicture: (file, index, name, setting) =>
+    `${API}/files/${file}/frames/${index}/effects/${name}.jpg${setting && `?${new URLSearchParams({ setting })}`}`,
   frame: (file, index, side = 1600) => `${API}/files/${file}/frames/${index}.png?side=${side}`,
   parts: (file, index) => `${API}/files/${file}/frames/${index}/parts.png`,
-  thing: (file, index, [x, y], smaller) =>
-    `${API}/files/${file}/frames/${index}/thing.png?x=${x.toFixed(4)}&y=${y.toFixed(4)}&smaller=${smaller}`,
   strip: (file, count, height, [start, end]) =>
     `${API}/files/${file}/strip.jpg?count=${count}&height=${height}&start=${start.toFixed(2)}&end=${end.toFixed(2)}`,
   examplePicture: (name) => `${API}/examples/${name}/picture.jpg`,
   exampleFilm: (name, film) => `${API}/examples/${name}/${film}.mp4`,
-  drawn: (index) => `${API}/overlays/progress/${index}.jpg`,
   preview: (job, step) => `${API}/jobs/${job}/preview.png?step=${step}`,
   video: (job) => `${API}/jobs/${job}/video?view=true`,
   source: (job) => `${API}/jobs/${job}/source?view=true`,
@@ -67,20 +65,25 @@ const open = async (path, form, signal) => {
     headers: { "accept-language": language, "content-type": "application/json" },
     body: JSON.stringify(form),
   });
-  if (answer.ok) return answer.body.getReader();
+  if (answer.ok) return answer;
   const problem = await answer.json().catch(() => null);
   throw new Problem(detail(problem), answer.status, problem?.field);
 };
-// Let the server read the part of a form. `take` is called with the share that is done.
-export const streamReading = async (form, take, signal) => {
-  const reader = await open("/readings", form, signal);
-  for (let part = await reader.read(); !part.done; part = await reader.read())
-    take(Number(new TextDecoder().decode(part.value).trim().split("\n").at(-1)));
+export const outline = async (form) => createImageBitmap(await (await open("/outlines", form)).blob());
+// Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
+export const streamLines = async (path, form, take, signal) => {
+  const reader = (await open(path, form, signal)).body.getReader();
+  let rest = "";
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    const lines = (rest + new TextDecoder().decode(part.value)).split("\n");
+    rest = lines.pop();
+    if (lines.length) take(JSON.parse(lines.at(-1)));
+  }
 };
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
 export const streamFrames = async (form, { side, step }, draft, take, signal) => {
-  const reader = await open(`/plays?${new URLSearchParams({ side, step, draft })}`, form, signal);
+  const reader = (await open(`/plays?${new URLSearchParams({ side, step, draft })}`, form, signal)).body.getReader();
   let rest = new Uint8Array(0);
   for (;;) {
     const { done, value } = await reader.read();

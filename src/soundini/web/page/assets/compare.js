@@ -1,11 +1,11 @@
 // Show one frame with several sounds, variants or strengths side by side. A click on a picture takes over its settings.
 import { url } from "./api.js";
-import { change, draft, effectSettingsIn, NO_EFFECT, soundRows, watch } from "./draft.js";
+import { change, draft, effectSettingsIn, NO_EFFECT, rows, watch } from "./draft.js";
 import { make, sentence, text, textOr } from "./dom.js";
 import { effects, soundName } from "./effects.js";
 import { classes } from "./hearing.js";
-import { BUSY, cancel, sheetOf, show, stopping, submit } from "./jobs.js";
-import { wholeForm } from "./layers.js";
+import { BUSY, cancel, stopping, submit } from "./jobs.js";
+import { isPlayed, wholeForm } from "./layers.js";
 import { restoreForm } from "./media.js";
 import { complain } from "./problems.js";
 
@@ -64,8 +64,8 @@ export const element = make(
   make("span", { class: "hint" }, text("result.compare")),
   ...Object.keys(KINDS).map(option),
 );
-const appear = () => (element.hidden = !draft.video || !draft.sound || draft.description !== null);
-watch(["video", "sound", "description"], appear);
+const appear = () => (element.hidden = !draft.video || !isPlayed(draft) || draft.description !== null);
+watch(null, appear);
 export const start = appear;
 
 // Take over the settings of a picture. If it was made from other files, take over all of its form.
@@ -74,9 +74,13 @@ const take = (job) => {
   const sounds = soundsOf(form);
   const isOther =
     draft.video?.id !== form.video ||
-    String(soundRows().map(({ sound }) => sound.id)) !== String(sounds.map(({ sound }) => sound));
+    String(
+      rows()
+        .filter(isPlayed)
+        .map(({ sound }) => sound.id),
+    ) !== String(sounds.map(({ sound }) => sound));
   if (isOther) return restoreForm(form);
-  const { heard_as: heardAs, strength, settings } = sounds[draft.row];
+  const { heard_as: heardAs, strength, settings } = sounds[draft.others.slice(0, draft.row).filter(isPlayed).length];
   return change({ heardAs, strength, effectSettings: effectSettingsIn(settings), seed: form.seed });
 };
 const figure = (job) => {

@@ -1,23 +1,21 @@
 // Describe it: a picture is sampled for some words, or for the sound itself. That is a job, whose material is then played like an
 // effect. The first time, the server needs CLIP, and the visitor is asked before it is downloaded.
-import { get, post, remove } from "./api.js";
-import { change, draft, formOf, NO_EFFECT, watch } from "./draft.js";
+import { post } from "./api.js";
+import { askingFor } from "./asking.js";
+import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
 import { duration, make, sentence, text } from "./dom.js";
-import { BUSY, cancel, find, phase, stopping, submit, watchJobs } from "./jobs.js";
+import { BUSY, cancel, find, isReady, phase, stopping, submit, watchJobs } from "./jobs.js";
 import { seenFrame } from "./lane.js";
 import { place } from "./layers.js";
 import { drawLive } from "./live.js";
 import { takeSynthetic } from "./media.js";
 import { complain, problemOf } from "./problems.js";
-import { allowSounds } from "./rows.js";
+import { allowSounds } from "./audios.js";
 import { forming } from "./stage.js";
-import { goTo, playEdit } from "./timeline.js";
+import { goTo, playBar } from "./timeline.js";
 
-const LOOK_AGAIN = 500; // milliseconds between two looks at the download
 const PLAIN_SOUND = "snow_wind"; // the effect whose synthetic sound is brought if there is none
-let clip = null; // what the server says of CLIP
-let isAsked = false; // whether the visitor is being asked about the download
-let isWaiting = false; // whether the picture is made once CLIP has arrived
+const SAMPLED = 8; // frames
 let isStarting = false;
 let needsWords = false;
 let price = null; // seconds
@@ -30,10 +28,7 @@ const words = make("input", {
 });
 const begin = make("button", { type: "submit", class: "strong" }, text("describe.make"));
 const hint = make("p", { class: "hint" });
-const question = make("p", { role: "status" });
-const agree = make("button", { type: "button", class: "small strong" }, text("describe.yes"));
-const decline = make("button", { type: "button", class: "small" }, text("describe.no"));
-const asking = make("div", { class: "asking", hidden: true }, question, make("div", { class: "row" }, agree, decline));
+const clip = askingFor("clip", () => draft.description !== null && attempt(sample));
 const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
 const doing = make("span", { role: "status" });
 const stop = make("button", { type: "button", class: "small" }, text("action.cancel"));
@@ -44,30 +39,24 @@ export const element = make(
   { class: "describe", hidden: true, "aria-label": text("describe.title") },
   make("div", { class: "describe-words" }, words, begin),
   hint,
-  asking,
+  clip.element,
   progress,
   problem,
 );
 
 const busyJob = () => (BUSY.includes(find(draft.material)?.state) ? find(draft.material) : null);
-const megabytes = (share = 1) => Math.round((share * clip.bytes) / 1e6);
 const show = () => {
   element.hidden = draft.description === null;
   const job = element.hidden ? null : busyJob();
-  const downloads = clip?.state === "downloading";
-  begin.disabled = Boolean(job) || downloads || isStarting;
+  begin.disabled = Boolean(job) || isStarting;
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
   const isMade = find(draft.material)?.state === "done";
   hint.textContent = isMade ? text("describe.made") : price ? text("describe.takes", { time: duration(price) }) : "";
   hint.hidden = Boolean(job) || !hint.textContent;
-  asking.hidden = !isAsked;
-  if (isAsked) question.textContent = text("describe.ask", { ...clip, size: megabytes() });
-  progress.hidden = !job && !downloads;
-  const share = job ? job.step / job.steps : clip?.share;
-  if (share) bar.value = share;
+  progress.hidden = !job;
+  if (job?.step) bar.value = job.step / job.steps;
   else bar.removeAttribute("value");
   if (job) doing.textContent = phase(job);
-  else if (downloads) doing.textContent = text("describe.arrived", { have: megabytes(clip.share), size: megabytes() });
   stop.disabled = stopping.has(job?.id);
   showForming(job);
 };
@@ -89,26 +78,30 @@ const attempt = async (work) => {
   try {
     await work();
   } catch (error) {
-    isWaiting = false;
     complain("description", error.message);
   }
   show();
 };
-const look = async () => {
-  clip = await get("/clip");
-  if (clip.state === "forbidden") complain("description", text("describe.forbidden"));
-  if (clip.state === "downloading") return setTimeout(attempt, LOOK_AGAIN, look);
-  if (!isWaiting) return undefined;
-  isWaiting = false;
-  if (clip.state === "failed") complain("description", text("describe.failed"));
-  return clip.state === "ready" && draft.description !== null ? sample() : undefined;
+// A material for a thing is sampled where that was clicked, with the loudest moment of the sound. So nothing waits for its following.
+const formToSample = async () => {
+  const [mark] = marksOf(draft);
+  if (!mark) return { ...formOf("eight", await place()), material: "" };
+  const form = formOf("eight", { object: mark.text }, { ...draft, span: null, offset: 0, points: [], times: null });
+  const part = { start: String(mark.frame), end: String(Math.min(mark.frame + SAMPLED, lastFrame() + 1)) };
+  return {
+    ...form,
+    ...part,
+    at: mark.frame,
+    material: "",
+    settings: [...form.settings, `sound.loudest_at="${mark.frame}"`],
+  };
 };
 let awaited = ""; // the job that was begun here
 const sample = async () => {
   const description = words.value.trim();
   const { video, sound } = draft;
-  goTo(seenFrame());
-  [awaited] = await submit([{ ...formOf("eight", await place()), description, material: "" }]);
+  goTo(marksOf(draft)[0]?.frame ?? seenFrame());
+  [awaited] = await submit([{ ...(await formToSample()), description }]);
   const stays = draft.video === video && draft.sound === sound && draft.description !== null;
   if (!stays) return cancel(awaited);
   change({ description, material: awaited });
@@ -118,54 +111,44 @@ const follow = () => {
   const job = find(draft.material);
   if (job?.id === awaited && !BUSY.includes(job.state)) {
     awaited = "";
-    if (job.state === "done") playEdit();
+    if (job.state === "done") playBar();
     if (job.state === "failed") complain("description", sentence(job.error));
   }
   show();
 };
-element.addEventListener("submit", async (event) => {
-  event.preventDefault();
+const makePicture = async () => {
   complain("description", "");
   if (needsWords && !words.value.trim()) return complain("description", text("describe.needs_words"));
-  allowSounds(); // within the click, so that Safari plays them afterwards
   isStarting = true;
   show();
-  await attempt(async () => {
-    await look();
-    isAsked = ["missing", "failed"].includes(clip.state);
-    isWaiting = clip.state === "downloading";
-    if (clip.state === "ready") await sample();
-  });
+  const isThere = await clip.need();
+  if (isThere) await attempt(sample);
   isStarting = false;
   show();
-  return isAsked ? agree.focus() : progress.scrollIntoView({ block: "nearest" });
-});
-const answer = (isYes) => {
-  isAsked = false;
-  isWaiting = isYes;
-  words.focus();
-  return isYes ? attempt(() => post("/clip/download").then(look)) : show();
+  return isThere ? progress.scrollIntoView({ block: "nearest" }) : clip.agree.focus();
 };
-agree.addEventListener("click", () => answer(true));
-decline.addEventListener("click", () => answer(false));
-stop.addEventListener("click", () => {
-  isWaiting = false;
-  attempt(() => (busyJob() ? cancel(draft.material) : remove("/clip/download")));
+element.addEventListener("submit", (event) => {
+  event.preventDefault();
+  allowSounds(); // within the click, so that Safari plays them afterwards
+  makePicture();
 });
+stop.addEventListener("click", () => attempt(() => cancel(draft.material)));
 
 const prepare = async () => {
   if (draft.description === null || !draft.video) return;
-  attempt(look);
-  const asked = { ...formOf("eight"), material: "" };
-  price = (await post("/price", asked).catch(() => null))?.seconds ?? null;
+  clip.look();
+  price = (await post("/price", await formToSample()).catch(() => null))?.seconds ?? null;
   show();
 };
-// Choose a description in place of an effect.
-export const choose = async () => {
-  if (!draft.sound) await takeSynthetic(PLAIN_SOUND, { heardAs: "", description: "" });
-  else if (draft.description === null) change({ ...NO_EFFECT, description: "" });
-  words.focus();
+// Choose a description in place of an effect. The picture of a material is made at once.
+export const choose = async (material = "") => {
+  allowSounds();
+  const isNew = draft.description !== material;
+  if (!draft.sound) await takeSynthetic(PLAIN_SOUND, { heardAs: "", description: material });
+  else if (draft.description === null || (material && isNew)) change({ ...NO_EFFECT, description: material });
   element.scrollIntoView({ block: "nearest" });
+  if (!material) words.focus();
+  else if (isNew || !(busyJob() || isReady(draft))) makePicture();
 };
 // Speech and silence have no picture of their own.
 export const setNeedsWords = (needs) => {
@@ -178,7 +161,6 @@ const showWords = (names = []) => {
   const isLeft = before !== draft.material && !names.includes("row") && BUSY.includes(find(before)?.state);
   if (isLeft) cancel(before);
   before = draft.material;
-  isAsked = false;
   words.value = draft.description ?? "";
   show();
 };

@@ -14,11 +14,13 @@ import {
   phase,
   refresh,
   resume,
+  show as showJob,
   stopping,
   submit,
   watchJobs,
 } from "./jobs.js";
-import { wholeForm } from "./layers.js";
+import { isPlayed, wholeForm } from "./layers.js";
+import { offer } from "./toast.js";
 import { arrived } from "./media.js";
 import { complain } from "./problems.js";
 
@@ -71,23 +73,38 @@ menu.addEventListener("keydown", (event) => {
   menu.firstChild.focus();
 });
 
-const save = (job, kind) =>
+const save = (job, kind) => {
+  const [warning] = job.summary.warnings;
+  offer(
+    warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
+    () => showJob(job.id),
+    undefined,
+    "open",
+  );
   make("a", {
     href: KINDS[kind].address(job.id),
     download: kind === "picture" ? `${fileNameOf(job)}.png` : "",
   }).click();
+};
 const missing = () => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
   if (!soundRows().every(isReady)) return ["description", text("need.picture")];
+  if (!soundRows().some(isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
 };
 const plain = (value) => JSON.stringify(value === undefined || value?.length === 0 ? null : value);
-const isSame = (form, other) =>
-  Object.keys({ ...form, ...other }).every((name) => plain(form[name]) === plain(other[name]));
+// The server's form also has the fields that were left out, with their empty values.
+const isSame = (stored, asked) =>
+  Object.keys(stored).every((name) =>
+    name === "also"
+      ? stored.also.length === asked.also.length && stored.also.every((more, i) => isSame(more, asked.also[i]))
+      : plain(stored[name]) === plain(name in asked || stored[name] ? asked[name] : stored[name]),
+  );
 const take = async (kind) => {
   menu.open = false;
+  menu.firstChild.focus({ preventScroll: true });
   refuse("");
   try {
     await arrived(); // uploads may still be running
@@ -95,19 +112,7 @@ const take = async (kind) => {
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
     const form = { ...(await wholeForm(scope)), layer };
-    const made = jobs.find(
-      (job) =>
-        job.state === "done" &&
-        isSame(job.form, {
-          whole_frame: false,
-          box: null,
-          ellipse: null,
-          region: null,
-          track: null,
-          masks: [],
-          ...form,
-        }),
-    );
+    const made = jobs.find((job) => job.state === "done" && isSame(job.form, form));
     if (made) return save(made, kind);
     const [id] = await submit([form]);
     awaited.set(id, kind);

@@ -5,13 +5,15 @@ const NOTHING = {
   sound: null, // {id, label}; the id is "self" for the video's own
   filmFrames: 125, // of a photograph's film
   frame: 0,
-  layers: [], // [{frame, base, items}], chosen things and painted strokes, by frame; if there are none, the effect finds its place
+  span: null, // [begin, end] of the bar, in seconds of the video; its end may be null; null for all of the part
+  object: "", // the marks of a thing that is followed
+  layers: [], // [{frame, base, items}], parts of the scene and painted strokes, by frame; without them or a thing, the effect finds its place
   track: false,
   preset: "fast",
   strength: 1,
   audio: "guide",
   loop: false,
-  offset: 0, // seconds by which the sound begins after the part; below 0 its beginning is left out
+  offset: 0, // seconds by which the sound begins after its bar; below 0 its beginning is left out
   points: [], // [second of the sound, change of the strength there]: the bent curve
   start: null, // seconds
   end: null,
@@ -32,14 +34,14 @@ const NOTHING = {
   waiting: null, // a recipe that was opened before its files were there
 };
 
-// A row is a sound, where it acts and how. The fields of the open row are the draft's own.
+// A row is a bar of the timeline: a sound, when and where it acts, and how. The fields of the open row are the draft's own.
 const ROW = [
-  ...["sound", "loop", "offset", "points", "strength"],
+  ...["sound", "loop", "offset", "points", "strength", "span", "object"],
   ...["layers", "track", "heardAs", "effectSettings", "place", "times", "description", "material"],
 ];
 // What a row holds of its effect, before one is chosen.
 export const NO_EFFECT = { heardAs: "", effectSettings: {}, place: "", times: null, description: null, material: "" };
-export const MOST_ROWS = 4;
+export const MOST_ROWS = 8;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
 const HISTORY = "soundini-history";
@@ -54,16 +56,22 @@ addEventListener("pagehide", () => {
   }
 });
 const TOGETHER = 1000; // milliseconds within which a slider's steps are one change
-const STEPWISE = ["layers", "times"]; // fields of which each change counts by itself
+const STEPWISE = ["layers", "times", "object"]; // fields of which each change counts by itself
 const MOST = 200;
 
+// Earlier releases kept a clicked thing among the layers.
+const withObject = (row) => {
+  const thing = row.layers?.flatMap(({ items }) => items).find(({ tool }) => tool === "thing");
+  if (!thing) return row;
+  return { ...row, object: `${thing.point.map((share) => share.toFixed(4))}@${thing.frame}`, layers: [], track: false };
+};
 const stored = () => {
   try {
     const { whole, ...kept } = JSON.parse(sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE) ?? "{}");
     // Drafts from before effects had settings name the method that was the default then.
     if (!kept.effectSettings && kept.method === "soundini") kept.method = "auto";
-    kept.others = (kept.others ?? []).map((row) => ({ ...rowOf(NOTHING), ...row }));
-    if (!whole) return { ...NOTHING, ...kept };
+    kept.others = (kept.others ?? []).map((row) => withObject({ ...rowOf(NOTHING), ...row }));
+    if (!whole) return withObject({ ...NOTHING, ...kept });
     past.push({ before: { layers: kept.layers ?? [] }, names: "layers", time: 0 }); // from an earlier release, which had a tick for the whole frame
     return { ...NOTHING, ...kept, layers: [], track: false };
   } catch {
@@ -131,23 +139,27 @@ export const forget = () => change({ ...NOTHING });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
-// A new row comes before those that `staysLast` is true of.
-export const addRow = (staysLast) => {
-  const others = soundRows();
-  change({ ...rowOf(NOTHING), others, row: others.some(staysLast) ? others.findIndex(staysLast) : others.length });
+const setRows = (all, row, joined = false) =>
+  change({ ...all[row], others: all.filter((_, i) => i !== row), row }, joined);
+// Open a new row. A row that has no sound yet does not stay beside it, unless a thing is chosen in it.
+export const addRow = (span = null) => {
+  const kept = rows().filter((row) => row.sound || row.object);
+  setRows([...kept, { ...rowOf(NOTHING), span }], kept.length);
 };
-export const openRow = (place) => {
-  const all = rows();
-  const kept = all.filter((row, i) => row.sound || i === place);
-  change({ ...all[place], others: kept.filter((row) => row !== all[place]), row: kept.indexOf(all[place]) });
+// Choosing a row is no step of the history by itself.
+export const openRow = (place) => setRows(rows(), place, true);
+export const changeRow = (place, fields, joined) => {
+  if (place === draft.row) return change(fields, joined);
+  return setRows(rows().with(place, { ...rows()[place], ...fields }), draft.row, joined);
 };
-export const dropRow = (place) => {
-  const all = rows();
-  change({
-    others: all.filter((row, i) => i !== place && i !== draft.row),
-    row: draft.row - (place < draft.row ? 1 : 0),
-  });
-};
+// Replace the open row by several that differ from it in some fields.
+export const splitRow = (parts) =>
+  setRows(rows().toSpliced(draft.row, 1, ...parts.map((part) => ({ ...rowOf(draft), ...part }))), draft.row, true);
+export const dropRow = () =>
+  setRows(
+    draft.others.length ? draft.others : [rowOf(NOTHING)],
+    Math.max(0, Math.min(draft.row, draft.others.length - 1)),
+  );
 
 export const facts = () => {
   const known = draft.video?.facts ?? null;
@@ -165,6 +177,40 @@ export const frameAt = (time) => {
 };
 export const lastFrame = () =>
   facts() ? Math.max(frameAt(partStart()), Math.ceil(partEnd() * facts().frame_rate - 0.001) - 1) : 0;
+
+// Return the seconds at which the bar of a row begins and ends within the part.
+export const barOf = ({ span }) => [Math.max(span?.[0] ?? 0, partStart()), Math.min(span?.[1] ?? Infinity, partEnd())];
+export const isInPart = (row) => !row.span || barOf(row)[1] - barOf(row)[0] >= timeOf(1);
+export const isOwn = ({ sound }) => sound?.id === "self";
+// Return the second of the video at which the sound of a row would begin.
+export const originOf = (row) => (isOwn(row) ? 0 : (row.span?.[0] ?? partStart()) + row.offset);
+// Return the fields of a row with another bar and origin. The video's own sound stays with its pictures.
+export const placed = (row, begin, end, origin) => {
+  const rounded = (time) => time && Number(time.toFixed(3));
+  const isFirst = begin < partStart() + 0.001; // then it does not fade in
+  const span = isFirst && end === null ? null : [isFirst ? 0 : begin, end].map(rounded);
+  return { span, offset: isOwn(row) ? 0 : rounded(origin - (span?.[0] ?? partStart())) };
+};
+// Return which second of a row's sound, which lasts so long, is heard at a second of the video, or null.
+export const soundAt = (time, row, lasts) => {
+  const [begin, end] = barOf(row);
+  const since = time - originOf(row);
+  if (time < begin || time >= end) return null;
+  if (row.loop && lasts) return ((since % lasts) + lasts) % lasts;
+  return since < 0 || since >= lasts ? null : since;
+};
+// Return the marks of a row's thing that are in the part, each with its frame.
+export const marksOf = ({ object }) =>
+  (object ? object.split(";") : [])
+    .map((mark) => ({
+      text: mark,
+      frame: frameAt(bound(mark.split("@")[1]?.trim(), facts()?.frame_rate) ?? partStart()),
+    }))
+    .filter(({ frame }) => frame >= frameAt(partStart()) && frame <= lastFrame());
+export const objectOf = (row) =>
+  marksOf(row)
+    .map((mark) => mark.text)
+    .join(";");
 
 export const POINTS = "sound.envelope_points";
 const lines = () =>
@@ -194,7 +240,8 @@ export const soundSettings = ({ loop, offset, points, effectSettings }) => [
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
 ];
 // Return the fields of a form that say what a row shows.
-export const effectFields = ({ heardAs, place, times, description, material }) => ({
+export const effectFields = ({ heardAs, place, times, span, description, material }) => ({
+  during: span ? `${span[0]}s-${span[1] === null ? "" : `${span[1]}s`}` : "",
   heard_as: heardAs,
   place,
   times: times === null ? "auto" : String(times) || "none",
@@ -202,8 +249,12 @@ export const effectFields = ({ heardAs, place, times, description, material }) =
   material,
 });
 // The video's own sound is not mixed with itself.
-const audio = () =>
-  draft.audio === "mix" && soundRows().some(({ sound }) => sound.id === "self") ? "guide" : draft.audio;
+const audio = () => (draft.audio === "mix" && soundRows().some(isOwn) ? "guide" : draft.audio);
+// Return the fields of a form for the frames between two seconds.
+export const partBounds = (begin, end) => ({
+  start: String(frameAt(begin)),
+  end: String(Math.max(frameAt(begin) + 1, Math.ceil(end * facts().frame_rate - 0.001))),
+});
 // Return the API's form for one row. `where` holds the fields for its place, see `place` in layers.js.
 export const formOf = (scope, where = {}, row = draft) => ({
   video: draft.video?.id ?? "",
@@ -240,10 +291,15 @@ const setIn = (settings, name) =>
     ?.slice(name.length + 1)
     .replaceAll('"', "");
 // Read seconds such as `1.5,3s,1:10`.
-const timesIn = (written) => {
-  const secondsOf = (time) => time.split(":").reduce((sum, part) => 60 * sum + parseFloat(part), 0);
-  return written.trim().toLowerCase() === "auto" ? null : written.split(",").map(secondsOf).filter(Number.isFinite);
-};
+const secondsOf = (time) => time.split(":").reduce((sum, part) => 60 * sum + parseFloat(part), 0);
+const timesIn = (written) =>
+  written.trim().toLowerCase() === "auto" ? null : written.split(",").map(secondsOf).filter(Number.isFinite);
+// Read stretches such as `0s-3s,1:10-`.
+const spansIn = (written) =>
+  (written.match(/[^,;\s][^,;]*/g) ?? [null]).map((span) => {
+    const [begin, end] = span?.split(/[-–]/).map(secondsOf) ?? [];
+    return span && [begin || 0, end || null];
+  });
 // Convert a form, or one of its further sounds, to the fields of a row. Shapes become layers.
 const rowFields = (form, first, known) => {
   const shapes = [];
@@ -275,6 +331,7 @@ const rowFields = (form, first, known) => {
   if (!layers.length && shapes.length) layers.push({ frame: first, base: null, items: shapes });
   return {
     sound: form.sound ? { id: form.sound, label: "" } : null,
+    object: form.object ?? "",
     layers,
     track: form.track ?? layers.length > 1,
     strength: form.strength,
@@ -292,12 +349,14 @@ const rowFields = (form, first, known) => {
       .map((point) => point.split("s:").map(Number)),
   };
 };
-// Convert a form to the fields of a draft. Its sounds have no labels yet.
+// Convert a form to the fields of a draft. Its sounds have no labels yet. Each stretch of a sound becomes a bar.
 export const fieldsOf = (form, known) => {
   const rate = known?.frame_rate ?? 25;
   const start = bound(form.start, rate);
   const first = Math.round((start ?? 0) * rate);
-  const [open, ...others] = [form, ...(form.also ?? [])].map((one) => rowFields(one, first, known));
+  const [open, ...others] = [form, ...(form.also ?? [])].flatMap((one) =>
+    spansIn(one.during ?? "").map((span) => ({ ...rowFields(one, first, known), span })),
+  );
   return {
     ...open,
     others,

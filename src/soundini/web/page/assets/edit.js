@@ -1,21 +1,22 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
-// fewer. After a change, the old frames stay until new ones replace them.
+// fewer. After a change, the old frames stay, marked as such, until new ones replace them.
 import { streamFrames } from "./api.js";
 import { draft, facts, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
-import { isReady, watchJobs } from "./jobs.js";
-import { wholeForm } from "./layers.js";
+import * as following from "./following.js";
+import { watchJobs } from "./jobs.js";
+import { isPlayed, wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
-import { isRead, share, watchReading } from "./reading.js";
+import { share, watchReading } from "./reading.js";
 
 // From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
 const LEVELS = [
   { side: 800, step: 1, cost: 1 },
-  { side: 480, step: 1, cost: 0.75 },
-  { side: 320, step: 1, cost: 0.6 },
-  { side: 320, step: 2, cost: 0.38 },
-  { side: 320, step: 3, cost: 0.28 },
-  { side: 240, step: 5, cost: 0.2 },
+  { side: 480, step: 1, cost: 0.8 },
+  { side: 320, step: 1, cost: 0.7 },
+  { side: 320, step: 2, cost: 0.3 },
+  { side: 320, step: 3, cost: 0.22 },
+  { side: 240, step: 5, cost: 0.15 },
 ];
 const SHARP = 0;
 const DRAFT = 3; // the finest level of a draft, which leaves time for reading the video
@@ -36,6 +37,7 @@ const SETTLE = 50; // milliseconds after a change, in which another may follow
 const TRY_AGAIN = 3000;
 const MAX_FAILURES = 20; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
+const unknown = new Set(); // frames that were drawn before a thing was followed there
 const listeners = [];
 let stream = null; // {abort, level, arrivals, last}
 let pending = false; // whether drawing starts in a moment
@@ -47,12 +49,12 @@ let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
 
-const readyRows = () => soundRows().filter(isReady);
+const readyRows = () => soundRows().filter(isPlayed);
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
   for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
     const picture = pictures.get(back ? after(frame, most - back) : frame);
-    if (picture) return picture.jpeg;
+    if (picture) return picture;
   }
   return null;
 };
@@ -63,6 +65,11 @@ const report = (frame) => listeners.forEach((work) => work(frame));
 export const isDrawing = () => pending || stream !== null;
 // Return whether the first frame of the edit is still to come.
 export const isStarting = () => held || pending || stream?.arrivals.length === 0;
+// Return whether the visitor waits for frames, or for an outline.
+export const isBehind = () =>
+  held ||
+  (isDrawing() &&
+    countFrom(playing ?? draft.frame, isDrawn) < Math.min(frameCount(), playing === null ? 1 : facts().frame_rate / 2));
 
 const firstFrame = () => frameAt(partStart());
 const frameCount = () => lastFrame() + 1 - firstFrame();
@@ -82,7 +89,9 @@ const stop = () => {
 };
 const isDraft = () => share !== null;
 const mayRest = () =>
-  playing === null && (partSeconds() > LONG_PART || isDraft()) && stream.arrivals.length >= STILL_FRAMES;
+  playing === null &&
+  (partSeconds() > LONG_PART || isDraft() || following.share() !== null) &&
+  stream.arrivals.length >= STILL_FRAMES;
 
 // A frame also stands for those that are left out after it.
 const keep = (number, jpeg, itsLevel) => {
@@ -97,6 +106,7 @@ const drawFrom = async (frame, itsLevel) => {
   const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
   stream = mine;
   report(null);
+  const wasKnown = following.knownNow();
   const take = (number, jpeg) => {
     if (stream !== mine) return;
     const waited = (performance.now() - asked) / 1000;
@@ -104,13 +114,14 @@ const drawFrom = async (frame, itsLevel) => {
     mine.arrivals.push(performance.now());
     mine.last = number;
     keep(number, jpeg, itsLevel);
+    for (let frame = number; frame < number + LEVELS[itsLevel].step; frame++) if (!wasKnown(frame)) unknown.add(frame);
     if (mayRest()) stop();
     report(number);
   };
   try {
     const form = await wholeForm("all");
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
-    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], !isRead, take, mine.abort.signal);
+    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], true, take, mine.abort.signal);
     if (stream === mine)
       exhausted =
         partSeconds() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
@@ -153,7 +164,8 @@ export const playAt = (frame) => {
   const ready = countFrom(frame, isDrawn);
   const lead = (latency + LEAD) * facts().frame_rate;
   if (ready === frameCount()) {
-    if (!stream && !isDraft() && countFrom(frame, isSharp) < ready) drawFrom(after(frame, lead), SHARP);
+    if (!stream && !isDraft() && following.share() === null && countFrom(frame, isSharp) < ready)
+      drawFrom(after(frame, lead), SHARP);
     return undefined;
   }
   const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, DRAFT) : level);
@@ -193,8 +205,9 @@ const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 :
 const drawAgain = (names = []) => {
   stop();
   if (names.includes("video")) level = firstLevel();
-  if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
   for (const picture of pictures.values()) picture.isOld = true;
+  if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
+  unknown.clear();
   failures = 0;
   exhausted = false;
   pending = Boolean(facts() && readyRows().length && !held);
@@ -214,5 +227,20 @@ watchReading((isNew) => {
   latency = LEAST_LATENCY;
   drawAgain();
 });
+// Frames to which a thing has been followed since they were drawn are drawn again.
+following.watchFollowing(() => {
+  const stale = [...unknown].filter(following.knownNow());
+  const isSeen = stale.includes(draft.frame) && playing === null;
+  const isDone = following.share() === null && (stale.length > 0 || stream !== null);
+  if (!isSeen && !isDone && stale.length < facts().frame_rate) return;
+  stop();
+  for (const frame of stale) {
+    unknown.delete(frame);
+    pictures.delete(frame);
+  }
+  exhausted = false;
+  drawSoon();
+});
+export const redraw = () => drawAgain();
 watch(["frame"], () => playing === null && drawSoon());
 export const start = drawSoon;

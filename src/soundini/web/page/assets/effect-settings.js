@@ -1,7 +1,8 @@
 // Controls for an effect's own settings, built from its declaration.
 import { change, draft, watch } from "./draft.js";
-import { make, sentence, text } from "./dom.js";
+import { make, sentence, text, textOr } from "./dom.js";
 import { effectOf, soundName, tinted } from "./effects.js";
+import { effectTile, markChosen, tileGroup } from "./tiles.js";
 
 const GROWTH = { density: 1, size: 0.6 }; // powers of a strength above 1
 const SLIDER_STEPS = 50; // at least so many, each a power of ten
@@ -46,20 +47,63 @@ const fieldFor = (setting) => {
   return [make("label", { class: "field", title: description }, title, input), show];
 };
 
+// The styles of an effect are tiles. A click on the chosen one leaves the choice to the effect again.
+const styles = new Map(); // by the names of effects, so that their pictures stay
+const stylesFor = (effect, { choices, default: usual }) => {
+  const choose = (style) => {
+    const { style: before, ...others } = draft.effectSettings;
+    change({ effectSettings: [before, usual].includes(style) ? others : { ...others, style } });
+  };
+  const shown = choices.filter((style) => style !== "auto");
+  if (!styles.has(effect)) {
+    const tile = (style) => effectTile(textOr(`style.${style}`, style), () => choose(style), effect, `style=${style}`);
+    styles.set(effect, tileGroup(text("effect.styles")));
+    styles.get(effect).append(...shown.map(tile));
+  }
+  const group = styles.get(effect);
+  const isChosen = (tile) => shown[[...group.children].indexOf(tile)] === (draft.effectSettings.style ?? usual);
+  return [group, () => markChosen(group, isChosen)];
+};
+
 let shown;
 let controls = [];
-const summary = make("summary", {});
-const fields = make("div", { class: "fields" });
 const reset = make(
   "button",
-  { type: "button", class: "small", onclick: () => change({ effectSettings: {}, place: "" }) },
+  { type: "button", class: "link", onclick: () => change({ effectSettings: {}, place: "" }) },
   text("effect.reset"),
 );
-export const element = make("details", { class: "more effect-settings", hidden: true, open: true }, summary, fields);
+const title = make("h2", {});
+const fields = make("div", { class: "fields" });
+const strength = make("input", {
+  type: "range",
+  min: "0.25",
+  max: "2",
+  step: "0.05",
+  "aria-label": text("look.strength"),
+});
+const factor = make("span", { class: "hint" });
+const strengthField = make(
+  "label",
+  { class: "field" },
+  make("span", { class: "field-name" }, text("look.strength"), factor),
+  strength,
+);
+let isSlid = false; // one pull of the slider is one step of the history
+strength.addEventListener("input", () => {
+  change({ strength: Number(strength.value), effectSettings: settingsAt(Number(strength.value)) }, isSlid);
+  isSlid = true;
+});
+strength.addEventListener("change", () => (isSlid = false));
+export const element = make(
+  "section",
+  { class: "effect-settings", hidden: true, "aria-label": text("step_effect") },
+  make("div", { class: "effect-head" }, title, reset),
+  fields,
+);
 
 // A loud sound has all of its effect at a strength of 1. So the effect's density or size rises with a greater strength, unless the
 // visitor has set it. Return the settings for another strength.
-export const settingsAt = (strength) => {
+const settingsAt = (strength) => {
   const declared = effectOf(shown)?.settings ?? [];
   const setting = Object.keys(GROWTH)
     .map((name) => declared.find((one) => one.name === name && one.kind === "number"))
@@ -74,15 +118,26 @@ export const settingsAt = (strength) => {
 };
 const showValues = () => {
   for (const [, show] of controls) show();
-  reset.disabled = !Object.keys(draft.effectSettings).length && !draft.place;
+  strength.value = draft.strength;
+  factor.textContent = `× ${draft.strength}`;
+  reset.hidden = !Object.keys(draft.effectSettings).length && !draft.place;
+  element.hidden = !draft.video || !draft.sound;
 };
 export const showSettingsOf = (name) => {
-  if (name === shown) return;
-  shown = name;
-  controls = (effectOf(name)?.settings ?? []).map(fieldFor);
-  summary.textContent = text("effect.settings", { name: soundName(name) });
-  fields.replaceChildren(...controls.map(([field]) => field), reset);
-  tinted(element, name).hidden = !controls.length;
+  if (name !== shown) {
+    shown = name;
+    const isStyle = (setting) => setting.name === "style" && setting.kind === "choice";
+    const declared = effectOf(name)?.settings ?? [];
+    const own = [
+      declared.filter(isStyle).map((setting) => stylesFor(name, setting)),
+      declared.filter((setting) => !isStyle(setting)).map(fieldFor),
+    ];
+    controls = own.flat();
+    const [tiles, others] = own.map((some) => some.map(([field]) => field));
+    title.textContent = effectOf(name) ? text("effect.settings", { name: soundName(name) }) : text("step_effect");
+    fields.replaceChildren(...tiles, strengthField, ...others);
+    tinted(element, name);
+  }
   showValues();
 };
-watch(["effectSettings", "place"], showValues);
+watch(["effectSettings", "place", "strength"], showValues);

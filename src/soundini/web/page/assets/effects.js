@@ -19,9 +19,6 @@ export const tinted = (element, name) => {
   return element;
 };
 
-// Each sound changes the result of those before it, so rain after a fire would dull its flames.
-const GLOWING = ["fire", "explosion", "fireworks", "sparks"];
-export const heardEffects = new Map(); // by the ids of sounds
-export const glows = ({ heardAs, sound }) => GLOWING.includes(heardAs || heardEffects.get(sound.id));
-
 export const isSynthetic = (sound) => Boolean(sound?.label.endsWith("(synthetic).wav"));
+// A synthetic sound has nothing to play once all of its hits are deleted.
+export const isMute = ({ sound, heardAs, times }) => isSynthetic(sound) && Boolean(heardAs) && times?.length === 0;

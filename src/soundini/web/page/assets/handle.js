@@ -19,7 +19,6 @@ export const element = make(
   corner,
 );
 export const hint = make("span", { class: "hint", hidden: true }, text("spot.hint"));
-export const canMove = () => isMovable;
 
 const between = (value, least, most) => Math.min(most, Math.max(least, value));
 const draw = () => {

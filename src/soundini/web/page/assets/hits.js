@@ -1,7 +1,9 @@
-// The hits or beats that the effect follows, as markers on the timeline. They can be moved, added and deleted.
-import { change, draft, facts, frameAt, lastFrame, partSeconds, partStart, timeOf, watch } from "./draft.js";
+// The hits or beats that the effect follows, as markers on its bar. They can be moved, added and deleted.
+import { barOf, change, draft, facts, frameAt, timeOf, watch } from "./draft.js";
 import { icon, ICONS, make, seconds, text } from "./dom.js";
-import { element as sounding } from "./lane.js";
+import { refit } from "./synthetic.js";
+import { now } from "./timeline.js";
+import { shareOf, timeAt, watchView } from "./view.js";
 
 const DRAGGED = 3; // pixels from which a press moves a marker
 const SAME = 0.002; // seconds
@@ -12,10 +14,11 @@ export const element = make("div", { class: "hits", role: "group", "aria-label":
 
 const isSame = (time, other) => other !== null && Math.abs(time - other) < SAME;
 const allTimes = () => draft.times ?? used ?? [];
-const inPart = () => allTimes().filter((time) => time > partStart() - SAME && time < partStart() + partSeconds());
-// A hit is at the beginning of a frame of the part.
+const inBar = () => allTimes().filter((time) => time > barOf(draft)[0] - SAME && time < barOf(draft)[1]);
+// A hit is at the beginning of a frame of the bar.
 const snapped = (time) => {
-  const frame = Math.min(lastFrame(), Math.max(frameAt(partStart()), frameAt(time)));
+  const [first, stop] = barOf(draft).map((edge) => Math.ceil(edge * facts().frame_rate - 0.001));
+  const frame = Math.min(stop - 1, Math.max(first, frameAt(time)));
   return Math.ceil(1000 * timeOf(frame) - 1e-6) / 1000;
 };
 // Replace a time by another. Either may be null.
@@ -23,22 +26,19 @@ const replace = (old, time) => {
   const others = allTimes().filter((other) => !isSame(other, old) && !isSame(other, time));
   chosen = time;
   change({ times: [...others, ...(time === null ? [] : [time])].sort((one, other) => one - other) });
+  refit();
 };
 const focusChosen = () => (element.querySelector("[tabindex='0']") ?? addButton).focus({ preventScroll: true });
 const add = (time) => used && replace(null, snapped(time));
 const drop = (time) => {
-  const before = inPart();
+  const before = inBar();
   const place = before.findIndex((other) => isSame(other, time));
   replace(time, null);
   chosen = before[place + 1] ?? before[place - 1] ?? null;
   showMarkers();
   focusChosen();
 };
-const timeAt = (event) => {
-  const box = element.getBoundingClientRect();
-  return partStart() + ((event.clientX - box.left) / box.width) * partSeconds();
-};
-const put = (marker, time) => (marker.style.left = `${(100 * (time - partStart())) / partSeconds()}%`);
+const put = (marker, time) => (marker.style.left = shareOf(time));
 
 let pressed = null; // {marker, x, isDragged}
 const timeOfMarker = (marker) => Number(marker.getAttribute("aria-valuenow"));
@@ -50,20 +50,20 @@ element.addEventListener("pointerdown", (event) => {
 element.addEventListener("pointermove", (event) => {
   if (!pressed) return;
   pressed.isDragged ||= Math.abs(event.clientX - pressed.x) > DRAGGED;
-  if (pressed.isDragged) put(pressed.marker, snapped(timeAt(event)));
+  if (pressed.isDragged) put(pressed.marker, snapped(timeAt(event, element)));
 });
 const letGo = (event) => {
   if (!pressed) return;
   const { marker, isDragged } = pressed;
   pressed = null;
   chosen = timeOfMarker(marker);
-  if (isDragged && event.type === "pointerup") replace(chosen, snapped(timeAt(event)));
+  if (isDragged && event.type === "pointerup") replace(chosen, snapped(timeAt(event, element)));
   showMarkers();
   focusChosen();
 };
 for (const end of ["pointerup", "pointercancel"]) element.addEventListener(end, letGo);
 element.addEventListener("dblclick", ({ target }) => target !== element && drop(timeOfMarker(target)));
-sounding.addEventListener("dblclick", (event) => add(timeAt(event)));
+export const addAt = (event) => add(timeAt(event, element));
 element.addEventListener("keydown", (event) => {
   const time = timeOfMarker(event.target);
   const step = event.shiftKey ? 1 : 1 / facts().frame_rate;
@@ -84,12 +84,13 @@ const tool = (name, path, work) =>
     { type: "button", class: "tool", title: text(`hit.${name}`), "aria-label": text(`hit.${name}`), onclick: work },
     icon(path),
   );
-let now = () => timeOf(draft.frame);
-export const useClock = (clock) => (now = clock);
 export const addHere = () => add(now());
 const addButton = tool("add", ICONS.add, addHere);
 const dropButton = tool("drop", ICONS.clear, () => drop(chosen));
-const resetButton = tool("reset", ICONS.undo, () => change({ times: null }));
+const resetButton = tool("reset", ICONS.undo, () => {
+  change({ times: null });
+  refit(true);
+});
 export const tools = make(
   "div",
   { class: "hit-tools", hidden: true },
@@ -105,7 +106,7 @@ const newMarker = () =>
 const showMarkers = () => {
   element.hidden = tools.hidden = used === null;
   if (pressed || used === null) return;
-  const times = inPart();
+  const times = inBar();
   while (element.children.length > times.length) element.lastChild.remove();
   while (element.children.length < times.length) element.append(newMarker());
   const place = times.findIndex((time) => isSame(time, chosen));
@@ -130,8 +131,9 @@ export const show = (marks) => {
   isCurrent = true;
   showMarkers();
 };
-watch(["times", "start", "end"], () => {
+watchView(showMarkers);
+watch(["times", "start", "end", "span", "offset"], () => {
   isCurrent = false;
-  if (draft.times === null) used = detected;
+  if (draft.times === null) used = detected && [];
   showMarkers();
 });

@@ -1,9 +1,9 @@
-// The settings. The most important ones are always visible.
+// The settings of the whole film. The most important ones are always visible.
 import { change, draft, watch } from "./draft.js";
 import { make, text } from "./dom.js";
-import { settingsAt } from "./effect-settings.js";
+import { videoPill } from "./media.js";
 import { problemOf } from "./problems.js";
-import { exact } from "./stage.js";
+import { partFields } from "./timeline.js";
 
 const shows = [];
 const field = (name, input, info) =>
@@ -52,27 +52,6 @@ const number = (other, low, high) => (entered) => {
 };
 const preset = (name) => text(`preset.${name}`);
 
-const strength = make("input", {
-  type: "range",
-  min: "0.25",
-  max: "2",
-  step: "0.05",
-  "aria-label": text("look.strength"),
-});
-const factor = make("output", {});
-let isSlid = false; // one pull of the slider is one step of the history
-strength.addEventListener("input", () => {
-  change({ strength: Number(strength.value), effectSettings: settingsAt(Number(strength.value)) }, isSlid);
-  isSlid = true;
-});
-strength.addEventListener("change", () => (isSlid = false));
-shows.push([
-  "strength",
-  () => {
-    strength.value = draft.strength;
-    factor.textContent = `× ${draft.strength}`;
-  },
-]);
 const loop = make("input", { type: "checkbox", onchange: () => change({ loop: loop.checked }) });
 shows.push(["loop", () => (loop.checked = draft.loop)]);
 const oneOf = (name, values, words) => {
@@ -95,6 +74,7 @@ const more = make(
   make(
     "div",
     { class: "fields" },
+    ...partFields,
     field(
       "seed",
       plain("seed", { type: "number", min: "0", step: "1" }, (entered) =>
@@ -131,21 +111,16 @@ const more = make(
     ["settings", "preset", "strength", "dilate", "feather", "seed", "method"],
     () => (more.open = true),
   ),
-  exact,
+  problemOf("part", ["start", "end", "video"], () => (more.open = true)),
 );
 
 export const element = make(
   "section",
   { class: "panel how", "aria-label": text("step_look") },
+  videoPill,
   make(
     "div",
     { class: "fields" },
-    make(
-      "label",
-      { class: "field strength" },
-      make("span", { class: "field-name" }, text("look.strength"), factor),
-      strength,
-    ),
     quality,
     choice("audio", "look.audio", ["guide", "source", "mix", "none"], (value) => text(`audio.${value}`)),
   ),

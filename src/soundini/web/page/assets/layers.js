@@ -1,18 +1,17 @@
-// Where an edit acts: lists of things, strokes and shapes. They are drawn on canvases, and uploaded as pictures if
+// Where an edit acts: lists of parts of the scene, strokes and shapes. They are drawn on canvases, and uploaded as pictures if
 // an edit needs them.
 import { upload, url } from "./api.js";
-import { change, draft, effectFields, facts, formOf, rows, soundSettings } from "./draft.js";
+import { change, draft, effectFields, facts, formOf, isInPart, objectOf, rows, soundSettings } from "./draft.js";
+import { isMute } from "./effects.js";
 import { isReady } from "./jobs.js";
-import { partsOf, SURFACES, thingOf } from "./parts.js";
+import { partsOf } from "./parts.js";
 
-export const COLOUR = "#ff5a1f";
+const COLOUR = "#ff5a1f";
 const OPAQUE = 250; // private windows of Safari change values that are read from a canvas by up to 3
 const bases = new Map();
 const files = new Map();
 const latest = new WeakMap(); // the latest request for each canvas
 
-const CLICKED = ["part", "thing"];
-export const clickedIn = (layer) => (layer?.items ?? []).filter((item) => CLICKED.includes(item.tool));
 export const namesIn = (layer) => (layer?.items ?? []).filter((item) => item.tool === "part").map((item) => item.name);
 // Return whether only parts of the scene are chosen, such as the sky. They are found in every frame.
 export const onlyParts = (layers = draft.layers) =>
@@ -26,17 +25,15 @@ export const layerAt = (frame, layers = draft.layers) => {
   const layer = layers.filter((one) => one.frame <= frame).at(-1) ?? layers[0] ?? null;
   return onlyParts(layers) ? { ...layer, frame, items: layer.items.map((item) => ({ ...item, frame })) } : layer;
 };
-export const isKey = (frame) => draft.layers.length > 1 && draft.layers.some((layer) => layer.frame === frame);
 
-// Set or remove the layer of a frame. If there is only one layer, it is replaced.
-const putLayer = (frame, layer, more = {}) => {
-  const others = draft.layers.length < 2 ? [] : draft.layers.filter((other) => other.frame !== frame);
+// Set or remove the layer of a frame. It takes the place of a thing.
+const putLayer = (frame, layer) => {
+  const others = draft.layers.filter((other) => other.frame !== frame);
   const layers = [...others, ...(layer ? [{ ...layer, frame }] : [])].sort((one, other) => one.frame - other.frame);
-  change({ layers, ...(layers.length ? more : { track: false }) });
+  change({ layers, object: "", track: draft.track && layers.length > 0 });
 };
-const isOther = (item, other) => !other || item.name !== other.name || String(item.point) !== String(other.point);
-// Add a clicked thing, a stroke or a shape, perhaps in place of a clicked thing. Strokes that correct a thing move with it.
-export const addItem = (frame, item, replaced = null) => {
+// Add a part of the scene, a stroke or a shape. A mask that follows the motion gets a keyframe where it is painted again.
+export const addItem = (frame, item) => {
   const held = layerAt(frame);
   const { width, height } = facts();
   const all = {
@@ -47,50 +44,21 @@ export const addItem = (frame, item, replaced = null) => {
       [width, height],
     ],
   };
-  const before = held?.items.filter((other) => isOther(other, replaced)) ?? (item.tool === "eraser" ? [all] : []);
-  const grown = { base: held?.base ?? null, items: [...before, item] };
-  putLayer(
-    draft.layers.length < 2 ? (held?.frame ?? frame) : frame,
-    grown,
-    clickedIn(grown).length ? { track: true } : {},
-  );
+  const isKey = draft.track && held?.frame !== frame && item.tool !== "eraser";
+  const before = isKey ? [] : (held?.items ?? (item.tool === "eraser" ? [all] : []));
+  const at = draft.track || draft.layers.length > 1 ? frame : (draft.layers[0]?.frame ?? frame);
+  putLayer(at, { base: isKey ? null : (held?.base ?? null), items: [...before, item] });
 };
-export const dropItem = (frame, dropped) => {
-  const held = layerAt(frame);
-  const items = held.items.filter((item) => isOther(item, dropped));
+export const addPart = (frame, name) => addItem(frame, { tool: "part", name, frame });
+const storedAt = (frame) => (onlyParts() ? draft.layers[0] : layerAt(frame));
+export const dropPart = (frame, name) => {
+  const held = storedAt(frame);
+  const items = held.items.filter((item) => item.name !== name);
   const left = held.base || items.some((item) => item.tool !== "eraser");
   putLayer(held.frame, left ? { ...held, items } : null);
 };
-// Return what a click at a point of a frame does: the item that it adds, and the one that it drops. The first click takes the smallest
-// thing there, the second all that it belongs to, and the third nothing.
-export const clickAt = async (frame, point) => {
-  const video = draft.video.id;
-  const name = (await partsOf(video, frame))?.at(...point) ?? null;
-  const there = clickedIn(layerAt(frame));
-  const things = await Promise.all(there.map((item) => (item.tool === "thing" ? thingOf(video, item) : null)));
-  const drops = there.find((item, i) =>
-    item.tool === "part" ? item.name === name : item.frame === frame && things[i]?.covers(point),
-  );
-  if (drops && !drops.smaller) return { drops };
-  const smaller = { tool: "thing", name: null, point, frame, smaller: true };
-  if (!drops && (await thingOf(video, smaller))) return { adds: smaller };
-  if (SURFACES.includes(name)) return { drops, adds: { tool: "part", name, frame } };
-  const whole = { tool: "thing", name, point, frame };
-  return { drops, adds: (await thingOf(video, whole)) ? whole : undefined };
-};
-// Return the picture of a clicked item.
-export const pictureOfItem = async (video, item) =>
-  item.tool === "thing"
-    ? (await thingOf(video, item))?.picture
-    : (await partsOf(video, item.frame))?.picture(item.name);
-export const addKey = (frame) => {
-  const held = layerAt(frame);
-  if (!held || draft.layers.some((layer) => layer.frame === frame)) return;
-  change({ layers: [...draft.layers, { ...held, frame }].sort((one, other) => one.frame - other.frame), track: true });
-};
-export const dropKey = (frame) => change({ layers: draft.layers.filter((layer) => layer.frame !== frame) });
-export const clear = (frame) => putLayer(layerAt(frame)?.frame, null);
-export const setBase = (frame, file) => putLayer(layerAt(frame)?.frame ?? frame, { base: file, items: [] });
+export const clear = (frame) => putLayer(storedAt(frame)?.frame, null);
+export const setBase = (frame, file) => putLayer(storedAt(frame)?.frame ?? frame, { base: file, items: [] });
 
 // Load an uploaded mask. If it has no alpha, its white area counts.
 const baseOf = (file) => {
@@ -163,17 +131,20 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   latest.set(canvas, mine);
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
   const base = layer?.base ? await baseOf(layer.base) : null;
-  const pictures = await Promise.all(items.map((item) => CLICKED.includes(item.tool) && pictureOfItem(video, item)));
+  const pictures = await Promise.all(
+    items.map(async (item) => item.name && (await partsOf(video, item.frame))?.picture(item.name)),
+  );
   if (latest.get(canvas) !== mine) return;
   const pen = canvas.getContext("2d");
   pen.globalCompositeOperation = "source-over";
   pen.clearRect(0, 0, canvas.width, canvas.height);
   if (base) pen.drawImage(base, 0, 0, canvas.width, canvas.height);
   items.forEach((item, i) => {
-    if (!CLICKED.includes(item.tool)) return trace(pen, item);
+    if (item.points) return trace(pen, item);
     pen.globalCompositeOperation = "source-over";
     return pictures[i] && pen.drawImage(pictures[i], 0, 0, canvas.width, canvas.height);
   });
+  pen.globalCompositeOperation = "source-over";
 };
 
 const fileOf = async (layer) => {
@@ -200,28 +171,36 @@ const fileOf = async (layer) => {
 };
 
 // Return the fields of a form for a row's place. Masks are uploaded once.
-export const place = async ({ layers, track } = draft) => {
+export const place = async (row = draft) => {
+  const { layers, track } = row;
+  if (objectOf(row)) return { object: objectOf(row) };
   if (onlyParts(layers)) return { region: namesIn(layers[0]).join(",") };
   const masks = [];
   for (const layer of layers) masks.push({ frame: layer.frame, file: await fileOf(layer) });
   return masks.length ? { masks, track } : {};
 };
-// Return the form of the edit by all sounds that can be played. `changes` apply to the open row.
+// Return whether a row is in the edit.
+export const isPlayed = (row) =>
+  Boolean(row.sound) && isReady(row) && isInPart(row) && Boolean(!row.object || objectOf(row));
+const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, heard_as: "" } : {});
+// Return the form of the edit by all rows that can be played. `changes` apply to the open row.
 export const wholeForm = async (scope, changes = {}) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
-  const [first = draft, ...others] = all.filter((row) => row.sound && isReady(row));
+  const [first = draft, ...others] = all.filter(isPlayed);
   const also = [];
   for (const row of others) {
-    const { masks = [], region = null, track = null } = await place(row);
+    const { masks = [], region = null, object = null, track = null } = await place(row);
     also.push({
       sound: row.sound.id,
       masks,
       region,
+      object,
       track,
       strength: row.strength,
       ...effectFields(row),
       settings: soundSettings(row),
+      ...withoutSound(row),
     });
   }
-  return { ...formOf(scope, await place(first), first), also };
+  return { ...formOf(scope, await place(first), first), ...withoutSound(first), also };
 };

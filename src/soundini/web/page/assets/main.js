@@ -1,11 +1,15 @@
 // Build the page.
-import * as check from "./check.js";
+import * as audios from "./audios.js";
+import * as bars from "./bars.js";
 import * as compare from "./compare.js";
 import { spoken } from "./done.js";
 import { make, text } from "./dom.js";
 import * as download from "./download.js";
 import * as edit from "./edit.js";
 import * as effectPanel from "./effect-panel.js";
+import * as effectSettings from "./effect-settings.js";
+import * as following from "./following.js";
+import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
 import * as hearing from "./hearing.js";
 import * as how from "./how.js";
@@ -15,7 +19,8 @@ import "./keys.js";
 import * as media from "./media.js";
 import * as reading from "./reading.js";
 import * as result from "./result.js";
-import * as rows from "./rows.js";
+import * as regions from "./regions.js";
+import * as tiles from "./tiles.js";
 import * as stage from "./stage.js";
 import * as timeline from "./timeline.js";
 import * as toast from "./toast.js";
@@ -29,28 +34,27 @@ page.replaceChildren(
     { class: "work" },
     media.notice,
     media.welcome,
-    media.element,
     result.element,
+    timeline.theatre,
     timeline.element,
-    check.element,
-    check.problems,
     hearing.element,
   ),
-  make("div", { class: "side" }, download.element, effectPanel.element, how.element, compare.element, gallery.element),
+  make(
+    "div",
+    { class: "side" },
+    download.element,
+    media.element,
+    effectPanel.element,
+    effectSettings.element,
+    how.element,
+    compare.element,
+    gallery.element,
+  ),
   toast.element,
   spoken,
   make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
 );
-result.start();
-stage.start();
-timeline.start();
-rows.start();
-how.start();
-download.start();
-compare.start();
-hearing.start();
-reading.start();
-edit.start();
-media.start();
+for (const part of [media, result, stage, regions, timeline, bars, audios, tiles, how, download, compare]) part.start();
+for (const work of [hearing, heard, reading, following, edit]) work.start();
 refresh();
 media.lookAfter();

@@ -5,15 +5,15 @@ import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
-import { isReady } from "./jobs.js";
-import { wholeForm } from "./layers.js";
-import { isRead, watchReading } from "./reading.js";
+import { isPlayed, wholeForm } from "./layers.js";
+import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
 
 const SETTLE = 250; // milliseconds after a change, in which another may follow
 const NONE = { times: null, detected: null, is_movable: false, handle: null };
 export const element = make("div", { class: "mark-tools" }, handle.hint, hits.tools);
 let asking = null;
+let shownOf = ""; // the effect whose marks are shown
 
 const show = (marks) => {
   hits.show(marks);
@@ -22,8 +22,8 @@ const show = (marks) => {
 const ask = debounce(async (mine) => {
   if (asking !== mine) return;
   if (isStarting()) return ask(mine); // the server would follow a mask through the video before it draws
-  const sound = draft.others.slice(0, draft.row).filter(isReady).length;
-  const asked = new URLSearchParams({ sound, handle: source.paused, draft: !isRead });
+  const sound = draft.others.slice(0, draft.row).filter(isPlayed).length;
+  const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
   const marks = await wholeForm("all")
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
@@ -32,11 +32,13 @@ const ask = debounce(async (mine) => {
   show(marks);
   element.ariaBusy = "false";
 }, SETTLE);
-const refresh = (names = []) => {
+const refresh = () => {
   asking?.abort();
   asking = null;
-  const hasEffect = facts() && draft.sound && draft.description === null;
-  if (!hasEffect || names.some((name) => ["video", "sound", "heardAs"].includes(name))) show(NONE);
+  const hasEffect = facts() && isPlayed(draft) && draft.description === null;
+  const about = String([draft.video?.id, draft.sound?.label, draft.heardAs, draft.row]);
+  if (!hasEffect || about !== shownOf) show(NONE);
+  shownOf = about;
   element.ariaBusy = String(Boolean(hasEffect));
   if (hasEffect) ask((asking = new AbortController()));
 };

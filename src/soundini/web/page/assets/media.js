@@ -1,26 +1,13 @@
 // Receive videos, sounds, masks and recipes that are dropped, chosen or recorded, and examples.
 import { get, post, Problem, upload, url } from "./api.js";
-import {
-  addRow,
-  change,
-  draft,
-  facts,
-  fieldsOf,
-  forget,
-  MOST_ROWS,
-  NO_EFFECT,
-  partSeconds,
-  put,
-  rows,
-  undo,
-  watch,
-} from "./draft.js";
-import { brief, icon, ICONS, language, make, text } from "./dom.js";
-import { glows, isSynthetic, soundName, tinted } from "./effects.js";
+import { addRow, change, draft, facts, fieldsOf, forget, MOST_ROWS, NO_EFFECT, put, undo, watch } from "./draft.js";
+import { brief, icon, ICONS, make, text } from "./dom.js";
+import { isSynthetic, soundName, tinted } from "./effects.js";
 import { setBase } from "./layers.js";
 import { player } from "./player.js";
 import { problemOf } from "./problems.js";
-import { allowSounds } from "./rows.js";
+import { allowSounds } from "./audios.js";
+import { synthetic } from "./synthetic.js";
 import { play, playEdit } from "./timeline.js";
 import { offer, withdraw } from "./toast.js";
 
@@ -71,6 +58,7 @@ const pill = (kind) => {
   const complain = (words) => {
     problem.textContent = words;
     problem.hidden = !words;
+    if (words) problem.scrollIntoView({ block: "nearest" });
   };
   const made = { element, button, bar, stop, problem, name, more, actions, complain, sent: "" };
   made.busy = (share, label = "") => {
@@ -131,22 +119,7 @@ const nameRecord = (key) => {
   record.setAttribute("aria-label", text(key));
 };
 nameRecord("sound.record");
-const another = make(
-  "button",
-  {
-    type: "button",
-    class: "small",
-    title: text("sound.another"),
-    "aria-label": text("sound.another"),
-    onclick: () => {
-      claim("sound");
-      addRow(glows);
-      pills.sound.button.focus();
-    },
-  },
-  icon(ICONS.add),
-);
-pills.sound.actions.append(own, record, another);
+pills.sound.actions.append(own, record);
 let recorder = null;
 record.addEventListener("click", async () => {
   if (recorder) return recorder.stop();
@@ -182,13 +155,15 @@ const audioFor = ({ facts: { has_sound: hasSound } }) =>
 const took = {
   video: (file, signal = null) => {
     if (file.facts.has_recipe && signal) return restore(file.id, signal, file);
-    const anywhere = { layers: [], track: false, offset: 0, place: "", times: null };
+    const anywhere = { layers: [], track: false, object: "", offset: 0, place: "", times: null };
     const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
-    const others = draft.others.filter(hasSound).map((row) => ({ ...row, ...anywhere }));
+    const stays = ({ sound, span }) => sound && sound.id !== "self" && !(span?.[0] >= file.facts.seconds);
+    const others = draft.others.filter(stays).map((row) => ({ ...row, ...anywhere }));
     change({
       video: file,
       audio: audioFor(file),
       ...anywhere,
+      span: stays(draft) ? draft.span : null,
       frame: 0,
       start: null,
       end: null,
@@ -200,15 +175,14 @@ const took = {
   },
   sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND, ...keptWords() }),
 };
-// Take a sound that the server synthesises for an effect. It is as long as the part, or is repeated.
-const LONGEST_SYNTHETIC = 10; // seconds
+// Take a sound that the server synthesises for an effect.
 export const takeSynthetic = async (name, effect = { heardAs: name }) => {
   const signal = claim("sound");
-  const seconds = Math.max(1, Math.min(LONGEST_SYNTHETIC, Math.ceil(partSeconds())));
+  const { row } = draft;
   try {
-    const { id, label } = await post(`/effects/${name}/sound?seconds=${seconds}`, null, signal);
+    const fields = await synthetic(name, { ...draft, times: null }, signal);
     pills.sound.complain("");
-    change({ sound: { id, label }, ...NEW_SOUND, ...effect, loop: true });
+    if (draft.row === row) change({ ...NEW_SOUND, ...fields, ...effect });
   } catch (problem) {
     if (!signal.aborted) pills.sound.complain(problem.message);
   }
@@ -246,7 +220,7 @@ const refuseExcess = async (kind, file) => {
 
 const underway = new Set();
 export const arrived = () => Promise.all(underway);
-export const bring = (kind, file) => {
+const bring = (kind, file) => {
   const work = send(kind, file).finally(() => underway.delete(work));
   underway.add(work);
 };
@@ -258,6 +232,7 @@ const send = async (kind, file) => {
   if (wrong) say("");
   shown.complain("");
   shown.busy(0, file.name);
+  shown.element.scrollIntoView({ block: "nearest" });
   try {
     const { waiting } = draft;
     await refuseExcess(kind, file);
@@ -370,12 +345,12 @@ export const startOver = () => {
 export const lookAfter = async () => {
   const here = await Promise.all(
     draft.others.map(
-      ({ sound }) => sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404),
+      ({ sound }) => !sound || sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404),
     ),
   );
   if (here.includes(false)) put({ others: draft.others.filter((row, i) => here[i]), row: 0 });
   for (const [kind, left] of [
-    ["video", { video: null, layers: [], frame: 0 }],
+    ["video", { video: null, layers: [], object: "", frame: 0 }],
     ["sound", { sound: null }],
   ]) {
     const held = draft[kind];
@@ -402,7 +377,7 @@ const guess = (file, event) => {
 // Several sounds become several rows.
 const bringSounds = async (files) => {
   for (const file of files) {
-    if (file !== files[0]) addRow(glows);
+    if (file !== files[0]) addRow();
     bring("sound", file);
     await arrived();
   }
@@ -543,15 +518,15 @@ const show = () => {
     pills.sound.sent || text(isSynthetic(draft.sound) ? "sound.synthetic" : draft.sound ? "sound.other" : "sound.hint");
   pills.sound.element.classList.toggle("is-held", Boolean(draft.sound));
   own.hidden = !known?.has_sound;
-  another.hidden = !known || !draft.sound || rows().length >= MOST_ROWS;
   own.setAttribute("aria-pressed", String(draft.sound?.id === "self"));
-  if (known && held) pills.video.button.focus();
+  if (known && held) play.focus();
+  document.body.classList.toggle("has-video", Boolean(known));
 };
 watch(["video", "sound", "others", "filmFrames"], show);
+export const videoPill = pills.video.element;
 export const element = make(
   "section",
-  { class: "media", "aria-label": text("step_media"), lang: language },
-  pills.video.element,
+  { class: "media", "aria-label": text("step_media") },
   pills.sound.element,
   ...Object.values(choosers),
 );

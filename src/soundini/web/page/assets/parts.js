@@ -1,13 +1,12 @@
-// Parts and things of a frame, as the server finds them. The sky or the ground is chosen by name, everything else as one connected thing.
+// The parts of a frame, as the server finds them: the sky, the ground and so on.
 import { url } from "./api.js";
 
 // Names by their numbers in the server's picture. Higher numbers have no name.
-const NAMES = ["sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle"];
-// These are found in every frame. People, animals and vehicles are followed instead.
-export const SURFACES = ["sky", "ground", "water", "plants", "building", "mountain"];
+export const NAMES = ["sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle"];
+// A click chooses these in every frame. People, animals and vehicles are things.
+export const SURFACES = NAMES.slice(0, 6);
 const KEPT = 24;
 const frames = new Map();
-const things = new Map();
 
 const canvasOf = (width, height) => Object.assign(document.createElement("canvas"), { width, height });
 const read = (image) => {
@@ -48,40 +47,17 @@ const read = (image) => {
   return { at, picture, share };
 };
 
-// Load a picture once, and keep the latest results. Returns null if the server has no such picture.
-const kept = (pictures, address, work) => {
-  if (!pictures.has(address)) {
-    pictures.set(
+// Return the parts of a frame, or null if the server has no such picture. The latest ones are kept.
+export const partsOf = (video, index) => {
+  const address = url.parts(video, index);
+  if (!frames.has(address)) {
+    const image = Object.assign(new Image(), { src: address });
+    const failed = () => frames.delete(address) && null;
+    frames.set(
       address,
-      new Promise((resolve) => {
-        const image = new Image();
-        image.onload = () => resolve(work(image));
-        image.onerror = () => {
-          pictures.delete(address);
-          resolve(null);
-        };
-        image.src = address;
-      }),
+      image.decode().then(() => read(image), failed),
     );
-    if (pictures.size > KEPT) pictures.delete(pictures.keys().next().value);
+    if (frames.size > KEPT) frames.delete(frames.keys().next().value);
   }
-  return pictures.get(address);
+  return frames.get(address);
 };
-// Return the parts of a frame.
-export const partsOf = (video, index) => kept(frames, url.parts(video, index), read);
-
-const readThing = (image) => {
-  const canvas = canvasOf(image.naturalWidth, image.naturalHeight);
-  const pen = canvas.getContext("2d", { willReadFrequently: true });
-  pen.drawImage(image, 0, 0);
-  const picture = pen.getImageData(0, 0, canvas.width, canvas.height);
-  const { data } = picture;
-  for (let i = 0; i < data.length; i += 4) data.set([255, 90, 31, data[i]], i);
-  pen.putImageData(picture, 0, 0);
-  const covers = ([x, y]) =>
-    data[4 * (Math.floor(y * (canvas.height - 1)) * canvas.width + Math.floor(x * (canvas.width - 1))) + 3] > 127;
-  return data.some((value, i) => value && i % 4 === 3) ? { picture: canvas, covers } : null;
-};
-// Return the connected thing at a point of a frame, given in shares of the frame, or the smaller one there. Null if there is none.
-export const thingOf = (video, { frame, point, smaller = false }) =>
-  kept(things, url.thing(video, frame, point, smaller), readThing);

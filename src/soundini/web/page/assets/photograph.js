@@ -1,4 +1,4 @@
-// A photograph becomes a film that lasts until its last sound ends.
+// A photograph becomes a film that lasts until its last sound ends. Moving or trimming a bar does not change that.
 import { draft, facts, put, soundRows, watch } from "./draft.js";
 
 const SILENT = 5; // seconds of a film without a sound
@@ -7,7 +7,9 @@ const lengths = new Map(); // seconds of sounds, by their ids
 const fit = () => {
   const longest = draft.video?.facts;
   if (!longest?.is_photograph || !soundRows().every(({ sound }) => lengths.has(sound.id))) return;
-  const ends = soundRows().map(({ sound, offset }) => lengths.get(sound.id) + offset);
+  const hasBars = soundRows().some(({ span }) => span);
+  const ends = soundRows().map(({ sound, offset, span }) => (span ? 0 : lengths.get(sound.id) + offset));
+  if (hasBars) ends.push(facts().seconds);
   const seconds = ends.length ? Math.max(...ends) : SILENT;
   const frames = Math.min(longest.frames, Math.max(1, Math.ceil(seconds * longest.frame_rate - 0.001)));
   if (frames === facts().frames) return;

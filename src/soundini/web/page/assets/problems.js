@@ -4,8 +4,9 @@ import { make, sentence } from "./dom.js";
 
 const places = new Map();
 const OF = {
-  masks: ["box", "ellipse", "whole_frame", "region", "track"],
-  part: ["start", "end", "at", "scope"],
+  masks: ["box", "ellipse", "whole_frame", "region", "object", "track"],
+  part: ["start", "end"],
+  timeline: ["at", "scope", "during"],
   settings: ["preset", "strength", "dilate", "feather", "seed", "method"],
   heard: ["heard_as"],
 };

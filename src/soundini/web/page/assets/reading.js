@@ -1,14 +1,13 @@
 // The server takes a while to read a long part. Until it has, edits are drafts, in which the camera is taken to stand still.
-import { streamFrames, streamReading } from "./api.js";
+import { streamFrames, streamLines } from "./api.js";
 import { draft, facts, formOf, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { effects } from "./effects.js";
 
-const SETTLE = 300; // milliseconds after a change of the part, in which another may follow
+const SETTLE = 100; // milliseconds after a change of the part, in which another may follow
 const SMALLEST = { side: 64, step: 1 };
 const listeners = [];
 let asking = null;
-export let isRead = false;
 export let share = null; // of the part that is read; null if it is quick to read, or done
 
 // Call `work` when more is read, with true in the end if there were drafts.
@@ -23,14 +22,14 @@ const read = debounce(async (mine) => {
   if (!facts() || asking !== mine) return;
   const { video, start, end } = formOf("all");
   const take = (done) => {
+    if (share === null && done === 1) return; // it was read before, perhaps within a longer part
     if (share === null && !soundRows().length && effects.length) prepareDraft({ video, start, end });
     share = done;
     listeners.forEach((work) => work(false));
   };
-  await streamReading({ video, start, end }, take, mine.signal).catch(() => {}); // playing reports what is wrong
+  await streamLines("/readings", { video, start, end }, take, mine.signal).catch(() => {}); // playing reports what is wrong
   if (asking !== mine) return;
   const hadDrafts = share !== null;
-  isRead = true;
   share = null;
   listeners.forEach((work) => work(hadDrafts));
 }, SETTLE);
@@ -41,7 +40,6 @@ export const start = () => {
   part = now;
   asking?.abort();
   asking = new AbortController();
-  isRead = false;
   share = null;
   read(asking);
 };

@@ -2,14 +2,14 @@
 import { draft, facts } from "./draft.js";
 import { effectOf } from "./effects.js";
 import { layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
-import { partsOf } from "./parts.js";
+import { NAMES, partsOf } from "./parts.js";
 
 const LEAST = 0.03; // least share of the region that must show it
 
 // Return the names of parts that a sound needs, if the region has none of them.
 export const lacking = async (name) => {
-  const needs = effectOf(name)?.needs.filter((need) => need !== "layout") ?? [];
-  if (!needs.length || !draft.video) return [];
+  const needs = effectOf(name)?.needs.filter((need) => NAMES.includes(need)) ?? [];
+  if (!needs.length || !draft.video || draft.object) return [];
   const { video, frame } = draft;
   const layer = layerAt(frame);
   if (onlyParts()) return namesIn(layer).some((part) => needs.includes(part)) ? [] : needs;

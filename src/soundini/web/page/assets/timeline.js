@@ -1,11 +1,13 @@
-// The timeline: pictures of the video, its sound, the edited part and the current frame. A short part of a long video fills most of
+// The timeline: pictures of the video with the edited part, the bars, and the current frame. A short part of a long video fills most of
 // it, and a line above shows the whole.
 import { url } from "./api.js";
 import {
   change,
   draft,
   facts,
+  barOf,
   frameAt,
+  marksOf,
   partEnd,
   partSeconds,
   partStart,
@@ -16,16 +18,18 @@ import {
 } from "./draft.js";
 import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
 import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
-import { canMove } from "./handle.js";
-import * as hits from "./hits.js";
-import { element as sounding, guide, recording } from "./lane.js";
+import * as bars from "./bars.js";
+import * as following from "./following.js";
+import { recording } from "./lane.js";
 import { isConverting, isUnplayable } from "./playable.js";
 import { complain, problemOf } from "./problems.js";
 import * as reading from "./reading.js";
-import { allowSounds, element as others, silence, sound } from "./rows.js";
-import { choose, chooseButton, compareButton, element as viewer, film, screen, showEdit, source } from "./stage.js";
+import { allowSounds, audios, silence, sound } from "./audios.js";
+import * as regions from "./regions.js";
+import { compareButton, element as viewer, screen, showEdit, source, status } from "./stage.js";
+import { layOut, setView, shareOf, timeAt, view } from "./view.js";
 
-const PICTURES = 14;
+const STRIP_HEIGHT = 44; // pixels
 const ZOOMED = 0.25; // share of the video below which its part fills the timeline
 const AROUND = 0.25; // share of the part's length that is then shown on either side
 const pictures = make("img", { class: "strip", alt: "", draggable: "false" });
@@ -51,20 +55,9 @@ const handle = (name) =>
 const from = handle("from");
 const to = handle("to");
 const drawnPart = make("div", { class: "drawn-part", "aria-hidden": "true" });
-const track = make(
-  "div",
-  { class: "track" },
-  pictures,
-  sounding,
-  ...shade,
-  marks,
-  drawnPart,
-  head,
-  needle,
-  from,
-  to,
-  hits.element,
-);
+const track = make("div", { class: "track" }, pictures, ...shade, drawnPart, head, marks, from, to);
+const tracks = make("div", { class: "tracks" }, track, needle);
+const editing = make("div", { class: "editing" });
 const whole = make(
   "button",
   {
@@ -82,13 +75,13 @@ export const play = make(
   { type: "button", class: "round strong", "aria-label": text("time.play") },
   icon(ICONS.play),
 );
-const clock = make("output", { class: "clock" });
-const waiting = make("span", { class: "hint", role: "status" });
-const field = (name) => make("input", { type: "number", min: "0", step: "0.1", "aria-label": text(`look.${name}`) });
+const clock = make("span", { class: "clock" });
+const field = (name) => make("input", { type: "number", min: "0", step: "0.1" });
 const first = field("start");
 const last = field("end");
-const all = make("button", { type: "button", class: "small", onclick: () => change({ start: null, end: null }) });
-const problem = problemOf("part", ["start", "end", "video"]);
+export const partFields = Object.entries({ start: first, end: last }).map(([name, input]) =>
+  make("label", { class: "field" }, make("span", { class: "field-name" }, text(`look.${name}`)), input),
+);
 const fullScreen = make(
   "button",
   {
@@ -102,43 +95,32 @@ const fullScreen = make(
   icon(ICONS.full),
 );
 
-const part = make(
-  "div",
-  { class: "part" },
-  make("label", {}, make("span", {}, text("time.from_short")), first),
-  make("label", {}, make("span", {}, text("time.to_short")), last),
-  make("span", {}, text("unit.seconds")),
-  all,
-);
 const controls = make(
   "div",
   { class: "transport controls" },
   play,
   clock,
-  waiting,
-  make("div", { class: "end" }, part, compareButton, chooseButton, fullScreen),
+  editing,
+  make("div", { class: "viewing" }, compareButton, fullScreen),
 );
-const theatre = make("div", { class: "theatre" }, viewer, controls);
+export const theatre = make("div", { class: "theatre" }, viewer, controls);
 export const element = make(
   "section",
   { class: "timeline", "aria-label": text("time.title") },
-  theatre,
   whole,
-  track,
+  tracks,
   recording,
-  others,
-  problem,
-  guide,
+  problemOf("timeline", ["start", "end", "video", "span"]),
+  problemOf("masks", ["video", "layers", "object", "track", "start", "end", "feather", "dilate", "settings"]),
+  ...audios,
 );
 
-// Beginning and end of the visible timeline, in seconds.
 const length = () => facts()?.seconds ?? 1;
-let view = [0, 1];
-const share = (time) => `${Math.min(100, Math.max(0, (100 * (time - view[0])) / (view[1] - view[0])))}%`;
+const share = (time) => shareOf(Math.min(view[1], Math.max(view[0], time)));
 const look = (everything = false) => {
   const margin = AROUND * partSeconds();
   const zooms = !everything && partSeconds() < ZOOMED * length();
-  view = zooms ? [Math.max(0, partStart() - margin), Math.min(length(), partEnd() + margin)] : [0, length()];
+  setView(zooms ? [Math.max(0, partStart() - margin), Math.min(length(), partEnd() + margin)] : [0, length()]);
   whole.hidden = partSeconds() >= ZOOMED * length();
   whole.firstChild.style.left = `${(100 * partStart()) / length()}%`;
   whole.firstChild.style.width = `${(100 * partSeconds()) / length()}%`;
@@ -167,8 +149,7 @@ const drag = (place, work) => {
   });
   place.addEventListener("pointermove", (event) => {
     if (!place.hasPointerCapture(event.pointerId)) return;
-    const box = track.getBoundingClientRect();
-    work(view[0] + ((event.clientX - box.left) / box.width) * (view[1] - view[0]));
+    work(timeAt(event, track));
   });
   place.addEventListener("lostpointercapture", () => look());
   place.addEventListener("keydown", (event) => {
@@ -195,7 +176,7 @@ const typed = () => {
 for (const input of [first, last]) input.addEventListener("change", typed);
 
 export const goTo = (frame) => {
-  if (plays) stop();
+  pause();
   change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
 };
 head.addEventListener("input", () => goTo(Number(head.value)));
@@ -208,34 +189,42 @@ const turn = () => {
   showWaiting();
 };
 // Say what is missing to show a frame.
+const lacking = () => {
+  const percent = (done) => ({ percent: Math.floor(100 * done) });
+  if (isConverting(source)) return text("time.converting");
+  if (isDrawing() && !isDrawn(plays ? shownFrame : draft.frame) && (!plays || screen.matches(".is-stale")))
+    return text("time.drawing");
+  if (reading.share !== null && (soundRows().length || draft.object)) return text("time.draft", percent(reading.share));
+  return following.share() === null ? "" : text("time.following", percent(following.share()));
+};
 const showWaiting = () => {
-  const isMissing = isDrawing() && !isDrawn(plays ? shownFrame : draft.frame);
-  const isDraft = reading.share !== null && soundRows().length > 0;
-  const drawing = isDraft
-    ? text("time.draft", { percent: Math.floor(100 * reading.share) })
-    : isMissing
-      ? text("time.drawing")
-      : "";
-  const words = isConverting(source) ? text("time.converting") : drawing;
-  if (waiting.textContent !== words) waiting.textContent = words;
+  const words = lacking();
+  if (status.textContent !== words) status.textContent = words;
 };
 const stop = () => {
   if (plays && source.readyState) put({ frame: frameAt(source.currentTime - least() / 2) });
   plays = false;
-  cancelAnimationFrame(following);
+  cancelAnimationFrame(painting);
   rest();
   source.pause();
   silence();
   turn();
   showEdit(draft.frame);
 };
+export const pause = () => plays && stop();
+// Play, and begin with the open bar unless the playhead is in it. A thing that is not followed yet is seen best where it was clicked.
+export const playBar = () => {
+  if (draft.object && following.share() !== null) return;
+  const [begin, end] = barOf(draft);
+  if (now() < begin || now() > end - 0.5) goTo(frameAt(begin));
+  playEdit();
+};
 export const playEdit = () => {
   if (plays) return;
-  complain("part", "");
+  complain("timeline", "");
   allowSounds();
   plays = true;
-  choose(false);
-  film.hidden = true;
+  regions.choose(false);
   turn();
   const time = timeOf(draft.frame);
   playFrom(time >= partStart() - 0.001 && time < partEnd() - 2 * least() ? time : partStart());
@@ -243,24 +232,23 @@ export const playEdit = () => {
 const playFrom = (time) => {
   source.currentTime = time + least() / 4;
   source.play().catch(({ name }) => name === "NotAllowedError" && stop()); // after other errors, a copy is loaded
-  cancelAnimationFrame(following);
+  cancelAnimationFrame(painting);
   follow();
 };
 export const toggle = () => (plays ? stop() : playEdit());
 play.addEventListener("click", toggle);
-// An effect is dragged in a frame that stands still.
-screen.addEventListener("click", ({ target }) => plays && canMove() && !target.matches(".wipe") && stop());
-const now = () => (plays ? source.currentTime - least() / 2 : timeOf(draft.frame));
-hits.useClock(now);
+screen.addEventListener("click", ({ target }) => !target.closest(".wipe, .spot, .above") && toggle());
+export const now = () => (plays ? source.currentTime - least() / 2 : timeOf(draft.frame));
+following.watchFollowing(showWaiting);
 reading.watchReading(showWaiting);
 watchEdit(() => {
   showWaiting();
   showDrawn();
 });
 let shownFrame = -1;
-let following = 0;
+let painting = 0;
 const follow = () => {
-  following = requestAnimationFrame(follow);
+  painting = requestAnimationFrame(follow);
   const isOutside = source.currentTime >= partEnd() - least() / 2 || source.currentTime < partStart() - least();
   if (isOutside) source.currentTime = partStart() + least() / 4;
   if (source.paused || !source.readyState) return;
@@ -272,7 +260,7 @@ const follow = () => {
     showEdit(frame);
     showWaiting();
   }
-  sound(time - partStart());
+  sound(time);
   needle.style.left = share(time);
   clock.textContent = `${seconds(time)} / ${seconds(length())}`;
 };
@@ -290,16 +278,15 @@ source.addEventListener("error", () => {
   if (!isUnplayable(source)) return;
   stop();
   play.disabled = true;
-  complain("part", text("result.unplayable"));
+  complain("timeline", text("result.unplayable"));
 });
 
 const showPart = () => {
   const [low, high] = [partStart(), partEnd()];
   shade[0].style.width = share(low);
   shade[1].style.left = share(high);
-  from.style.left = sounding.style.left = hits.element.style.left = share(low);
+  from.style.left = share(low);
   to.style.left = share(high);
-  sounding.style.width = hits.element.style.width = `${(100 * (high - low)) / (view[1] - view[0])}%`;
   for (const [place, time] of [
     [from, low],
     [to, high],
@@ -310,8 +297,6 @@ const showPart = () => {
   }
   if (document.activeElement !== first) first.value = brief(low);
   if (document.activeElement !== last) last.value = brief(high);
-  all.hidden = draft.start === null && draft.end === null;
-  all.textContent = text("time.all", { length: seconds(length()) });
 };
 const showHead = () => {
   const time = timeOf(draft.frame);
@@ -338,14 +323,13 @@ const showDrawn = debounce(() => {
   );
   const complete = !steps.includes(0);
   drawnPart.hidden = complete || !steps.includes(1);
-  drawnPart.style.left = share(partStart());
-  drawnPart.style.width = `${(100 * partSeconds()) / (view[1] - view[0])}%`;
+  layOut(drawnPart, [partStart(), partEnd()]);
   drawnPart.style.backgroundImage = `linear-gradient(90deg, ${stops.join(", ")}, ${colour(steps.at(-1))} 100%)`;
 }, 50);
 const showMarks = () => {
-  const layers = draft.layers.length > 1 ? draft.layers : [];
+  const keys = draft.object ? marksOf(draft) : draft.track ? draft.layers : [];
   marks.replaceChildren(
-    ...layers.map(({ frame }) => {
+    ...keys.map(({ frame }) => {
       const mark = make("button", {
         type: "button",
         class: "mark",
@@ -360,17 +344,24 @@ const showMarks = () => {
 };
 const showPictures = () => {
   if (!facts()) return;
-  const address = url.strip(draft.video.id, PICTURES, 56, view);
+  const count = Math.min(
+    24,
+    Math.max(2, Math.round((track.clientWidth * facts().height) / (STRIP_HEIGHT * facts().width))),
+  );
+  const address = url.strip(draft.video.id, count, 2 * STRIP_HEIGHT, view);
   if (pictures.getAttribute("src") === address) return;
   pictures.hidden = true; // until they are loaded
   pictures.src = address;
 };
 const showVideo = () => {
-  element.hidden = !facts();
+  element.hidden = theatre.hidden = !facts();
   if (facts()) look();
 };
 pictures.addEventListener("load", () => (pictures.hidden = false));
 export const start = () => {
+  track.after(bars.element);
+  viewer.after(regions.element);
+  editing.append(bars.addButton, regions.button, bars.dropButton);
   showVideo();
   turn();
 };
@@ -381,4 +372,5 @@ watch(["video"], () => {
 });
 watch(["start", "end"], () => facts() && (track.querySelector(".handle:active") ? showPart() : look()));
 watch(["frame"], showHead);
-watch(["layers"], showMarks);
+watch(["layers", "track", "object"], showMarks);
+watch(["filmFrames"], showVideo);

@@ -1,4 +1,4 @@
-// Offer to undo the last action for a few seconds.
+// Tell for a few seconds what was done, and offer to undo or to open it.
 import { make, text } from "./dom.js";
 
 const SECONDS_TO_THINK = 7;
@@ -13,7 +13,7 @@ export const takeBack = () => element.querySelector("button").click();
 // End an offer that no longer makes sense.
 export const withdraw = (words) => !element.hidden && about === words && end();
 // Say what was done, and offer to undo it. `commit` is called when the time is over.
-export const offer = (words, undo, commit = () => {}) => {
+export const offer = (words, undo, commit = () => {}, action = "undo") => {
   end();
   const close = (work) => () => {
     clearTimeout(timer);
@@ -23,11 +23,11 @@ export const offer = (words, undo, commit = () => {}) => {
   };
   const timer = setTimeout(() => end(), 1000 * SECONDS_TO_THINK);
   end = close(commit);
-  since = Date.now();
+  since = action === "undo" ? Date.now() : 0;
   about = words;
   element.replaceChildren(
     words,
-    make("button", { type: "button", class: "link", onclick: close(undo) }, text("action.undo")),
+    make("button", { type: "button", class: "link", onclick: close(undo) }, text(`action.${action}`)),
   );
   element.hidden = false;
 };

@@ -1,5 +1,5 @@
 // Compare an edit with its source: a handle that wipes across the picture, and a button that shows all of the source.
-import { make, text } from "./dom.js";
+import { icon, ICONS, make, text } from "./dom.js";
 
 const LONG_PRESS = 350; // milliseconds
 const NARROW = 8; // percent of the picture below which a side has no room for its label
@@ -17,8 +17,8 @@ export const wipeOf = (screen, share = 0) => {
   });
   const button = make(
     "button",
-    { type: "button", class: "small", title: text("result.hold"), "aria-label": text("result.hold") },
-    text("result.source"),
+    { type: "button", class: "tool", title: text("result.hold"), "aria-label": text("result.hold") },
+    icon(ICONS.compare),
   );
   let isHeld = false;
   const showSource = (on) => {
@@ -26,6 +26,7 @@ export const wipeOf = (screen, share = 0) => {
     const cut = on ? 100 : Number(handle.value);
     button.setAttribute("aria-pressed", String(on));
     screen.style.setProperty("--cut", `${cut}%`);
+    screen.classList.toggle("is-wiped", cut > 0);
     screen.classList.toggle("shows-source", cut >= NARROW);
     screen.classList.toggle("shows-edit", cut <= 100 - NARROW);
   };

@@ -1,4 +1,4 @@
-"""Tell whether descriptions can be sampled here, and download CLIP for them when a visitor says so."""
+"""Tell whether a model is installed here, and download it when a visitor says so."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from urllib.parse import urlsplit
 
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
-from soundini.models.store import LIGHT_PACK, converted_file, entries
+from soundini.models.store import OBJECTS, converted_file, find_entry
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
 
 _LOG = logging.getLogger("soundini.web")
 
 
-class SharedClip:
-    """CLIP on this machine. All visitors share it, and its download.
+class SharedModel:
+    """A model on this machine. All visitors share it, and its download.
 
     Every method raises a :class:`~soundini.errors.ModelError` in the light installation.
 
@@ -25,8 +25,8 @@ class SharedClip:
         loading: held while torch is imported.
     """
 
-    def __init__(self, limits: Limits, loading: threading.Lock) -> None:
-        self._entry = next(entry for entry in entries() if LIGHT_PACK in entry.packs)
+    def __init__(self, name: str, limits: Limits, loading: threading.Lock) -> None:
+        self._entry = find_entry(name)
         self._limits = limits
         self._loading = loading
         self._starting = threading.Lock()
@@ -45,20 +45,16 @@ class SharedClip:
             licence=entry.licence,
         )
 
-    def require(self) -> None:
-        if self._state() != "ready":
-            raise ModelError("a description needs CLIP, which is not installed; download it first")
-
     def download(self) -> None:
-        """Begin the download, unless CLIP is there or on its way."""
+        """Begin the download, unless the model is there or on its way."""
         with self._starting:
             state = self._state()
             if state == "forbidden":
-                raise ModelError("this server downloads no models; ask its owner to install CLIP")
+                raise ModelError("this server downloads no models; ask its owner to install them")
             if state in ("missing", "failed"):
                 self._stop.clear()
                 self._has_failed = False
-                self._thread = threading.Thread(target=self._fetch, name="CLIP", daemon=True)
+                self._thread = threading.Thread(target=self._fetch, name="download", daemon=True)
                 self._thread.start()
 
     def cancel(self) -> None:
@@ -66,6 +62,13 @@ class SharedClip:
         self._stop.set()
 
     def _state(self) -> ClipState:
+        if self._entry.name == OBJECTS:
+            from soundini.scene.objects.following import can_run_network
+
+            if not can_run_network():
+                raise ModelError(
+                    'exact outlines need transformers; in your clone of soundini, run: pip install ".[objects]"'
+                )
         with self._loading, needing_torch():
             import soundini.paper.weights.importing  # noqa: F401 -- converts the download
 

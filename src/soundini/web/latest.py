@@ -1,0 +1,24 @@
+"""Keep the few things that were used last."""
+
+from collections.abc import Callable, Hashable, Iterator
+from typing import Generic, TypeVar
+
+Item = TypeVar("Item")
+
+
+class Latest(Generic[Item]):
+    def __init__(self, most: int) -> None:
+        self._most = most
+        self._items: dict[Hashable, Item] = {}
+
+    def __iter__(self) -> Iterator[Item]:
+        return iter(self._items.values())
+
+    def peek(self, key: Hashable) -> Item | None:
+        return self._items.get(key)
+
+    def get(self, key: Hashable, make: Callable[[], Item]) -> Item:
+        item = self._items[key] if key in self._items else make()
+        others = [(other, kept) for other, kept in self._items.items() if other != key]
+        self._items = dict([*others, (key, item)][-self._most :])
+        return item

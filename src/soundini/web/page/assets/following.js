@@ -1,0 +1,65 @@
+// Let the server follow the thing of each bar, one after the other, while the visitor goes on working.
+import { streamLines } from "./api.js";
+import { draft, facts, formOf, marksOf, objectOf, partEnd, partStart, rows, timeOf, watch } from "./draft.js";
+import { debounce } from "./dom.js";
+import { complain } from "./problems.js";
+
+const SETTLE = 100; // milliseconds after a change, in which another may follow
+const known = new Map(); // {share, followed, lost}, as the server says, by their requests
+const listeners = [];
+let asking = null; // {request, abort}
+
+export const watchFollowing = (work) => listeners.push(work);
+const requestOf = (row) => {
+  const { video, start, end } = formOf("all");
+  return JSON.stringify({ video, start, end, object: objectOf(row) });
+};
+const unfinished = () =>
+  [draft, ...draft.others].filter((row) => objectOf(row) && known.get(requestOf(row))?.share !== 1);
+// Return the share of the following that is done, or null if there is nothing to do.
+export const share = () => (unfinished().length ? (known.get(requestOf(unfinished()[0]))?.share ?? 0) : null);
+// Return a function that tells of a frame whether it is known by now where all things are in it.
+export const knownNow = () => {
+  const each = unfinished().map((row) => [
+    ...marksOf(row).flatMap(({ text, frame }) => (text.endsWith(`@${frame}`) ? [[frame, frame + 1]] : [])),
+    ...(known.get(requestOf(row))?.followed ?? []),
+  ]);
+  return (frame) => each.every((runs) => runs.some(([first, stop]) => first <= frame && frame < stop));
+};
+// Return the stretches of seconds in which the thing of a row is not followed yet, and in which it is lost.
+export const stateOf = (row) => {
+  if (!objectOf(row)) return { waiting: [], lost: row.object ? [[partStart(), partEnd()]] : [] };
+  const { followed = [], lost = [], share: done } = known.get(requestOf(row)) ?? {};
+  const edges = done === 1 ? [] : [partStart(), ...followed.flat().map(timeOf), partEnd()];
+  const waiting = edges.flatMap((edge, i) => (i % 2 || edges[i + 1] <= edge ? [] : [[edge, edges[i + 1]]]));
+  return { waiting, lost: lost.map((frames) => frames.map(timeOf)) };
+};
+
+export const start = debounce(async () => {
+  const wanted = facts() ? unfinished().map(requestOf) : [];
+  if (wanted.includes(asking?.request)) return;
+  asking?.abort.abort();
+  const mine = (asking = wanted.length ? { request: wanted[0], abort: new AbortController() } : null);
+  if (!mine) return;
+  const take = (state) => {
+    known.set(mine.request, state);
+    listeners.forEach((work) => work());
+  };
+  try {
+    await streamLines("/followings", JSON.parse(mine.request), take, mine.abort.signal);
+  } catch (error) {
+    if (error.status) complain("masks", error.message);
+  }
+  if (asking !== mine) return;
+  asking = null;
+  take({ followed: [], lost: [], ...known.get(mine.request), share: 1 }); // playing reports what is wrong
+  start();
+}, SETTLE);
+// Follow all things again, because the server has got a better way to.
+export const again = () => {
+  asking?.abort.abort();
+  asking = null;
+  known.clear();
+  if (rows().some(objectOf)) start();
+};
+watch(["video", "start", "end", "filmFrames", "object", "others"], start);

@@ -1,0 +1,301 @@
+// Choose where the open bar acts: on a thing, on a part of the scene, or where it is painted. Meanwhile no edit is shown.
+import { change, draft, facts, marksOf, watch } from "./draft.js";
+import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
+import { hold } from "./edit.js";
+import * as following from "./following.js";
+import { addItem, clear, dropPart, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
+import { screen } from "./stage.js";
+import * as things from "./things.js";
+import { pause } from "./timeline.js";
+import { button as zoomButton, zoomByKey, zoomTo } from "./zoom.js";
+
+const DRAGGED = 8; // pixels from which a press draws a box around a thing
+const EDGE = 2; // pixels of the outline
+const SHADE_SIDE = 1280; // most pixels of a side
+let tool = "choose";
+let stroke = null; // {tool, width, points} while the pointer is down
+let cursor = null;
+let byKeys = false;
+let notice = ""; // about the last click
+let choosing = false;
+
+const mask = make("canvas", { class: "mask", "aria-hidden": "true" });
+const shade = make("canvas", { class: "mask-shade", "aria-hidden": "true" });
+const above = make("canvas", {
+  class: "above",
+  tabindex: "0",
+  role: "application",
+  "aria-label": text("paint.canvas"),
+});
+
+const toolButton = (name, onclick) =>
+  make(
+    "button",
+    { type: "button", class: "tool", title: text(`paint.${name}`), "aria-label": text(`paint.${name}`), onclick },
+    icon(ICONS[name]),
+  );
+const pick = (name) => {
+  tool = name;
+  showTools();
+};
+const tools = ["choose", "brush", "eraser", "box", "ellipse"].map((name) => [name, toolButton(name, () => pick(name))]);
+const size = make("input", {
+  type: "range",
+  class: "size",
+  min: "2",
+  max: "60",
+  value: "16",
+  "aria-label": text("paint.size"),
+  title: text("paint.size"),
+});
+// Remove the correction in this frame, or else everything.
+const clearButton = toolButton("clear", () => {
+  const others = marksOf(draft).filter((mark, i) => !i || mark.frame !== draft.frame);
+  if (!draft.object) clear(draft.frame);
+  else change({ object: others.length < marksOf(draft).length ? others.map((mark) => mark.text).join(";") : "" });
+});
+const follow = make(
+  "button",
+  { type: "button", class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
+  text("mask.track"),
+);
+export const leave = () => {
+  choose(false);
+  button.focus({ preventScroll: true });
+};
+const hint = make("p", { class: "region-hint", role: "status" });
+const chosen = make("div", { class: "row chosen", role: "group", "aria-label": text("part.chosen") });
+export const element = make(
+  "div",
+  { class: "regions", hidden: true },
+  make("div", { class: "row said" }, hint, chosen),
+  make(
+    "div",
+    { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
+    size,
+    follow,
+    make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton)),
+    clearButton,
+    zoomButton,
+    make("button", { type: "button", class: "small", onclick: leave }, text("paint.done")),
+  ),
+);
+export const button = make(
+  "button",
+  {
+    type: "button",
+    class: "small",
+    title: text("paint.where_info"),
+    onclick: (event) => {
+      choose(!choosing);
+      if (choosing && !event.detail) above.focus(); // by the keyboard
+    },
+  },
+  icon(ICONS.choose),
+  make("span", {}, text("paint.where")),
+);
+export const isChoosing = () => choosing;
+export const choose = (on) => {
+  if (on) {
+    pause();
+    things.prepare();
+  } else zoomTo(1);
+  choosing = on;
+  notice = "";
+  button.setAttribute("aria-pressed", String(on));
+  document.body.classList.toggle("is-choosing", on);
+  element.hidden = mask.hidden = shade.hidden = above.hidden = !on;
+  hold(on);
+  redraw();
+  showTools();
+};
+
+// Darken everything outside the mask, and draw a white edge around it. A tint would look like fire.
+const darken = () => {
+  const pen = shade.getContext("2d");
+  const { width, height } = shade;
+  const edge = (EDGE * width) / (shade.clientWidth || width);
+  for (let turn = 0; turn < 8; turn++)
+    pen.drawImage(mask, edge * Math.cos((turn * Math.PI) / 4), edge * Math.sin((turn * Math.PI) / 4), width, height);
+  pen.globalCompositeOperation = "source-in";
+  pen.fillStyle = "#fff";
+  pen.fillRect(0, 0, width, height);
+  pen.globalCompositeOperation = "destination-over";
+  pen.fillStyle = "rgb(12 10 8 / 50%)";
+  pen.fillRect(0, 0, width, height);
+  pen.globalCompositeOperation = "destination-out";
+  pen.drawImage(mask, 0, 0, width, height);
+  pen.globalCompositeOperation = "source-over";
+};
+let drawings = 0;
+let isOutlined = false;
+const redraw = async () => {
+  const mine = ++drawings;
+  const thing = choosing && (await things.pictureAt(draft.frame));
+  const painting = stroke?.tool === "choose" ? null : stroke;
+  if (mine === drawings) await paintLayer(mask, draft.video?.id, layerAt(draft.frame), painting);
+  if (mine !== drawings) return;
+  isOutlined = Boolean(thing);
+  if (thing) mask.getContext("2d").drawImage(thing, 0, 0, mask.width, mask.height);
+  shade.getContext("2d").clearRect(0, 0, shade.width, shade.height);
+  if (thing || painting || layerAt(draft.frame)) darken();
+  showTools();
+};
+const redrawSoon = debounce(redraw, 150);
+const brushWidth = () => (Number(size.value) / 100) * Math.min(mask.width, mask.height);
+const paints = () => ["brush", "eraser"].includes(tool);
+// Draw the pointer, and the box that it is pulling around a thing.
+const aim = () => {
+  const pen = above.getContext("2d");
+  pen.clearRect(0, 0, above.width, above.height);
+  if (!cursor) return;
+  const [x, y] = cursor;
+  const unit = above.width / (above.getBoundingClientRect().width || above.width);
+  pen.beginPath();
+  if (paints()) pen.arc(x, y, brushWidth() / 2, 0, 2 * Math.PI);
+  if (stroke?.tool === "choose") pen.rect(x, y, stroke.points[0][0] - x, stroke.points[0][1] - y);
+  if (byKeys) {
+    pen.rect(x - 9 * unit, y, 18 * unit, 0);
+    pen.rect(x, y - 9 * unit, 0, 18 * unit);
+  }
+  for (const [strokeStyle, thick] of Object.entries({ "#000": 3, "#fff": 1.5 }))
+    Object.assign(pen, { strokeStyle, lineWidth: thick * unit }).stroke();
+};
+const say = (words) => {
+  notice = words;
+  screen.classList.toggle("is-looking", words === text("thing.looking"));
+  showTools();
+};
+const click = async (first, last) => {
+  const [from, to] = [first, last].map(([x, y]) => [x / mask.width, y / mask.height]);
+  const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
+  const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
+  say(text("thing.looking"));
+  try {
+    say((await things.take(isBox ? box : from)) ? "" : text("part.none"));
+  } catch (error) {
+    say(sentence(error.message));
+  }
+};
+const begin = (place) => {
+  stroke = { tool, width: Math.round(brushWidth()), points: [place] };
+  if (tool !== "choose") redraw();
+};
+const finish = () => {
+  const item = stroke;
+  stroke = null;
+  if (item?.tool === "choose") click(item.points[0], item.points.at(-1));
+  else if (item) addItem(draft.frame, item);
+  aim();
+};
+const inside = (place) => place.map((at, i) => Math.min(Math.max(Math.round(at), 0), i ? mask.height : mask.width));
+const at = ({ clientX, clientY }) => {
+  const { left, top, width, height } = above.getBoundingClientRect();
+  return inside([((clientX - left) / width) * mask.width, ((clientY - top) / height) * mask.height]);
+};
+const moveTo = (place) => {
+  cursor = place;
+  stroke?.points.push(place);
+  if (stroke && tool !== "choose") redraw();
+  aim();
+};
+above.addEventListener("pointerdown", (event) => {
+  if (event.button !== 0 || !event.isPrimary) return;
+  above.setPointerCapture(event.pointerId);
+  begin(at(event));
+});
+above.addEventListener("pointermove", (event) => {
+  byKeys = false;
+  if (event.isPrimary) moveTo(at(event));
+});
+above.addEventListener("pointerup", finish);
+// Two fingers scroll and zoom, and do not paint.
+above.addEventListener("pointercancel", () => {
+  stroke = null;
+  redraw();
+});
+for (const event of ["pointerleave", "blur"])
+  above.addEventListener(event, () => {
+    cursor = null;
+    if (event === "blur") finish();
+    aim();
+  });
+above.addEventListener("keydown", (event) => {
+  const far = Math.max(1, (event.shiftKey ? 0.1 : 0.02) * Math.min(mask.width, mask.height));
+  const step = { ArrowLeft: [-far, 0], ArrowRight: [far, 0], ArrowUp: [0, -far], ArrowDown: [0, far] }[event.key];
+  const here = cursor ?? inside([mask.width / 2, mask.height / 2]);
+  if (step) moveTo(inside(here.map((place, i) => place + step[i])));
+  else if (event.key === " " || event.key === "Enter") {
+    cursor = here;
+    if (tool === "choose") click(here, here);
+    else if (stroke) finish();
+    else begin(here);
+  } else if (event.key === "Escape" && stroke) {
+    stroke = null;
+    redraw();
+  } else if (event.key === "Escape") return leave();
+  else if (event.ctrlKey || event.metaKey || !zoomByKey(event.key)) return undefined;
+  event.preventDefault();
+  byKeys = true;
+  return aim();
+});
+size.addEventListener("input", aim);
+
+const chip = (name) =>
+  make(
+    "button",
+    {
+      type: "button",
+      class: "chip",
+      "aria-label": text("part.drop", { name: text(`part.${name}`) }),
+      onclick: () => {
+        dropPart(draft.frame, name);
+        above.focus();
+      },
+    },
+    make("span", {}, text(`part.${name}`)),
+    icon(ICONS.close),
+  );
+const advice = (layer) => {
+  if (draft.object && isOutlined) return text("thing.fate");
+  if (draft.object) return text(following.knownNow()(draft.frame) ? "thing.again" : "thing.not_yet");
+  if (!layer) return text("paint.help");
+  return draft.track && !onlyParts() && layer.frame !== draft.frame ? text("mask.unseen") : "";
+};
+const showTools = () => {
+  const layer = layerAt(draft.frame);
+  for (const [name, toolsButton] of tools) toolsButton.setAttribute("aria-pressed", String(name === tool));
+  screen.classList.toggle("is-painting", choosing && tool !== "choose");
+  size.hidden = !paints();
+  clearButton.disabled = !layer && !draft.object;
+  follow.setAttribute("aria-pressed", String(draft.track));
+  follow.hidden = !layer || onlyParts();
+  button.classList.toggle("is-set", !clearButton.disabled);
+  things.fates.hidden = !isOutlined || !draft.object || Boolean(notice);
+  const names = namesIn(layer);
+  if (chosen.dataset.names !== String(names)) chosen.replaceChildren(...names.map(chip));
+  chosen.dataset.names = String(names);
+  chosen.hidden = !names.length;
+  const words = notice || advice(layer);
+  if (hint.textContent !== words) hint.textContent = words;
+};
+const showVideo = () => {
+  const { width, height } = facts() ?? { width: 1, height: 1 };
+  const smaller = Math.min(1, SHADE_SIDE / Math.max(width, height));
+  for (const canvas of [mask, above]) Object.assign(canvas, { width, height });
+  Object.assign(shade, { width: Math.round(width * smaller), height: Math.round(height * smaller) });
+  choose(false);
+};
+watch(["video"], showVideo);
+watch(["frame", "layers", "track", "object"], (names) => {
+  notice = "";
+  if (String(names) === "frame" && (onlyParts() || draft.object)) redrawSoon();
+  else redraw();
+});
+following.watchFollowing(() => choosing && !isOutlined && following.knownNow()(draft.frame) && redrawSoon());
+export const start = () => {
+  chosen.after(things.fates);
+  element.append(things.asking);
+  screen.append(mask, shade, above);
+  showVideo();
+};

@@ -1,0 +1,85 @@
+// Buttons that show a look on a frame of the visitor's video.
+import { url } from "./api.js";
+import { draft, facts, frameAt, partSeconds, partStart, watch } from "./draft.js";
+import { debounce, make } from "./dom.js";
+import { isBehind, watchEdit } from "./edit.js";
+
+const SIDE = 256; // pixels of the plain frame that a tile shows at first
+const IDLE = 200; // milliseconds after which pictures are asked for
+const tiles = new Map(); // {effect, setting, inSight, shows} by their buttons
+let frame = null; // that they show
+let loading = false;
+
+// Load one picture after the other, of the tiles in sight, styles first, unless the edit needs the server.
+const loadNext = () => {
+  if (loading || frame === null) return undefined;
+  const addressOf = ({ effect, setting }) => url.effectPicture(draft.video.id, frame, effect, setting);
+  const wanted = [...tiles].filter(([, one]) => one.inSight && one.shows !== addressOf(one));
+  const [button, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
+  if (!button) return undefined;
+  if (isBehind()) return loadSoon();
+  const address = (tile.shows = addressOf(tile));
+  const picture = make("img", { alt: "", draggable: "false" });
+  loading = true;
+  picture.onload = picture.onerror = () => {
+    loading = false;
+    if (picture.naturalWidth && tile.shows === address) button.querySelector("img").replaceWith(picture);
+    loadNext();
+  };
+  picture.src = address;
+  return undefined;
+};
+const loadSoon = debounce(loadNext, IDLE);
+const sight = new IntersectionObserver((entries) => {
+  for (const { target, isIntersecting } of entries) tiles.get(target).inSight = isIntersecting;
+  loadSoon();
+});
+const showPlain = (button) => {
+  tiles.get(button).shows = "";
+  if (frame === null) return;
+  Object.assign(button.querySelector("img"), { className: "is-plain", src: url.frame(draft.video.id, frame, SIDE) });
+};
+
+export const tile = (name, picture, onclick) =>
+  make("button", { type: "button", class: "tile", onclick }, picture, make("span", { class: "tile-name" }, name));
+// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`.
+export const effectTile = (name, onclick, effect, setting = "") => {
+  const button = tile(name, make("img", { alt: "", draggable: "false" }), onclick);
+  tiles.set(button, { effect, setting, inSight: false, shows: "" });
+  showPlain(button);
+  sight.observe(button);
+  return button;
+};
+// Return a place for tiles. It is one stop of the tab key, and arrows move within it.
+export const tileGroup = (label) => {
+  const group = make("div", { class: "tiles", role: "toolbar", "aria-label": label });
+  group.addEventListener("keydown", (event) => {
+    const all = [...group.children];
+    const across = all.filter(({ offsetTop }) => offsetTop === all[0].offsetTop).length;
+    const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -across, ArrowDown: across }[event.key];
+    if (!step) return;
+    event.preventDefault();
+    event.stopPropagation();
+    all[all.indexOf(event.target) + step]?.focus();
+  });
+  return group;
+};
+// Mark the tiles of a group that are chosen.
+export const markChosen = (group, isChosen) => {
+  const all = [...group.children];
+  const stop = all.find(isChosen) ?? all[0];
+  for (const button of all) {
+    button.setAttribute("aria-pressed", String(isChosen(button)));
+    button.tabIndex = button === stop ? 0 : -1;
+  }
+};
+
+// The tiles show the middle of the part that a video had at first.
+export const start = () => {
+  frame = facts() ? frameAt(partStart() + partSeconds() / 2) : null;
+  document.body.classList.toggle("is-upright", facts()?.height > facts()?.width);
+  for (const button of tiles.keys()) showPlain(button);
+  loadSoon();
+};
+watch(["video"], start);
+watchEdit((drawn) => drawn === null && loadSoon());

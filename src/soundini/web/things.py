@@ -1,0 +1,212 @@
+"""Follow the objects that visitors click, and tell what is known of them meanwhile."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from functools import cache, partial
+from itertools import groupby
+
+import numpy as np
+
+from soundini.base.boxes import Box, bounds
+from soundini.base.resize import size_within
+from soundini.config.recipe import RegionConfig
+from soundini.masks.objects import SHORTEST_LOSS, following_marks, parse_marks
+from soundini.masks.requested import refine_masks
+from soundini.media.photograph import open_again
+from soundini.media.video_info import VideoInfo
+from soundini.request.part import FootageKey
+from soundini.scene.footage import Footage, footage_reader
+from soundini.scene.mattes import matte_source
+from soundini.scene.objects.edges import plain_matte
+from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of
+from soundini.scene.objects.prompts import Prompt
+from soundini.web.latest import Latest
+from soundini.web.views import Following
+
+_KEPT = 16
+"""Objects, and clicks on them, that are kept in memory."""
+
+
+@dataclass(eq=False)
+class Trace:
+    """What is known so far of an object in a part of a video. Frames have their numbers in the video.
+
+    Args:
+        size: height and width of its mattes.
+        is_exact: whether the network follows it.
+        boxes: around the object, or None where it is not seen.
+        odds: return the log odds of the frames in which it is seen.
+    """
+
+    info: VideoInfo
+    key: FootageKey
+    marks: str
+    size: tuple[int, int]
+    is_exact: bool
+    boxes: dict[int, Box | None] = field(default_factory=dict)
+    odds: dict[int, Callable[[], np.ndarray]] = field(default_factory=dict)
+    is_done: bool = False
+
+    @property
+    def name(self) -> str:
+        """Changes whenever more is known."""
+        return f"{self.marks} {self.is_exact} {len(self.boxes)} {self.is_done}"
+
+    def matte(self, frame: int) -> np.ndarray:
+        if (odds := self.odds.get(frame)) is None:
+            return np.zeros(self.size, np.float32)
+        return plain_matte(odds(), self.size)
+
+    def add(self, frame: int, odds: Callable[[], np.ndarray] | None) -> None:
+        box = odds and bounds(plain_matte(odds(), self.size))
+        if odds and box:
+            self.odds[frame] = odds
+        else:
+            self.odds.pop(frame, None)
+        self.boxes[frame] = box
+
+    def masks(self, frames: range, edge: RegionConfig) -> tuple[_Mattes, list[Box | None]]:
+        """Return the masks of an edit and their boxes. They are empty where the object has not been followed yet."""
+        boxes = [self.boxes.get(frame) for frame in frames]
+        masks = _Mattes(self, frames, boxes, edge)
+        if edge.invert or edge.dilate or edge.feather:
+            boxes = [bounds(masks[row]) for row in range(len(frames))]
+        return masks, boxes
+
+    def view(self, share: float) -> Following:
+        _, first, stop = self.key
+        known = {n: box for n, box in dict(self.boxes).items() if first <= n < (stop or n + 1)}
+        shortest = SHORTEST_LOSS * self.info.frame_rate
+        lost = _runs([frame for frame, box in known.items() if box is None])
+        return Following(
+            share=share,
+            followed=_runs([*known]),
+            lost=tuple(run for run in lost if run[1] - run[0] >= shortest),
+        )
+
+
+def _runs(frames: Sequence[int]) -> tuple[tuple[int, int], ...]:
+    groups = groupby(enumerate(sorted(frames)), lambda item: item[1] - item[0])
+    runs = ([frame for _, frame in group] for _, group in groups)
+    return tuple((run[0], run[-1] + 1) for run in runs)
+
+
+@dataclass(frozen=True)
+class _Mattes:
+    """The masks of a region, each read when it is drawn. Their edges are not fitted to the frames."""
+
+    trace: Trace
+    frames: range
+    boxes: Sequence[Box | None]
+    edge: RegionConfig
+
+    def __len__(self) -> int:
+        return len(self.frames)
+
+    def __getitem__(self, row: int, /) -> np.ndarray:
+        trace = self.trace
+        if self.boxes[row] is None:
+            return np.full(trace.size, self.edge.invert, np.float32)
+        scale = trace.size[0] / trace.info.height
+        return next(refine_masks([trace.matte(self.frames[row])], self.edge, [], scale=scale))
+
+
+class Things:
+    """The objects that were clicked last. Any thread may use them.
+
+    Args:
+        side: most pixels of a side of their mattes.
+    """
+
+    def __init__(self, side: int, models: str) -> None:
+        self._side = side
+        self._models = models
+        self._picking = threading.Lock()
+        self._following = threading.Lock()
+        self._picks = Latest[np.ndarray](_KEPT)
+        self._traces = Latest[Trace](_KEPT)
+
+    def trace(self, info: VideoInfo, key: FootageKey, marks: str) -> Trace:
+        """Return what is known of an object: at least where it is in the frames of its marks."""
+        is_exact = load_network() is not None
+
+        def begin() -> Trace:
+            size = size_within((info.height, info.width), self._side)
+            trace = Trace(info, key, marks, size, is_exact)
+            for other in self._traces:  # of another part, which serves until this one is followed
+                if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
+                    trace.boxes |= other.boxes
+                    trace.odds |= other.odds
+            parsed = parse_marks(marks, (info.height, info.width))[0]
+            for frame in {mark.point.moment for mark in parsed}:
+                if isinstance(frame, int):
+                    own = [mark for mark in parsed if mark.point.moment == frame]
+                    prompts = tuple(mark.prompt(0) for mark in own)
+                    picked = partial(self._pick, info, frame, prompts)
+                    odds = self._picks.get((info.path, frame, prompts, is_exact), picked)
+                    trace.add(frame, partial(np.asarray, odds))
+            return trace
+
+        with self._picking:
+            return self._traces.get((key, marks, is_exact), begin)
+
+    def is_followed(self, key: FootageKey, marks: str) -> bool:
+        trace = self._traces.peek((key, marks, load_network() is not None))
+        return trace is not None and trace.is_done
+
+    def _pick(self, info: VideoInfo, frame: int, prompts: Sequence[Prompt]) -> np.ndarray:
+        with open_again(info, side=READ_SIDE) as reader:
+            pictures = [each.rgb for each in reader.frames(frame, frame + 1)]
+        if not pictures or not any(prompt.adds for prompt in prompts):
+            return np.full((1, 1), -np.inf, np.float32)
+        seeker = seeker_of(load_network(), matte_source(self._models).parts)
+        return seeker.pick(pictures[0], prompts).odds
+
+    def follow(self, trace: Trace, footage: Footage) -> Iterator[Following]:
+        """Follow an object through its part, unless that was done. Stop iterating to cancel; what is done is kept."""
+        info = trace.info
+        shots: dict[range, Followed] = {}
+        added: set[int] = set()
+
+        def add_stored() -> bool:
+            count = len(added)
+            for frames, followed in shots.items():
+                for row, is_seen in followed.stored().items():
+                    if frames[row] not in added:
+                        trace.add(frames[row], partial(followed.odds, row) if is_seen else None)
+                        added.add(frames[row])
+            return len(added) > count
+
+        def begun(rows: range, followed: Followed) -> None:
+            shots[footage.frames[rows.start : rows.stop]] = followed
+
+        reader = footage_reader(info, *trace.key[1:], self._models, footage)
+        size = info.height, info.width
+        with closing(following_marks(trace.marks, reader, size, "auto", [], begun)) as steps:
+            while not trace.is_done:
+                with self._following:  # all visitors together follow one object at a time
+                    step = next(steps, None)
+                if add_stored() and step is not None and step.total:
+                    yield trace.view(min(0.99, step.frames / step.total))
+                if step is None:
+                    _finish(trace, footage, added)
+        yield trace.view(1.0)
+
+
+def _finish(trace: Trace, footage: Footage, followed: set[int]) -> None:
+    """Add the frames that are not followed: those of a photograph's film, and of shots without a mark."""
+    first = footage.frames[0]
+    odds = trace.odds.get(first) if footage.is_still else None
+    box = odds and trace.boxes[first]
+    odds = odds and cache(odds)
+    for frame in set(footage.frames) - followed:
+        trace.boxes[frame] = box
+        if odds:
+            trace.odds[frame] = odds
+        else:
+            trace.odds.pop(frame, None)
+    trace.is_done = True

@@ -34,7 +34,7 @@ LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
-_TIMED_SECONDS = 0.2
+_TIMED_SECONDS = 0.1
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
@@ -49,12 +49,13 @@ class Pace:
         self._models = models
         self._pixel_seconds = 0.0
         self._threads = 0
+        self._waiting = 1.0
         self._correction = 1.0
         self._described: float | None = None
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
-        """Count the threads, and time the diffusion network on small squares if it is loaded."""
+        """Count the threads, see how busy the machine is, and time the diffusion network on small squares if it is loaded."""
         from soundini.base.threads import thread_count
 
         if pack.has_prior and with_prior(pack).decoder is None and not self._pixel_seconds:
@@ -63,6 +64,8 @@ class Pace:
             seconds, side = time_network(with_prior(pack).denoiser)
             self._pixel_seconds = seconds / side**2
         self._threads = thread_count()
+        seconds, processor_seconds = _product_seconds()
+        self._waiting = seconds / processor_seconds
 
     def observe(self, seconds: float, processor_seconds: float) -> None:
         """Note how long a frame took to draw for playing. That shows what the effect costs, and how busy the machine is."""
@@ -93,7 +96,7 @@ class Pace:
         if not self._threads:
             return None
         waited, played = self._played or (
-            PLAYED_SECONDS / self._threads**THREADS_POWER,
+            PLAYED_SECONDS * self._waiting / self._threads**THREADS_POWER,
             PLAYED_SECONDS,
         )
         costs = [CODING]
@@ -112,20 +115,25 @@ class Pace:
 
     def describing(self, recipe: Recipe) -> float:
         """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied now."""
-        matrices = np.ones(_MATRICES, np.float32)
-        began = time.perf_counter()
-        count = 0
-        while (spent := time.perf_counter() - began) < _TIMED_SECONDS or not count:
-            _ = matrices @ matrices
-            count += 1
         views = steps_of(recipe) * recipe.guidance.augment.views * recipe.window.frames
         products = VIEW_PRODUCTS * views + LOADING_PRODUCTS * (self._described is None)
         threads = max(1, self._threads) ** THREADS_POWER
-        return (self._described or 1.0) * products * spent / count / threads
+        return (self._described or 1.0) * products * _product_seconds()[0] / threads
 
     def learn_describing(self, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error, of which the rest may be chance. The models stay loaded."""
         self._described = (self._described or 1.0) * (seconds / promised) ** 0.5
+
+
+def _product_seconds() -> tuple[float, float]:
+    """Return the seconds and the processor seconds in which one thread multiplies some matrices now."""
+    matrices = np.ones(_MATRICES, np.float32)
+    began, used = time.perf_counter(), time.thread_time()
+    count = 0
+    while (spent := time.perf_counter() - began) < _TIMED_SECONDS or time.thread_time() == used:
+        _ = matrices @ matrices
+        count += 1
+    return spent / count, (time.thread_time() - used) / count
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

@@ -3,6 +3,7 @@ import { get, url } from "./api.js";
 import { fieldsOf } from "./draft.js";
 import { layerAt, paintLayer } from "./layers.js";
 
+const INSET = 0.45; // share of the frame
 const known = new Map();
 export const factsOf = (file) => {
   if (!known.has(file))
@@ -55,7 +56,11 @@ export const drawLive = async (canvas, job) => {
     [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
   const laid = document.createElement("canvas");
   [laid.width, laid.height] = [canvas.width, canvas.height];
-  if (preview) {
+  if (preview && job.form.object && job.form.description !== null) {
+    // It shows only the thing, enlarged.
+    const scale = Math.min(laid.width / preview.width, laid.height / preview.height) * INSET;
+    laid.getContext("2d").drawImage(preview, 0, 0, scale * preview.width, scale * preview.height);
+  } else if (preview) {
     const mask = await maskOf(job.form, facts, index);
     const pen = laid.getContext("2d");
     const [left, top, wide, high] = job.preview_box;

@@ -52,7 +52,7 @@ const show = () => {
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
   const isMade = find(draft.material)?.state === "done";
   hint.textContent = isMade ? text("describe.made") : price ? text("describe.takes", { time: duration(price) }) : "";
-  hint.hidden = Boolean(job) || !hint.textContent;
+  hint.hidden = Boolean(job?.eta_seconds) || !hint.textContent;
   progress.hidden = !job;
   if (job?.step) bar.value = job.step / job.steps;
   else bar.removeAttribute("value");

@@ -7,8 +7,8 @@ The first command replaces the table between the two marks in ``--page``, and ta
 chromium and Playwright (extra [test]). Other programs make all figures worse: each visit waits for a quiet moment, up to
 ``--patience`` seconds. Processor times suffer least. Of several runs, the median counts.
 
-The second prints how well ``thing.png`` of the HTTP API finds a thing. The folder holds clips (``NAME.mp4``) and the masks of their frames
-(``NAME_mask/*.png``).
+The second prints how well ``thing.png`` of the HTTP API finds a thing.
+The folder holds clips (``NAME.mp4``) and the masks of their frames (``NAME_mask/*.png``).
 """
 
 from __future__ import annotations

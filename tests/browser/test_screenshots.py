@@ -32,6 +32,7 @@ def test_screenshot(visit, tmp_path):
     visitor.until(
         f"!document.querySelector('.tile{'' if own else '[data-effect=fire]'} .is-plain')", 600_000
     )
+    page.locator(".tile[data-effect=pollen]").evaluate("tile => tile.remove()")  # of the tests
     page.mouse.move(0, 0)
     assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
     page.screenshot(path=tmp_path / "web.png")

@@ -150,10 +150,10 @@ def worst(looks: Looks) -> None:
     """Show three failures."""
     failures = (
         ("sea", "cherries_30_320x180.mp4"),
-        ("fireworks", CUPS),
+        ("thunderstorm", CUPS),
         ("fire", "brink_loop_512.mp4"),
     )
-    tiles = [(effect, looks.edit(clip, effect, 9, STEADY)[1][-1]) for effect, clip in failures]
+    tiles = [(effect, looks.edit(clip, effect, 4, STEADY)[1][-1]) for effect, clip in failures]
     looks.save("worst", tiles, (360, 202), 3)
 
 
@@ -220,7 +220,7 @@ def turning(looks: Looks) -> None:
 
 def layer(looks: Looks) -> None:
     """Lay the transparent effect over black, white and the source."""
-    before, after = looks.edit(STREET, "fire", 9, STEADY, ON_THE_PATH)
+    before, after = looks.edit(STREET, "fire", 9, STEADY, region="plants")
     effect = soundini.layer(before[-1], after[-1])
     alpha = effect[..., 3:].astype(np.float32) / 255
     grounds = {"over black": 0 * before[-1], "over white": 0 * before[-1] + 255}

@@ -37,8 +37,8 @@ runpy.run_module("soundini", run_name="__main__")
 X264 = """
 import sys, av
 with av.open(sys.argv[1]) as source, av.open(sys.argv[2], "w") as out:
-    stream = out.add_stream("libx264", rate=24, options=dict(each.split("=") for each in sys.argv[3:]))
     video = source.streams.video[0]
+    stream = out.add_stream("libx264", video.average_rate, dict(each.split("=") for each in sys.argv[3:]))
     stream.width, stream.height, stream.pix_fmt = video.width, video.height, "yuv420p"
     for frame in source.decode(video):
         out.mux(stream.encode(frame))

@@ -17,8 +17,7 @@ from soundini.kit.ground import nearness
 from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illuminate
 
 TWILIGHT = (0.18, 0.19, 0.27)
-PALE = 0.4  # white in the light on the subject; more would wash out the colours of the beacons
-KEYED = 0.55  # fraction of their light that figures have from that already
+KEY = 0.8  # more white light on the subject would wash out the colours
 ZENITH = (0.03, 0.05, 0.14)
 HORIZON = (0.14, 0.18, 0.33)
 MOST_TURNS = 1.4  # per second: two beacons then flash less than three times, which is safe to watch
@@ -55,9 +54,7 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
     """Sweep red and blue light over walls, faces and the ground."""
     settings = scene.settings
     canvas.amount = darkness(scene.amount)
-    beacons = [_beacon(scene, -1, settings.color), _beacon(scene, 1, settings.second_color)]
-    key = np.sum([(0.4 + pulse) * color for _, color, _, pulse in beacons], 0) + 1e-3
-    darken(scene, canvas, TWILIGHT, saturation=0.6, key=PALE + (1 - PALE) * key / key.max())
+    darken(scene, canvas, TWILIGHT, saturation=0.6, key=KEY)
     dark_sky(scene, canvas, ZENITH, HORIZON)
     yield "light"
     rows, columns = scene.grid(SPACING)
@@ -68,13 +65,15 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
     ground = shrink(scene.layers.ground, size)
     near = shrink(nearness(scene)[:, None], (1, size[1]))
     reached = 1 - 0.6 * ground * (1 - near) ** 2
-    reached *= 1 - KEYED * blur(solid, 4)
     walls = (1 - solid) * cv2.resize(scene.coarse_parts("building", "other"), size)
     # On the ground a beam is a wedge, which is wide where it is near.
     across = (columns / width - 0.5) * (1 + ground * (1 / (0.5 + near) - 1))
     light = np.zeros((*rows.shape, 3), np.float32)
     air = np.zeros_like(light)
-    for side, color, turn, pulse in beacons:
+    start = scene.draws("start").between(-0.1, 0.1)
+    for side, color in ((-1, settings.color), (1, settings.second_color)):
+        turn = (start + settings.speed * scene.moment.time + side / 4) % 1 - 0.5
+        pulse = float(np.cos(np.pi * turn)) ** 4
         beam = np.exp(-(((across - 0.2 * side + 1.7 * turn) / BEAM_WIDTH) ** 2))
         spill = np.exp(3 * (side * across - 0.5))
         lit = pulse * beam + (0.3 + 0.5 * pulse) * spill
@@ -82,7 +81,7 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
         lit = lit * (1 + 0.75 * side * facing) + solid * (side * facing).clip(0) * (
             0.3 + 0.5 * pulse
         )
-        light += tint(lit * reached, POWER * scene.amount * color)
+        light += tint(lit * reached, POWER * scene.amount * rgb(color))
         aside = (0.52 - side * (columns / width - 0.5)) * width / min(height, width)
         below = rows / height - LAMP_ROW
         flare = 0.9 * np.exp(-np.hypot(aside, 0.7 * below) / 0.2)
@@ -90,18 +89,9 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
         haze = (0.2 + 0.8 * pulse) * flare + 0.06 * pulse * beam * (1 - solid)
         core = pulse * np.exp(-np.hypot(aside, below) / 0.07)
         air += tint(core, np.full(3, settings.haze * scene.amount))
-        air += tint(haze, settings.haze * scene.amount * color)
+        air += tint(haze, settings.haze * scene.amount * rgb(color))
     illuminate(scene, canvas, light)
     add_glow(scene, canvas.picture, air)
-
-
-def _beacon(
-    scene: Scene[SirenSettings], side: int, color: str
-) -> tuple[int, np.ndarray, float, float]:
-    """Return the side of a beacon, its colour, how far it has turned away in [-0.5, 0.5], and how much it shines."""
-    start = scene.draws("start").between(-0.1, 0.1)
-    turn = (start + scene.settings.speed * scene.moment.time + side / 4) % 1 - 0.5
-    return side, rgb(color), turn, float(np.cos(np.pi * turn)) ** 4
 
 
 def _shadow(solid: np.ndarray, side: int, turn: float) -> np.ndarray:

@@ -30,14 +30,12 @@ def darkness(amount: float) -> float:
     return min(1.0, amount / FULL_DARK)
 
 
-def darken(
-    scene: Scene, canvas: Canvas, gain: RGB, saturation: float, key: RGB | None = None
-) -> None:
+def darken(scene: Scene, canvas: Canvas, gain: RGB, saturation: float, key: float = 1.0) -> None:
     """Take the daylight away, as in filming day for night: least from the subject, and from a scene that is dark already.
 
     Args:
         gain: factor on red, green and blue of a usual day.
-        key: colour of the light on the subject, by default a paler one of the night.
+        key: brightness of the light on the subject. It needs less if the effect lights it.
     """
     amount = canvas.amount
     day = max(scene.brightness, DARK_ALREADY)
@@ -49,7 +47,7 @@ def darken(
     outside = (2 * rows / height - 0.9) ** 2 + (2 * columns / width - 1) ** 2
     pool = 1 + amount * (np.exp(-VIGNETTE * outside) - 1)
     canvas.picture = scale(canvas.picture, scene.enlarged(pool))
-    canvas.key_light((needed / needed.max()) ** KEY_TINT if key is None else key)
+    canvas.key_light(np.maximum(key * (needed / needed.max()) ** KEY_TINT, needed))
 
 
 def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:

@@ -10,14 +10,14 @@ from soundini.kit import Canvas, Factor, Particles, Scene, Settings, effect, ler
 from soundini.kit.fragments import ambient, draw_fragments, tumbled, wrapped
 from soundini.kit.volumes import steady
 
-DUST = (0.78, 0.73, 0.66)
+DUST = (0.72, 0.64, 0.53)
 STONE = (0.47, 0.43, 0.39)
 SHAKE = 13.0  # units
 ROLL = 0.9  # degrees
 OVERSCAN = 0.07  # zoom that keeps the border of the shaking picture out of sight
 ENOUGH_GROUND = 0.1  # fraction of the picture from which the ground cracks, and not the walls
 OPEN_AIR = (0.03, 0.2)  # fractions of sky between which less and less falls from above
-GRIT = (Particles("grit", 15, 3, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
+GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
 FAR_RUBBLE = (26, 3.5, 0.9)  # number of stones in a square picture, their radius, and their speed
 NEAR_RUBBLE = (4, 11.0, 1.7)
 CORNERS = 5
@@ -76,13 +76,13 @@ def _dust(scene: Scene, roof: float, foot: float) -> np.ndarray:
     unit = scene.unit
     grid = scene.grid(4)
     rows = grid[0] / scene.size[0]
-    pouring = scene.noise("pouring", (70 * unit, 9 * unit), grid, speed=0.6)
-    spouts = scene.noise("spouts", (2000 * unit, 60 * unit), grid, period=2.5, octaves=1)
-    falling = smoothstep(spouts + 0.2 * rows, 0.6, 1.05) * (0.15 + pouring) * np.exp(-2 * rows)
+    pouring = scene.noise("pouring", (45 * unit, 11 * unit), grid, speed=0.6)
+    spouts = scene.noise("spouts", (2000 * unit, 45 * unit), grid, period=2.5, octaves=1)
+    falling = smoothstep(spouts + 0.3 * pouring, 0.75, 1.2) * pouring * np.exp(-2 * rows)
     puffs = scene.noise("puffs", (55 * unit, 80 * unit), grid, speed=-0.07, period=2)
     rising = smoothstep(puffs, 0.2, 0.9) * np.exp(-(((rows - foot) / (0.4 - 0.18 * roof)) ** 2))
-    free = 1 - 0.85 * shrink(scene.layers.front, rows.shape[::-1])
-    return free * (0.08 + 1.2 * roof * falling + 0.6 * rising)
+    free = 1 - 0.6 * shrink(scene.layers.front, rows.shape[::-1])
+    return free * (0.08 + 1.1 * roof * falling + 0.6 * rising)
 
 
 def _drop_rubble(

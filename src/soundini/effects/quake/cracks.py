@@ -15,7 +15,6 @@ from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.ground import Plane, nearness
 from soundini.kit.scene import Scene
 from soundini.kit.settings import rgb
-from soundini.scene.layers import LIVING
 
 TILE = 3.0  # side of the square after which the cracks repeat, picture heights
 FAULTS = 3  # main cracks in a tile
@@ -23,9 +22,7 @@ KINKS = 150  # of a main crack
 STRAIGHT = 8  # kinks over which a crack keeps its direction
 WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
-IN_WALLS = 0.17  # width of a crack in a wall, relative to one in the ground
-DEFOCUS = 1.0  # deviation of the blur of a wall behind a portrait, units
-DARKEST = 0.32  # by how much a crack is darker than its wall at most
+HAIRLINE = 0.2  # width of a crack in a wall, relative to one in the ground
 DEPTH = 26.0  # to which the far side of a crack is lit, units
 EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
@@ -152,17 +149,12 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 
 
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
-    """Return a picture whose walls have fine cracks."""
+    """Return a picture with thin cracks in its walls."""
     height, wide = scene.size
     middle = complex(wide / 2, 0) + complex(*scene.moment.camera)
-    size = 0.42 * height
+    size = 0.5 * height
     tiles = _tiles_around(-complex(*scene.moment.camera) / size, range(-1, 2))
-    gaps = _gaps(scene, opening, IN_WALLS * width, tiles, lambda points: middle + size * points)
+    gaps = _gaps(scene, opening, HAIRLINE * width, tiles, lambda points: middle + size * points)
     walls = smoothstep(scene.layers.of("building"), 0.5, 0.9)
-    # Behind a portrait, walls are out of focus.
-    gaps = blur(gaps, DEFOCUS * scene.unit * min(1.0, 4 * scene.coverage(*LIVING)))
-    lip = np.roll(gaps, max(1, round(2 * scene.unit)), 0)
-    # A black line on a bright wall would look drawn.
-    depth = np.minimum(1.2, DARKEST / (scene.base_light + 0.01))
-    kept = (1 - depth * (gaps + 0.4 * blur(gaps, 4 * scene.unit))).clip(0) * (1 + 0.15 * lip)
-    return scale(picture, 1 + walls * (kept - 1))
+    lip = np.roll(gaps, max(1, round(1.5 * scene.unit)), 0)
+    return scale(picture, 1 + walls * (0.12 * lip * (1 - gaps) - 0.75 * gaps))

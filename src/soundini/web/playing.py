@@ -11,7 +11,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import zip_longest
+from itertools import islice, zip_longest
 from pathlib import Path
 
 import numpy as np
@@ -200,12 +200,9 @@ class FramePlayer:
             for done, place in enumerate(part):
                 path = folder / f"{numbers[place]}.jpg"
                 if not path.is_file():
-                    # Frames are drawn in groups. The one that is looked at does not wait for others.
-                    alone = done + (place == start)
-                    for places in filter(None, (part[done:alone], part[alone:])):
-                        for number, picture in self._draw(edit(), places):
-                            _keep(picture, folder / f"{number}.jpg")
-                            yield number, picture
+                    for number, picture in self._draw(edit(), part[done:], alone=place == start):
+                        _keep(picture, folder / f"{number}.jpg")
+                        yield number, picture
                     break
                 yield numbers[place], path.read_bytes()
 
@@ -244,7 +241,18 @@ class FramePlayer:
                 played.form, request, pack, played.traces, is_draft=played.is_draft
             )
 
-    def _draw(self, edit: FileEdit, places: range) -> Iterator[tuple[int, bytes]]:
+    def _draw(
+        self, edit: FileEdit, places: range, *, alone: bool = False
+    ) -> Iterator[tuple[int, bytes]]:
+        """Draw some frames in groups, or the first one ``alone``, so that it waits for no others."""
+        with closing(edit.cut(places, neighbours=False).sources()) as sources:
+            for some in filter(None, (places[:alone], places[alone:])):
+                pictures = (frame.rgb for frame in islice(sources, len(some)))
+                yield from self._draw_into(pictures, edit, some)
+
+    def _draw_into(
+        self, pictures: Iterator[np.ndarray], edit: FileEdit, places: range
+    ) -> Iterator[tuple[int, bytes]]:
         paints = any(one.sampler for one in edit.passes)  # on a plane that follows the camera
         chosen = edit.cut(places, neighbours=paints or places.step == 1)
         numbers = chosen.frames
@@ -255,12 +263,7 @@ class FramePlayer:
         is_seen = np.mean([one.cues.strength > 0 for one in chosen.passes], 0)
         seen_in_all = np.mean([one.cues.strength > 0 for one in edit.passes])
         spent = np.zeros(2)
-        with (
-            closing(chosen.sources()) as sources,
-            closing(
-                _as_neighbours(chosen, places.step).run(frame.rgb for frame in sources)
-            ) as events,
-        ):
+        with closing(_as_neighbours(chosen, places.step).run(pictures)) as events:
             while True:
                 with self._working:  # not while a visitor receives a frame, which may take long
                     began = _clocks()

@@ -1,4 +1,4 @@
-"""Draw the picture of things that turn into materials, and time each edit.
+"""Draw the picture of things that turn into materials, and measure each edit.
 
     python bench/things.py CLIPS [-o docs/images]
 
@@ -7,62 +7,57 @@ CLIPS is a folder with the clips that THIRD_PARTY.md lists. It needs `soundini w
 
 from __future__ import annotations
 
-import tempfile
 import time
 from pathlib import Path
 from typing import Annotated
 
+import numpy as np
 import tyro
-from looks import STREET, Looks, Tile
+from looks import STREET, Looks
 from tyro.conf import Positional, arg
 
-from soundini import edit_file, load_preset
-from soundini.media.synthetic.sounds import surf, write_wav
+from soundini import SoundEditor, load_preset
+from soundini.media.synthetic.sounds import surf
 from soundini.media.video import Video
 
-MATERIALS = ("gold", "water", "lava", "moss", "flowers")
-WOMAN = "0.16,0.1,0.16,0.69"
-FRAMES = (60, 63)
-CROP = (0.1, 0.38, 0.04, 0.86)
-"""Left, right, top and bottom of what is shown, in fractions of the frame."""
+JUGGLER = "05_default_juggle.mp4"
+THINGS = (
+    ("gold", JUGGLER, 20, (0.46, 0.04, 0.2, 0.92)),
+    ("water", JUGGLER, 60, (0.48, 0.04, 0.2, 0.92)),
+    ("flowers", STREET, 0, (0.16, 0.28, 0.2, 0.5)),
+    ("lava", STREET, 0, (0.34, 0.5, 0.22, 0.27)),
+    ("brass gears", STREET, 60, (0.72, 0.53, 0.26, 0.25)),
+)
+"""Text, clip, first frame, and a box around the thing."""
+FRAMES = 4
+TILE = 280, 400
 
 
 def main(
     clips: Positional[Path], output: Annotated[Path, arg(aliases=("-o",))] = Path("docs/images")
 ) -> None:
     """Edit a few frames with each material."""
-    video = clips / STREET
-    tiles = [tile("source", video, FRAMES[0] + 1)]
-    with tempfile.TemporaryDirectory() as folder:
-        sound = Path(folder, "sound.wav")
-        write_wav(sound, surf(4.0))
-        for text in MATERIALS:
-            recipe = load_preset("paper-cpu").replace(guidance__text=text, sound__envelope="off")
-            edited = Path(folder, f"{text}.mp4")
-            began = time.process_time()
-            start, end = FRAMES
-            edit_file(
-                video,
-                sound,
-                edited,
-                object=WOMAN,
-                start=start,
-                end=end,
-                models="paper-cpu",
-                recipe=recipe,
-            )
-            print(f"{text}: {time.process_time() - began:.0f} processor seconds", flush=True)
-            tiles.append(tile(text, edited, 1))
-    Looks(clips, output=output).save("things", tiles, (224, 369), len(tiles))
+    editor = SoundEditor.from_pretrained("paper-cpu")
+    tiles = []
+    for text, clip, first, box in THINGS:
+        with Video(clips / clip) as reader:
+            frames = np.stack([frame.rgb for frame in reader.frames(first, first + FRAMES)])
+        recipe = load_preset("paper-cpu").replace(guidance__text=text, sound__envelope="off")
+        began = time.process_time()
+        edited = editor(frames, surf(1.0), object=",".join(map(str, box)), recipe=recipe).frames
+        print(f"{text}: {time.process_time() - began:.0f} processor seconds", flush=True)
+        tiles.append((text, around(edited[-1], box)))
+    Looks(clips, output=output).save("things", tiles, TILE, len(tiles))
 
 
-def tile(caption: str, video: Path, number: int) -> Tile:
-    with Video(video) as reader:
-        (frame,) = reader.frames(number, number + 1)
-    height, width = frame.rgb.shape[:2]
-    left, right, top, bottom = CROP
-    rows = slice(round(top * height), round(bottom * height))
-    return caption, frame.rgb[rows, round(left * width) : round(right * width)]
+def around(frame: np.ndarray, box: tuple[float, ...]) -> np.ndarray:
+    """Cut a part in the shape of a tile out of a frame."""
+    size = np.array(frame.shape[1::-1])
+    corner, sides = np.reshape(box, (2, 2)) * size
+    part = np.multiply(TILE, min(1.1 * max(sides / TILE), *(size / TILE)))
+    start = np.clip(corner + (sides - part) / 2, 0, size - part)
+    (left, top), (right, bottom) = start.astype(int), (start + part).astype(int)
+    return frame[top:bottom, left:right]
 
 
 if __name__ == "__main__":

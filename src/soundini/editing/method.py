@@ -24,6 +24,8 @@ from soundini.soundtrack.passages import Passage, passages
 
 PassMethod = Literal["drawn", "refined", "sampled"]
 """How a pass makes its picture. What is refined is drawn first, and sampled from there."""
+PICTURES = ("fire", "explosion", "thunderstorm")
+"""Effects that no material can show."""
 
 
 def with_models(request: EditRequest, offer: Callable[[], object] | None = None) -> EditRequest:
@@ -102,12 +104,15 @@ def _for_sampling(recipe: Recipe) -> Recipe:
     return with_values(preset_for(LIGHT_PACK, name), differing(recipe, preset_for(EMBEDDED, name)))
 
 
-def choose_method(pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: bool) -> PassMethod:
+def choose_method(
+    pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: bool, is_object: bool = False
+) -> PassMethod:
     """Choose how a pass makes its picture. Effects that the models do not know are only drawn.
 
     Args:
         pack: without its prior, nothing is sampled.
         has_terms: whether the user gives guidance terms, which ask for sampling.
+        is_object: whether the region is a followed object.
 
     Raises:
         ConfigError: drawing is asked for, and the models know no effect.
@@ -117,13 +122,27 @@ def choose_method(pack: Pack, recipe: Recipe, track: SoundTrack, *, has_terms: b
     if may_sample and _knows(pack, recipe, track):
         from soundini.paper.sampling.methods import refines
 
-        return "refined" if refines(with_prior(pack), recipe) else "sampled"
+        models = with_prior(pack)
+        is_graded = models.decoder is not None and not is_object and _is_picture(recipe, track)
+        return "refined" if is_graded or refines(models, recipe) else "sampled"
     if not is_asked and all_effects().keys().isdisjoint(track.meant.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
             option=Option("models", "embedded"),
         )
     return "drawn"
+
+
+def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
+    """Return whether the light prior is to start from a drawing, because the sound is mostly one of :data:`PICTURES`."""
+    is_own = recipe.method in ("auto", "soundini") and recipe.sound.passages == "all"
+    if not (is_own and recipe.sampling.draft) or recipe.guidance.words:
+        return False
+    names, shares = shown_classes(track.meant, recipe.sound.typical)
+    weights = dict(zip(names, track.strength @ shares, strict=True))
+    weights.pop(NO_EFFECT, None)
+    pictures = sum(weights.get(name, 0) for name in PICTURES)
+    return all(map(is_drawn, weights)) and pictures > sum(weights.values()) / 2
 
 
 def _knows(pack: Pack, recipe: Recipe, track: SoundTrack) -> bool:

@@ -132,8 +132,9 @@ class Pass:
     @property
     def needs_mattes(self) -> np.ndarray:
         """Whether it reads the mattes of each frame."""
-        if self.method == "sampled":
-            return np.full(len(self.cues), bool(self.sampler and self.sampler.look))
+        is_painted = bool(self.sampler and self.sampler.look)
+        if is_painted or self.method == "sampled":
+            return np.full(len(self.cues), is_painted)
         return (self.cues.strength > 0) & [box is not None for box in self.region.bounds]
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
@@ -217,8 +218,8 @@ def plan_pass(
     moments = moments_of(footage.times)
     track = with_wind(track_of(pack, recipe, sound.along(*moments)), footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments)
-    method = choose_method(pack, recipe, track, has_terms=bool(terms))
-    if method != "drawn" and pack.reads_texts:  # CLIP makes the picture, and no effect does
+    method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
+    if method == "sampled" and pack.reads_texts:  # CLIP makes the picture, and no effect does
         nothing = Classes((), track.meant.shares[:, :0])
         cues = write_cues(footage, nothing, driving, recipe)
         if track.table and with_prior(pack).decoder and not recipe.guidance.words:

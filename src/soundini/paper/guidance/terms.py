@@ -29,7 +29,8 @@ class GuidanceContext:
     Args:
         x_in: sqrt(1 - abar) pred_xstart + (1 - sqrt(1 - abar)) x_t, the input of the image encoder.
         generator: random generator for the augmentations of this step.
-        carried: for a prior that paints, the material that each frame carries along the flow; otherwise None.
+        carried: for a prior that paints, what L_flow compares in place of the frames; otherwise None.
+        texture: the flat material of a thing, in [-1, 1]; otherwise None.
 
     Shape:
         ``x``, ``pred_xstart``, ``x_in``: ``[T, 3, H, W]``.
@@ -43,6 +44,7 @@ class GuidanceContext:
     generator: torch.Generator
     _memo: dict[int, object] = field(default_factory=dict)
     carried: Tensor | None = None
+    texture: Tensor | None = None
 
     @property
     def progress(self) -> float:

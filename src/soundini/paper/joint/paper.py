@@ -141,12 +141,17 @@ class ClipTowers(nn.Module):
     def _encode_small(self, pixels: Tensor) -> Tensor:
         """Run the image tower on fewer patches, with interpolated positions."""
         tower = self.network.visual
-        patches = tower.conv1(pixels)
+        kernel = tower.conv1.weight
+        side = pixels.shape[-1] // kernel.shape[-1]
+        # On a CPU, the gradient of the convolution itself takes a fifth of all the time.
+        patches = (
+            F.unfold(pixels, kernel.shape[2:], stride=kernel.shape[2:]).mT @ kernel.flatten(1).T
+        )
         positions = tower.positional_embedding
         grid = positions[1:].T.unflatten(1, tower.grid_size)[None]
-        grid = F.interpolate(grid, patches.shape[2:], mode="bilinear", align_corners=True)
+        grid = F.interpolate(grid, (side, side), mode="bilinear", align_corners=True)
         first = (tower.class_embedding + positions[0]).expand(len(pixels), 1, -1)
-        tokens = torch.cat([first, (patches + grid).flatten(2).transpose(1, 2)], 1)
+        tokens = torch.cat([first, patches + grid.flatten(2).mT], 1)
         return tower.ln_post(tower.transformer(tower.ln_pre(tokens))[:, 0]) @ tower.proj
 
     @torch.no_grad()

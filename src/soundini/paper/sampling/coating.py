@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
-from itertools import pairwise
+from itertools import chain, pairwise
 
 import cv2
 import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
+from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.guidance.compose import Decoded, WeightedTerm
 from soundini.paper.guidance.terms import (
     AugmentConfig,
@@ -26,13 +25,12 @@ from soundini.paper.guidance.terms import (
 )
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.course import SPREADING, MaterialCourse
-from soundini.paper.sampling.latent import LatentWindow, Sampled
+from soundini.paper.sampling.latent import LatentWindow, Sampled, with_wider_views
 from soundini.paper.sampling.sampler import Sampler, WindowFrames
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
-from soundini.paper.surfaces.body import FRINGE, Body, Follower, Pose
+from soundini.paper.surfaces.body import Body, Follower, Pose
 from soundini.paper.surfaces.coat import coated, lit, ripple
 from soundini.paper.surfaces.finishes import Finish
-from soundini.paper.surfaces.prior import colours_of
 from soundini.paper.surfaces.shader import Shader, ShaderDecoder, shade
 
 WIDER_VIEWS = (1.6, 2.6)
@@ -50,38 +48,64 @@ class TextureGuidance:
     name = "texture"
 
     def __call__(self, context: GuidanceContext) -> Tensor:
-        assert context.carried is not None
-        shift = torch.randint(context.carried.shape[-1], (2,), generator=context.generator)
-        tiles = colours_of(context.carried).roll(shift.tolist(), (2, 3))
-        return self.guidance(replace(context, x_in=2 * tiles - 1))
+        assert context.texture is not None
+        shift = torch.randint(context.texture.shape[-1], (2,), generator=context.generator)
+        return self.guidance(replace(context, x_in=context.texture.roll(shift.tolist(), (2, 3))))
 
 
 @dataclass(frozen=True)
 class ShadedKeyframes:
-    """Keyframes with a shader on a thing."""
+    """Keyframes with a shader on a thing.
+
+    Args:
+        before: the frame before each keyframe but the first. It takes the latent of the keyframe before, so that L_flow
+            holds the latents together on neighbouring frames, as in the paper.
+    """
 
     decoder: ShaderDecoder
     bodies: Sequence[Body]
+    before: Sequence[Body]
     finishes: Sequence[Finish]
 
     def decode(self, latents: Tensor, shift: Tensor | None) -> Decoded:
         """Paint the keyframes. The image encoder sees them as they are."""
         shader = self.decoder(latents)
-        pictures = [
-            coated(body, [(shade(shader.between(i, 0), finish, body, shift=shift), 1)])[0]
-            for i, (body, finish) in enumerate(zip(self.bodies, self.finishes, strict=True))
-        ]
-        frames = 2 * torch.cat(pictures) - 1
-        return Decoded(frames, frames, shader.material.field)
+
+        def painted(i: int, body: Body) -> Tensor:
+            shaded = shade(shader.between(i, 0), self.finishes[i], body, shift=shift)
+            return 2 * coated(body, [(shaded, 1)])[0] - 1
+
+        frames = [painted(*each) for each in enumerate(self.bodies)]
+        neighbours = _paired([painted(*each) for each in enumerate(self.before)], frames)
+        # L_flow is a mean over the picture, of which the thing fills a part.
+        filled = max(len(body.points) for body in self.bodies) / frames[0][0, 0].numel()
+        seen = torch.cat(frames)
+        texture = 2 * shader.material.tiles[:, :3] - 1
+        return Decoded(seen, seen, neighbours / math.sqrt(max(filled, 0.01)), texture)
+
+    def pairs(self, flow: FlowEstimator, alike: Sequence[bool]) -> FlowPairs:
+        """Return the flow between the pictures that L_flow compares. Different materials are not compared."""
+        sources = ([2 * b.source - 1 for b in bodies] for bodies in (self.before, self.bodies))
+        pairs = estimate_pairs(_paired(*sources), flow)
+        counts = pairs.visible_fwd.new_zeros(len(pairs), 1, 1, 1)
+        counts[::2, 0, 0, 0] = counts.new_tensor(alike)
+        visible = counts * pairs.visible_fwd, counts * pairs.visible_bwd
+        return FlowPairs(pairs.flow_fwd, pairs.flow_bwd, *visible)
 
     def equalise(self, gradient: Tensor) -> Tensor:
         return self.decoder.equalise(gradient)
+
+
+def _paired(before: Sequence[Tensor], keyframes: Sequence[Tensor]) -> Tensor:
+    """Put each keyframe but the first after the frame before it."""
+    return torch.cat([*chain(*zip(before, keyframes[1:], strict=True))] or [*keyframes])
 
 
 def thing_latent(
     pack: ModelPack,
     recipe: Recipe,
     bodies: Sequence[Body],
+    before: Sequence[Body],
     stuffs: Sequence[str],
     indices: tuple[int, ...],
     terms: tuple[OwnTerm, ...],
@@ -104,22 +128,18 @@ def thing_latent(
         alone = pack.looks.targets(torch.stack([pack.looks.embed_words(s) for s in stuffs]))
         texture = TextureGuidance(SoundGuidance(views, alone.to(mask.device)))
         terms = (*terms, WeightedTerm(TEXTURE_WEIGHT * config.lambda_sound, texture))
+    keyframes = ShadedKeyframes(ShaderDecoder(pack.decoder), bodies, before, finishes)
+    alike = [first == second for first, second in pairwise(stuffs)]
     inputs = WindowInputs(
         indices=indices,
         source=2 * source - 1,
         mask=mask,
         sound_embeds=targets.to(mask.device),
         strength=mask.new_ones(len(mask)),
-        pairs=FlowPairs.still(mask[1:]),
+        pairs=keyframes.pairs(pack.flow, alike),
         own_terms=terms,
     )
-    recipe = recipe.replace(
-        guidance__augment__views=augment.views,
-        guidance__augment__min_scale=min(4, WIDER_VIEWS[0] * augment.min_scale),
-        guidance__augment__max_scale=min(4, WIDER_VIEWS[1] * augment.max_scale),
-    )
-    keyframes = ShadedKeyframes(ShaderDecoder(pack.decoder), bodies, finishes)
-    alike = [first == second for first, second in pairwise(stuffs)]
+    recipe = with_wider_views(recipe.replace(guidance__augment__views=augment.views), *WIDER_VIEWS)
     return LatentWindow.shown_by(keyframes, alike, pack, inputs, recipe), recipe
 
 
@@ -131,7 +151,7 @@ class Coater:
         self._course = course
         self._spills = spills
         self._pack = sampler.pack
-        self._finish = cache(sampler.pack.looks.finish)
+        self._finish = sampler.pack.looks.finish
         self._follower = Follower(self._pack.flow, self._pack.device)
         self._poses: list[Pose | None] = []
 
@@ -141,19 +161,24 @@ class Coater:
             self._follower = Follower(self._pack.flow, self._pack.device)
         self._poses = self._poses[len(self._poses) - batch.shared :]
         for frame in batch.frames[batch.shared :]:
-            self._poses.append(self._follower(frame.seen.picture, frame.source, frame.mask))
+            self._poses.append(self._follower(frame.seen, frame.source, frame.mask))
 
     def latent(self, batch: WindowFrames, recipe: Recipe) -> tuple[LatentWindow, Recipe]:
         """Return the latent of the window's keyframes, and the settings to sample it with."""
-        bodies = []
-        for i in batch.shown_keyframes:
+
+        def body(i: int) -> Body:
             pose = self._poses[i]
             assert pose is not None
-            bodies.append(self._body(pose, batch.frames[i], recipe.region.size))
+            return self._body(pose, batch.frames[i], recipe.region.size)
+
+        shown = batch.shown_keyframes
+        bodies = [body(i) for i in shown]
+        before = [body(i - 1 if i and self._poses[i - 1] else i) for i in shown[1:]]
         rows = batch.window.sampled_rows
         stuffs = [self._course.stuff(row) for row in rows]
         indices = tuple(self._sampler.cues.frames[rows].tolist())
-        return thing_latent(self._pack, recipe, bodies, stuffs, indices, self._sampler.terms)
+        terms = self._sampler.terms
+        return thing_latent(self._pack, recipe, bodies, before, stuffs, indices, terms)
 
     def paint(self, batch: WindowFrames, materials: Sequence[Sampled]) -> Iterator[np.ndarray]:
         """Coat the thing in the window's frames. Between keyframes of two materials, the second spreads over the first."""
@@ -169,11 +194,10 @@ class Coater:
             if cover == 0 or pose is None:
                 yield frame.source
                 continue
-            first = bisect_right(keyframes, row) - 1
+            first, fraction = window.place_of(row - window.start)
             second = min(first + 1, len(keyframes) - 1)
             between = range(keyframes[first], keyframes[second] + 1)
             if stuffs[first] == stuffs[second]:
-                fraction = (row - between.start) / max(len(between) - 1, 1)
                 layers = [(shaders.between(first, fraction), stuffs[first], cover)]
             else:
                 turned = self._turned(row, list(between), stuffs[first], stuffs[second])
@@ -193,12 +217,8 @@ class Coater:
     def _coated(
         self, frame: Frame, pose: Pose, row: int, layers: Sequence[tuple[Shader, str, float]]
     ) -> np.ndarray:
-        height, width = frame.mask.shape
-        pad = round(FRINGE * pose.size) + 3
-        left, top = max(0, pose.box.x - pad), max(0, pose.box.y - pad)
-        right, bottom = min(width, pose.box.right + pad), min(height, pose.box.bottom + pad)
-        view = Box(left, top, right - left, bottom - top)
-        body = self._body(pose, frame, view)
+        view = pose.view
+        body = self._body(pose, frame)
         seconds = float(self._sampler.cues.times[row]) * self._sampler.recipe.sampling.drift.speed
         rings = ripple(body, float(self._course.ages[row]))
         shaded = [
@@ -207,23 +227,25 @@ class Coater:
         ]
         picture, emitted = coated(body, shaded)
         edited = frame.source.copy()
-        edited[top:bottom, left:right] = _array((255 * picture).round().byte())
+        edited[view.y : view.bottom, view.x : view.right] = _array((255 * picture).round().byte())
         if not emitted.any():
             return edited
         glow = 0.0
         for _, stuff, share in layers:
             glow += share * (self._spills * self._finish(stuff).glow - glow)
         light, matte = (_array(body.scattered(values)) for values in (emitted, body.matte))
-        shining = lit(edited, light, matte, view, pose, glow)
+        shining = lit(edited, light, matte, pose, glow)
         return (
             shining
             if self._spills
             else cv2.blendLinear(shining, edited, frame.mask, 1 - frame.mask)
         )
 
-    def _body(self, pose: Pose, frame: Frame, view: Box | int) -> Body:
-        pictures = frame.seen.picture, frame.source, frame.mask
-        return Body.of(pose, *pictures, view, spills=self._spills, device=self._pack.device)
+    def _body(self, pose: Pose, frame: Frame, side: int | None = None) -> Body:
+        device = self._pack.device
+        return Body.of(
+            pose, frame.source, frame.mask, side=side, spills=self._spills, device=device
+        )
 
 
 def _array(picture: Tensor) -> np.ndarray:

@@ -107,11 +107,6 @@ class LatentWindow:
         """Lay the latent on keyframes as a tile."""
         seen = replace(orientation, far=max(orientation.far, SEEN_FAR), tile=SEEN_TILE)
         plane = TiledPlane.of(np.ones(inputs.mask.shape[-2:], np.float32), seen, (0, math.inf))
-        targets = inputs.sound_embeds
-        alike = [
-            pack.looks.least_likeness(targets[i : i + 2]) >= SAME_TARGET
-            for i in range(len(targets) - 1)
-        ]
         canvas = PaintGround.of(
             (inputs.source + 1) / 2,
             inputs.mask,
@@ -121,7 +116,26 @@ class LatentWindow:
         )
         assert pack.decoder is not None
         keyframes = TiledKeyframes(pack.decoder, canvas, orientation.grain)
-        return cls.shown_by(keyframes, alike, pack, replace(inputs, is_material=True), recipe)
+        return cls.carried_by(keyframes, pack, replace(inputs, is_material=True), recipe)
+
+    @classmethod
+    def carried_by(
+        cls, keyframes: Keyframes, pack: ModelPack, inputs: WindowInputs, recipe: Recipe
+    ) -> LatentWindow:
+        """Make the latent of keyframes that carry a tile along the flow, so that L_flow compares the same places of it.
+
+        Keyframes with different kinds of sound are not compared, or the first sound would keep its look.
+        """
+        assert pack.decoder is not None
+        side = pack.decoder.side
+        targets = inputs.sound_embeds
+        alike = [
+            pack.looks.least_likeness(targets[i : i + 2]) >= SAME_TARGET
+            for i in range(len(targets) - 1)
+        ]
+        visible = inputs.mask.new_tensor(alike).view(-1, 1, 1, 1).expand(-1, 1, side, side)
+        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None)
+        return cls.shown_by(keyframes, alike, pack, inputs, recipe)
 
     @classmethod
     def shown_by(
@@ -132,18 +146,7 @@ class LatentWindow:
         inputs: WindowInputs,
         recipe: Recipe,
     ) -> LatentWindow:
-        """Make the latent of keyframes.
-
-        A material is carried along the flow, so L_flow compares the same places of it in neighbouring keyframes.
-
-        Args:
-            alike: whether each pair of neighbours has the same kind of sound. Others are not compared, or the first sound would
-                keep its look.
-        """
-        assert pack.decoder is not None
-        side = pack.decoder.side
-        visible = inputs.mask.new_tensor(alike).view(-1, 1, 1, 1).expand(-1, 1, side, side)
-        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None)
+        """Make the latent of keyframes, given whether each pair of neighbours has the same kind of sound."""
         shared = list(accumulate((not same for same in alike), initial=len(alike) + 1))
         angle = math.pi / 2 if recipe.sampling.noise == "independent" else OWN_ANGLE
         return cls(pack, inputs, keyframes, shared, angle)
@@ -225,6 +228,15 @@ class LatentWindow:
             method=recipe.sampling.method,
             eta=recipe.sampling.eta,
         )
+
+
+def with_wider_views(recipe: Recipe, least: float, largest: float) -> Recipe:
+    """Multiply the least and the largest side of the image encoder's views."""
+    augment = recipe.guidance.augment
+    return recipe.replace(
+        guidance__augment__min_scale=min(4, least * augment.min_scale),
+        guidance__augment__max_scale=min(4, largest * augment.max_scale),
+    )
 
 
 def sample_frames(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[SamplingStep]:

@@ -1,4 +1,4 @@
-"""Sample a material once for each kind of sound, and paint all frames with it: a tile on a surface, a shader on a thing."""
+"""Sample a material once for each kind of sound, and paint all frames with it: a tile on a surface, a shader on a thing, a grade on a drawing."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from soundini.masks.parts import BACKGROUND
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
 from soundini.paper.sampling.course import MaterialCourse, embed_materials
+from soundini.paper.sampling.grading import Grader
 from soundini.paper.sampling.latent import SAME_TARGET, Sampled
 from soundini.paper.sampling.plan import Window, plan_windows, within_shots
 from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
@@ -36,6 +37,8 @@ LEAST_CHOSEN = 0.035
 """Smallest share of the video that a part must fill to be chosen for an edit."""
 LITTLE_GROUND = 0.2
 """Share of ground and water below which a subject is chosen instead."""
+
+Brush = Tiler | Coater | Grader
 
 
 def suited_region(
@@ -134,7 +137,7 @@ class Painter:
     def __init__(self, sampler: MaterialSampler, steps: Steps) -> None:
         self._sampler = sampler
         self._steps = steps
-        self._brush: Tiler | Coater | None = None
+        self._brush: Brush | None = None
         self._known: list[Sampled] = []
         self._last: list[Sampled] = []
 
@@ -181,7 +184,7 @@ class Painter:
                 keyframes.append(alike[-1 - i % len(alike)])
         return carried + keyframes[len(carried) :]
 
-    def _brush_for(self, batch: WindowFrames) -> Tiler | Coater:
+    def _brush_for(self, batch: WindowFrames) -> Brush:
         sampler = self._sampler
 
         def shows_thing(i: int) -> bool:
@@ -192,11 +195,13 @@ class Painter:
 
         # The parser loses a figure in some frames, such as a rider against the sky.
         is_thing = sampler.is_thing or any(map(shows_thing, batch.shown_keyframes))
+        if sampler.cues.effects and not is_thing:
+            return Grader(sampler, sampler.course)
         return (Coater if is_thing else Tiler)(sampler, sampler.course, spills=sampler.spills)
 
     def _sample(
         self,
-        brush: Tiler | Coater,
+        brush: Brush,
         batch: WindowFrames,
         carried: list[Sampled],
         running: RunningWindow | None,

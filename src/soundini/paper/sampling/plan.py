@@ -1,5 +1,6 @@
 """Plan which frames are sampled together, and in which box of the frame."""
 
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
@@ -40,6 +41,13 @@ class Window:
     def sampled_rows(self) -> list[int]:
         """The same, counted from the start of the edited part."""
         return [self.start + i for i in self.sampled]
+
+    def place_of(self, frame: int) -> tuple[int, float]:
+        """Return the number of the last keyframe up to a frame, counted from ``start``, and how far it is towards the next."""
+        keyframes = self.sampled
+        before = bisect_right(keyframes, frame) - 1
+        span = keyframes[min(before + 1, len(keyframes) - 1)] - keyframes[before]
+        return before, (frame - keyframes[before]) / max(span, 1)
 
 
 def place_keyframes(count: int, stride: int) -> list[int]:

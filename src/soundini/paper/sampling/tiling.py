@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 
 import cv2
@@ -104,7 +103,6 @@ class Tiler:
         """Paint the window's frames, with a material that is interpolated between its keyframes."""
         assert self._pack.decoder is not None
         window = batch.window
-        keyframes = window.sampled
         latents = torch.stack([material.latent for material in materials])
         material = self._pack.decoder(latents, self._planes[0].orientation.grain)
         for i, (frame, mask, plane) in enumerate(
@@ -125,9 +123,7 @@ class Tiler:
                 varied=True,
                 flowing=self._flowing[window.start + i],
             )
-            before = bisect_right(keyframes, i) - 1
-            span = keyframes[min(before + 1, len(keyframes) - 1)] - keyframes[before]
-            now = material.between(before, (i - keyframes[before]) / max(span, 1))
+            now = material.between(*window.place_of(i))
             painted = (255 * canvas.paint(now, canvas.texels(now), strength)[0]).round().byte()
             yield painted.permute(1, 2, 0).contiguous().cpu().numpy()
 

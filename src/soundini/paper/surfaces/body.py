@@ -13,6 +13,7 @@ from soundini.base.boxes import Box
 from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.resize import shrink
 from soundini.paper.flow.protocol import FlowEstimator
+from soundini.scene.footage import Seen
 from soundini.scene.layers import FOREGROUND, PARTS
 
 GRID = 192
@@ -35,8 +36,14 @@ FRINGE = 0.035
 """Distance up to which a material may stand out from a thing, in the same unit."""
 LEAST_CONTRAST = 0.1
 """Added to the local contrast, by which light is divided. Without it, the noise of a plain surface would become its relief."""
-MEMORY = 0.6
-"""Weight of the frame before in the form of a thing. The outlines of masks tremble."""
+MEMORY = 0.75
+"""Weight of the frame before in the form and the light of a thing. Masks tremble, and a mirror shows every grain of the footage."""
+CHANGED = 0.16
+"""Difference in log brightness from which the frame before is not trusted."""
+DIMMED = 0.15
+"""Contrast that the scene keeps while the flow of a thing is found. Otherwise it would drag thin limbs along."""
+SKIN_HUES = (0.04, 0.1)
+"""Logarithms of the ratio of red to green between which a colour becomes that of skin, of any tone."""
 FREE_STRETCH = 0.25
 """Distortion up to which a texture follows the flow exactly. Beyond it, it slides until it is smooth again."""
 
@@ -60,6 +67,16 @@ class Square:
         matrix[:, 2] -= 0.5
         return _warped(shrink(picture, size), matrix, (pixels, pixels))
 
+    def in_box(self, box: Box) -> Square:
+        """Return the same square in a part of the frame."""
+        return Square(self.x - box.x, self.y - box.y, self.side)
+
+    def to_grid(self, box: Box) -> np.ndarray:
+        """Return the affine map from the pixels of a box to those of the grid."""
+        step = GRID / self.side
+        matrix = step * np.array([(1, 0, box.x - self.x + 0.5), (0, 1, box.y - self.y + 0.5)])
+        return matrix - (0, 0, 0.5)
+
     def places(self, pixels: int) -> np.ndarray:
         """Return x and y in the frame of a grid over the square, ``[pixels, pixels, 2]``."""
         return ((_indices(pixels) + 0.5) * self.side / pixels + (self.x, self.y)).astype(np.float32)
@@ -71,18 +88,24 @@ class Pose:
 
     Args:
         box: what it covers.
+        view: what a material on it may cover.
         size: the root of its area in pixels, steadied. It is the unit of all lengths on it.
         skin: position of each pixel on its surface, which moves with it.
         form: x and y of the normal of its inflated outline, its thickness, and its height from 0 at the foot to 1.
-        light: its log brightness under three blurs, and the local contrast of that.
+        face: 1 on a person's face.
+        own: its log brightness in the pixels of ``view``, steadied.
+        light: the same under three blurs, and its local contrast.
         behind: the scene without it, ``uint8``.
     """
 
     square: Square
     box: Box
+    view: Box
     size: float
     skin: np.ndarray
     form: np.ndarray
+    face: np.ndarray
+    own: np.ndarray
     light: np.ndarray
     behind: np.ndarray
 
@@ -93,14 +116,13 @@ class Follower:
     def __init__(self, flow: FlowEstimator, device: torch.device) -> None:
         self._flow = flow
         self._device = device
-        self._before: tuple[Pose, np.ndarray] | None = None
+        self._before: tuple[Pose, np.ndarray, np.ndarray] | None = None
 
-    def __call__(self, original: np.ndarray, source: np.ndarray, mask: np.ndarray) -> Pose | None:
+    def __call__(self, seen: Seen, source: np.ndarray, mask: np.ndarray) -> Pose | None:
         """Return the thing's pose in the next frame, or None if the mask is empty.
 
         Args:
-            original: the frame as it was filmed.
-            source: the same with what earlier effects did, which is seen through a clear thing.
+            source: the frame with what earlier effects did, which is seen through a clear thing.
         """
         if not mask.any():
             return None
@@ -113,33 +135,51 @@ class Follower:
             size = 0.85 * self._before[0].size + 0.15 * size
         unit = size * GRID / side
         inside = square.cut(255 * solid, GRID).astype(np.float32) / 255
-        picture = square.cut(original, GRID)
+        picture = square.cut(seen.picture, PLATE)
+        pad = round(FRINGE * size) + 3
+        left, top = max(0, box.x - pad), max(0, box.y - pad)
+        right, bottom = min(mask.shape[1], box.right + pad), min(len(mask), box.bottom + pad)
+        view = Box(left, top, right - left, bottom - top)
+        own = _log_light(seen.picture[top:bottom, left:right])
+        scene = shrink(picture, (GRID, GRID))
+        face = _face(scene, inside, unit) * _is_person(seen, mask)
         places = square.places(GRID)
         skin = places / size
         form = np.dstack(
             [_inflated(inside, unit), (box.y + box.height - places[..., 1]) / box.height]
         )
         behind = square.cut(source, PLATE).astype(np.float32)
-        hidden = cv2.dilate(cv2.resize(inside, (PLATE, PLATE)), np.ones((9, 9)))
+        covered = cv2.resize(inside, (PLATE, PLATE))
+        hidden = cv2.dilate(covered, np.ones((9, 9)))
+        figure = grey(picture) * (DIMMED + (1 - DIMMED) * blur(covered, 1.5))
         if self._before is None:
             behind = _mirrored(behind, hidden > 0.01)
         else:
-            before, earlier = self._before
-            flow = self._flow_between(picture, earlier)
+            before, earlier_figure, earlier_scene = self._before
             core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
-            back = _indices(GRID) + _within(flow, core, 0.02 * unit)
+            flow = _within(self._flow_between(figure, earlier_figure), core, 0.012 * unit)
+            back = _indices(GRID) + flow
             skin += _relaxed(_moved(before.skin, back) - skin, inside, unit)
             form += MEMORY * (_moved(before.form, back) - form)
-            known = _warped(before.behind, _scene_motion(flow, inside), (PLATE, PLATE), cubic=True)
+            face += MEMORY * (_moved(before.face, back) - face)
+            then = before.square.in_box(before.view)
+            back = (back + 0.5) * (then.side / GRID) + np.float32((then.x - 0.5, then.y - 0.5))
+            back = _warped(back, square.to_grid(view), (view.width, view.height))
+            own = _steadied(own, _moved(before.own.astype(np.float32), back, cubic=True))
+            motion = _scene_motion(self._flow_between(grey(scene), earlier_scene), inside)
+            known = _warped(before.behind, motion, (PLATE, PLATE), cubic=True)
             behind += hidden[..., None] * (known - behind)
-        light = _light(picture, inside, unit)
-        pose = Pose(square, box, size, skin, form, light, cv2.convertScaleAbs(behind.clip(0)))
-        self._before = pose, picture
+        light = _light(square.in_box(view).cut(own, GRID), inside, unit)
+        plate = cv2.convertScaleAbs(behind.clip(0))
+        pose = Pose(square, box, view, size, skin, form, face, own.astype(np.float16), light, plate)
+        self._before = pose, figure, grey(scene)
         return pose
 
-    def _flow_between(self, *pictures: np.ndarray) -> np.ndarray:
-        pair = (_tensor(picture).to(self._device) / 127.5 - 1 for picture in pictures)
-        return self._flow(*pair)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+    def _flow_between(self, *greys: np.ndarray) -> np.ndarray:
+        """Return the flow between two grey pictures of the square, on its grid."""
+        pair = (_tensor(x[..., None]).to(self._device).expand(1, 3, -1, -1) for x in greys)
+        flow = self._flow(*(x / 127.5 - 1 for x in pair))[0].permute(1, 2, 0).contiguous()
+        return shrink(flow.cpu().numpy(), (GRID, GRID)) * (GRID / len(flow))
 
 
 @dataclass(frozen=True)
@@ -156,6 +196,7 @@ class Body:
         outside: distance from the thing, in its sizes.
         skin: see :class:`Pose`.
         form: see :class:`Pose`.
+        face: see :class:`Pose`.
         bands: its own light from fine to broad, in units of the local contrast.
         fine_relief: the slope of its finest details, as if brighter were nearer.
         relief: the same of its folds.
@@ -176,6 +217,7 @@ class Body:
     outside: Tensor
     skin: Tensor
     form: Tensor
+    face: Tensor
     bands: Tensor
     fine_relief: Tensor
     relief: Tensor
@@ -187,15 +229,14 @@ class Body:
     def of(
         cls,
         pose: Pose,
-        original: np.ndarray,
         source: np.ndarray,
         mask: np.ndarray,
-        view: Box | int,
         *,
+        side: int | None = None,
         spills: bool,
         device: torch.device,
     ) -> Body:
-        """Measure a thing in a box of its frame, or in its whole square at some number of pixels.
+        """Measure a thing in its view, or in its whole square at some number of pixels a side.
 
         Args:
             spills: whether pixels outside the mask may change.
@@ -203,24 +244,24 @@ class Body:
         square = pose.square
         scene = shrink(source, (48, 32))
         opacity = float(mask.max())
-        pictures = original, source, 255 * _solid(mask), mask
-        if isinstance(view, Box):
-            original, source, solid, mask = (
-                x[view.y : view.bottom, view.x : view.right] for x in pictures
-            )
-            step = GRID / square.side
-            corner = step * (view.x - square.x), step * (view.y - square.y)
+        own = pose.own.astype(np.float32)
+        pictures = source, 255 * _solid(mask), mask
+        if side is None:
+            view = pose.view
+            source, solid, mask = (x[view.y : view.bottom, view.x : view.right] for x in pictures)
+            matrix = square.to_grid(view)
         else:
-            original, source, solid, mask = (square.cut(x, view) for x in pictures)
-            step = GRID / view
-            corner = 0.0, 0.0
-        matrix = np.array([(step, 0, corner[0]), (0, step, corner[1])])
-        matrix[:, 2] += step / 2 - 0.5
-        pixels = pose.size * GRID / square.side / step
+            source, solid, mask = (square.cut(x, side) for x in pictures)
+            own = square.in_box(pose.view).cut(own, side)
+            matrix = Square(0, 0, side).to_grid(Box(0, 0, side, side))
+        cells = pose.size * GRID / square.side
+        pixels = cells / float(matrix[0, 0])
         place = (_indices(GRID) + 0.5) * (2 / GRID) - 1
-        light, form, skin_and_place = (
+        # The gradient of an enlarged grid would show its cells.
+        folds = np.dstack([_gradient(pose.light[..., band]) for band in (0, 1)])
+        light, folds, form, face, skin_and_place = (
             _warped(field, matrix, (solid.shape[1], solid.shape[0]))
-            for field in (pose.light, pose.form, np.dstack([pose.skin, place]))
+            for field in (pose.light, folds, pose.form, pose.face, np.dstack([pose.skin, place]))
         )
         outside = cv2.distanceTransform(
             (solid < max(1, solid.max() // 2)).view(np.uint8), cv2.DIST_L2, 3
@@ -230,18 +271,17 @@ class Body:
         def at_points(field: np.ndarray) -> Tensor:
             return _tensor(field.reshape(solid.size, -1).take(points, 0)[None]).to(device)
 
-        def slope(height: np.ndarray, blurred: float) -> Tensor:
-            """Return a gradient. Steep ones are limited: they are edges of paint rather than of form."""
-            both = [at_points(cv2.Sobel(height, cv2.CV_32F, *axis)) for axis in ((1, 0), (0, 1))]
-            gradient = torch.cat(both, 1) * (blurred / 8) / contrast
-            return gradient * (1 + 4 * gradient.square().sum(1, keepdim=True)).rsqrt()
+        def slope(gradient: np.ndarray, blurred: float) -> Tensor:
+            """Limit steep gradients: they are edges of paint rather than of form."""
+            steep = at_points(gradient) * blurred / contrast
+            return steep * (1 + 4 * steep.square().sum(1, keepdim=True)).rsqrt()
 
         # Masks are often a little too tight, and a rim of the old colour would give the edit away.
         edge = blur(solid / np.float32(255), max(0.9, 0.006 * pixels))
         matte = smoothstep(edge, 0.08, 0.55)
-        own = cv2.bilateralFilter(_log_light(original), 5, 0.12, 2)
+        own = cv2.bilateralFilter(own, 5, 0.12, 2)
         sigma = max(0.7, BANDS[0] * pixels)
-        middle, wide, *_ = cv2.split(light)
+        finest, fine = (_gradient(blur(own, share * sigma)) for share in (0.4, 1))
         blurs, contrast = at_points(light).split((3, 1), 1)
         # At the outline and beyond it, the picture shows the scene rather than the thing.
         core = at_points(smoothstep(edge, 0.3, 0.95))
@@ -256,9 +296,11 @@ class Body:
             outside=at_points(outside) / pixels,
             skin=skin,
             form=at_points(form),
+            face=at_points(face),
             bands=1.5 * torch.tanh(bands / 1.5),
-            fine_relief=slope(blur(own, 0.4 * sigma), sigma) + slope(blur(own, sigma), 1.5 * sigma),
-            relief=slope(middle, BANDS[1] * pixels) + slope(wide, BANDS[2] * pixels),
+            fine_relief=slope(finest, sigma) + slope(fine, 1.5 * sigma),
+            relief=slope(folds[..., :2], BANDS[1] * cells)
+            + slope(folds[..., 2:], BANDS[2] * cells),
             place=place,
             unit=2 * pose.size / square.side,
             pixels=pixels,
@@ -293,6 +335,15 @@ def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
     return cv2.countNonZero(solid) < CONVEX * cv2.contourArea(hull)
 
 
+def _is_person(seen: Seen, mask: np.ndarray) -> bool:
+    """Return whether a good part of a thing is a person. It may ride a horse."""
+    if seen.mattes is None:
+        return False
+    person = seen.mattes.parts[PARTS.index("person")]
+    weights = shrink(mask, person.shape[::-1])
+    return bool((person * weights).sum() > 0.25 * weights.sum())
+
+
 def _solid(mask: np.ndarray) -> np.ndarray:
     """Return the pixels of a thing: those at the mask's full level, and doubtful ones that lie too deep to be its feather."""
     highest = mask.max()
@@ -316,9 +367,14 @@ def _warped(
     return cv2.warpAffine(picture, matrix, size, flags=flags, borderMode=cv2.BORDER_REPLICATE)
 
 
-def _moved(field: np.ndarray, back: np.ndarray) -> np.ndarray:
+def _moved(field: np.ndarray, back: np.ndarray, *, cubic: bool = False) -> np.ndarray:
     x, y = cv2.split(back)
-    return cv2.remap(field, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    how = cv2.INTER_CUBIC if cubic else cv2.INTER_LINEAR
+    return cv2.remap(field, x, y, how, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _gradient(field: np.ndarray) -> np.ndarray:
+    return np.dstack([cv2.Sobel(field, cv2.CV_32F, *axis) / 8 for axis in ((1, 0), (0, 1))])
 
 
 def _log_light(picture: np.ndarray) -> np.ndarray:
@@ -359,8 +415,30 @@ def _within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:
     return _filled(mean, np.minimum(20 * total, 1))
 
 
-def _light(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
-    own = _log_light(picture)[..., None]
+def _steadied(own: np.ndarray, earlier: np.ndarray) -> np.ndarray:
+    """Mix a thing's light with that of the frame before, which was moved onto it, as far as the two agree."""
+    change = earlier - own
+    error = blur(change * change, max(1.0, max(own.shape) / GRID))
+    return own + MEMORY * np.exp(-error / CHANGED**2) * change
+
+
+def _face(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
+    """Guess where a person's face is: the highest large patch in the colour of skin."""
+    red, green, blue = cv2.split(np.log(blur(picture, 1.0) + np.float32(10)))
+    skin = inside * smoothstep(red - green, *SKIN_HUES) * (np.abs(green - blue - 0.15) < 0.3)
+    reach = np.ones((1 + 2 * round(0.03 * unit),) * 2, np.uint8)
+    patches = cv2.morphologyEx((skin > 0.5).view(np.uint8), cv2.MORPH_CLOSE, reach)
+    depth = cv2.distanceTransform(patches, cv2.DIST_L2, 3)
+    places = _indices(GRID)
+    best = np.unravel_index((depth * np.exp(-2 * places[..., 1] / unit)).argmax(), depth.shape)
+    radius = float(np.clip(depth[best], 0.11 * unit, 0.4 * unit))
+    distance = np.linalg.norm((places - places[best] - (0, 0.2 * radius)) * (1, 0.8), axis=2)
+    near_skin = smoothstep(blur(patches.astype(np.float32), 0.3 * radius), 0.1, 0.6)
+    return smoothstep(distance / radius, 1.5, 1.0) * near_skin
+
+
+def _light(own: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
+    own = own[..., None]
     core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
     middle, wide, broad = (_within(own, core, band * unit) for band in BANDS[1:])
     contrast = np.sqrt(_within((own - wide) ** 2, core, 2 * BANDS[2] * unit)) + LEAST_CONTRAST

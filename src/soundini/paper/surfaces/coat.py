@@ -10,7 +10,6 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.boxes import Box
 from soundini.base.pixels import blur
 from soundini.base.resize import fit_within
 from soundini.paper.surfaces import patterns
@@ -69,16 +68,17 @@ def coated(body: Body, layers: Sequence[tuple[Shaded, float]]) -> tuple[Tensor, 
 
 
 def lit(
-    frame: np.ndarray, emitted: np.ndarray, matte: np.ndarray, view: Box, pose: Pose, glow: float
+    frame: np.ndarray, emitted: np.ndarray, matte: np.ndarray, pose: Pose, glow: float
 ) -> np.ndarray:
     """Let the light of a thing bloom, and fall on the ground at its foot and on what is near it.
 
     Args:
-        emitted: the light in the box ``view``, ``[h, w, 3]``.
-        matte: the thing in that box, ``[h, w, 1]``.
+        emitted: the light in the pose's view, ``[h, w, 3]``.
+        matte: the thing in that view, ``[h, w, 1]``.
         glow: how much of the thing is made of a glowing material, 0 to 1.
     """
     height, width = frame.shape[:2]
+    view, box = pose.view, pose.box
     small = fit_within(frame, LIGHT_SIDE)
     scale = len(small) / height
     size = pose.size * scale
@@ -86,7 +86,6 @@ def lit(
     left, top = int(scale * view.x), int(scale * view.y)
     part = light[top : math.ceil(scale * view.bottom), left : math.ceil(scale * view.right)]
     part[:] = cv2.resize(np.minimum(emitted, 2), part.shape[1::-1], interpolation=cv2.INTER_AREA)
-    box = pose.box
     rows, columns = np.indices(small.shape[:2], np.float32) / scale
     across = (columns - box.x - box.width / 2) / (0.5 * box.width + 0.45 * pose.size)
     along = (rows - box.bottom) / (0.33 * pose.size)

@@ -59,10 +59,10 @@ FINISHES = {
     "water": Finish(
         ("water", "clear blue water", "ocean waves", "liquid", "red wine", "honey", "slime"),
         gloss=1.0,
-        clear=0.85,
-        pattern=0.5,
+        clear=0.92,
+        pattern=0.15,
         detail=0.4,
-        waves=0.55,
+        waves=0.4,
         speed=0.55,
     ),
     "glass": Finish(

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 
 import numpy as np
@@ -87,6 +87,7 @@ ALONE = 0.6
 """Weight of a material by itself in the target for a thing."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over the phrases."""
+KEPT_TEXTS = 64
 
 
 @dataclass(frozen=True, eq=False)
@@ -137,6 +138,7 @@ class Looks:
 
     def __init__(self, space: EmbedsText) -> None:
         self._space = space
+        self._embedded = lru_cache(KEPT_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]
         embeds = self._embed(text for _, text in phrases)
         photographs, artworks = (space.embed_text(t).cpu().mean(0) for t in (PHOTOGRAPHS, ARTWORKS))
@@ -150,8 +152,8 @@ class Looks:
 
     def embed_words(self, words: str) -> Tensor:
         """Embed a description in several wordings, ``[D]``."""
-        embeds = self._space.embed_text([template.format(words) for template in TEMPLATES])
-        return F.normalize(embeds.cpu().mean(0), dim=0)
+        embeds = self._embedded(*(template.format(words) for template in TEMPLATES))
+        return F.normalize(embeds.mean(0), dim=0)
 
     def targets(self, embeds: Tensor) -> Tensor:
         """Turn embeddings ``[T, D]`` of sounds or words into targets that lead to photographs rather than paintings."""
@@ -197,7 +199,7 @@ class Looks:
         return [finish for finish, _ in rows], self._distinct(self._embed(text for _, text in rows))
 
     def _embed(self, phrases: Iterable[str]) -> Tensor:
-        return self._space.embed_text([TEMPLATES[0].format(text) for text in phrases]).cpu()
+        return self._embedded(*(TEMPLATES[0].format(text) for text in phrases))
 
     def _distinct(self, embeds: Tensor) -> Tensor:
         return F.normalize(embeds - embeds @ self._common @ self._common.T, dim=-1)

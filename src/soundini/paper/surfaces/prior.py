@@ -125,7 +125,7 @@ class MaterialDecoder:
         brightness = field[:, :1]
         field = field + TONING * toning * _channels(latents, 0, 1, 1) * brightness
         field = field + tint * _channels(latents, *TINT)
-        colours = colours_of(field)
+        colours = _colours_of(field)
         blurred = _doubled(_doubled(F.avg_pool2d(colours, 4)))
         return Material(
             tiles=torch.cat([colours, blurred, _order(blurred)], 1),
@@ -175,7 +175,7 @@ class MaterialDecoder:
             yield slice(row, row + 1), slice(column, column + 1)
 
 
-def colours_of(field: Tensor) -> Tensor:
+def _colours_of(field: Tensor) -> Tensor:
     """Turn :attr:`Material.field` into red, green and blue in [0, 1]."""
     brightness, warmth, magenta = field.split(1, 1)
     chroma = torch.cat([warmth, magenta - GREEN * magenta * torch.tanh(3 * magenta)], 1)

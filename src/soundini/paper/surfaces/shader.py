@@ -32,12 +32,19 @@ CHROMA = 0.25
 """Deviation of the colour of the first two, as a fraction of that of their brightness."""
 OWN_LIGHT = (0.42, 0.4, 0.22)
 """Mean gain of each band of the thing's own light."""
+FACE_LIGHT = (0.95, 0.85, 0.4)
+"""The same in a face, which these bands draw."""
 KEY_LIGHT = (-0.42, -0.62, 0.66)
 """Direction to the light that gives a dull thing its form: from the upper left."""
 EMBER = (1.0, 0.25, 0.035)
 """Light of what glows by its heat."""
 REFRACTION = 0.16
 """Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
+GRADE = 0.6
+GRAIN = 0.3
+"""Weights of the tone curve and the matcap, and of the texture, on a drawn picture."""
+CALM = 0.72
+"""Share of patterns, waves and cracks that a face is spared."""
 
 
 @dataclass(frozen=True)
@@ -133,7 +140,10 @@ def shade(
         skin = skin + TILE * shift.view(1, 2, 1, 1)
     down = _channels(skin, 0.0, finish.speed * seconds)
     outline, thickness, _ = body.form.split((2, 1, 1), 1)
-    slope = 0.95 * outline - 0.75 * body.relief - 0.6 * finish.detail * body.fine_relief
+    face = body.face
+    rough = 1 - CALM * face
+    relief = 0.75 * body.relief + 0.5 * finish.detail * body.fine_relief
+    slope = 0.95 * outline - (1 - 0.4 * face) * relief
     if ripple is not None:
         slope = slope + ripple
     texture_at, matte, caustics = skin, body.matte, 0.0
@@ -142,25 +152,26 @@ def shade(
         waves = wrapped(patterns.waves(device), stretched * (skin - down))
         swell = waves[:, :1]
         waves = waves + 0.7 * wrapped(patterns.waves(device), 2.3 * stretched * (skin - 0.6 * down))
-        matte = _grown(body, 0.6 * torch.sigmoid(1.5 * swell - 1))
-        caustics = (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
-        slope = slope + 0.3 * finish.waves * waves
+        matte = _grown(body, 0.6 * rough * torch.sigmoid(1.5 * swell - 1))
+        caustics = rough * (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
+        slope = slope + 0.3 * finish.waves * rough * waves
         texture_at = skin - down + 0.012 * waves
     mean, pattern, bumps = _texture(shader.material, texture_at, body.pixels)
-    albedo = mean * (finish.pattern * pattern).exp()
+    albedo = mean * (finish.pattern * rough * pattern).exp()
     if finish.colour < 1:
         albedo = torch.lerp(albedo.mean(1, keepdim=True), albedo, finish.colour)
-    slope = slope - finish.bump * bumps
-    gains = shader.gains * _channels(skin, finish.detail, 1, 1)
+    slope = slope - finish.bump * rough * bumps
+    gains = shader.gains * _channels(skin, finish.detail, 1 + 0.5 * finish.pattern, 1)
+    gains = torch.lerp(gains, _channels(skin, *FACE_LIGHT), face)
     own = (gains * body.bands).sum(1, keepdim=True)
     if ripple is not None:
         own = own + ripple.square().sum(1, keepdim=True)
     if finish.fuzz:
-        tufts = wrapped(_shrunk(patterns.clouds(device)[:, 1:], body.pixels), skin)
-        matte = _grown(body, finish.fuzz * torch.sigmoid(tufts - 0.8))
+        tufts = rough * wrapped(_shrunk(patterns.clouds(device)[:, 1:], body.pixels), skin)
+        matte = _grown(body, finish.fuzz * rough * torch.sigmoid(tufts - 0.8))
         own = own + 0.2 * tufts - 0.5 * (1 - body.matte)
     if finish.veins:
-        albedo = albedo * _veins(finish.veins, skin)
+        albedo = albedo * (1 - finish.veins * rough * _veins(skin))
     normal = slope * (1 + slope.square().sum(1, keepdim=True) ** 2).pow(-0.25)
     facing = (1 - 0.99 * normal.square().sum(1, keepdim=True)).sqrt()
     tone = F.pad(torch.tanh(0.5 * body.bands.sum(1, keepdim=True)), (0, 0, 0, 0, 0, 1))
@@ -179,7 +190,7 @@ def shade(
         mirrored = (1.3 * around + 0.6 * lamps) * sampled * (1.2 * own).exp()
         # Light that has bounced between folds has taken the metal's colour twice.
         mirrored = tint ** (1 + 0.35 * (-3 * mirrored.mean(1, keepdim=True)).exp()) * mirrored
-        light = torch.lerp(light, mirrored, finish.metal)
+        light = torch.lerp(light * 0.6 / brightest**0.75, mirrored, finish.metal * (1 - 0.6 * face))
     if finish.clear:
         hue = albedo / brightest
         behind = _look_up(body.behind, body.place + REFRACTION * body.unit * normal).square()
@@ -187,9 +198,12 @@ def shade(
         rays = (0.14 + 0.95 * _step(facing, 0.4, 0.75)) * (0.8 * own).exp()
         gathered = 0.55 * (-(((key - 0.12) / 0.13) ** 2)).exp()
         through = ((behind + 0.04) * rays + gathered) * sampled * hue ** (0.5 + 2.2 * thickness)
-        light = torch.lerp(1.3 * light, through, finish.clear) + 0.6 * caustics * hue**0.4
+        light = (
+            torch.lerp((1.3 - 0.6 * face) * light, through, finish.clear * rough)
+            + 0.6 * caustics * hue**0.4
+        )
     if finish.cracks:
-        light = light + finish.cracks * _cracks(skin, facing)
+        light = light + finish.cracks * rough * _cracks(skin, facing)
     if finish.glow:
         emitted = (
             finish.glow
@@ -200,9 +214,28 @@ def shade(
     if finish.gloss:
         fresnel = 0.03 + 0.9 * (1 - facing) ** 4
         light = light + finish.gloss * (
-            fresnel * (around + 0.25) + (0.02 + 0.06 * finish.clear) * lamps.square()
+            fresnel * (around + 0.25) + (0.02 + 0.06 * finish.clear) * rough * lamps.square()
         )
     return Shaded(_exposed(light), matte, emitted, mean / brightest)
+
+
+def graded(shader: Shader, picture: Tensor, travel: Tensor) -> Tensor:
+    """Give a picture in [0, 1] a shader's colours by brightness and by place, and its texture. Differentiable in the shader.
+
+    Args:
+        travel: of the texture (right, down), in heights of the picture. It repeats after one.
+    """
+    height, width = picture.shape[2:]
+    rows, columns = (torch.arange(n, device=picture.device) / height for n in (height, width))
+    place = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))[None]
+    skin = TILE * (place - travel.view(1, 2, 1, 1))
+    _, pattern, _ = _texture(shader.material, skin, height / TILE)
+    level = picture.mean(1, keepdim=True)
+    by_level = _look_up(_smooth(shader.curve), F.pad(2 * level - 1, (0, 0, 0, 0, 0, 1)))
+    by_place = F.interpolate(_smooth(shader.matcap), (height, width), mode="bilinear")
+    gain = (GRADE * (by_level + by_place) + GRAIN * pattern).exp()
+    # Black and white stay as they are.
+    return picture * gain / (1 + picture * (gain - 1))
 
 
 def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, Tensor, Tensor]:
@@ -252,12 +285,12 @@ def _grown(body: Body, share: Tensor) -> Tensor:
     )
 
 
-def _veins(darkness: float, skin: Tensor) -> Tensor:
+def _veins(skin: Tensor) -> Tensor:
     broad = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, 1:].abs()
     thin = wrapped(patterns.lines(skin.device), 0.9 * skin.flip(1))[:, 1:].abs()
     patches = torch.sigmoid(1 + 1.5 * wrapped(patterns.clouds(skin.device), 0.4 * skin)[:, :1])
     veins = 0.6 * (-7 * broad).exp() + 0.5 * (-2.2 * broad).exp() + 0.35 * (-6 * thin).exp()
-    return 1 - darkness * (patches * veins).clamp(max=1)
+    return (patches * veins).clamp(max=1)
 
 
 def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
@@ -284,6 +317,8 @@ def _glow(
     heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
     folds = 0.5 * (-0.7 * fine - middle - 0.25).clamp(0, 1.5) + 0.25 * rim**4
     heat = finish.crust * heat + (3 - 2 * finish.crust) * folds + 0.1 * (1 - finish.crust)
+    features = 0.4 * (0.8 * fine + 0.7 * middle + 0.35 * broad).exp()
+    heat = torch.lerp(heat, features, CALM**0.5 * body.face)
     white = 0.8 * hue.amin(1, keepdim=True)
     hue = torch.lerp((hue - white) / (1 - white), _channels(hue, *EMBER), finish.heat)
     return 4 * heat**2 * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())

@@ -23,14 +23,12 @@ from soundini.media.video import Video
 JUGGLER = "05_default_juggle.mp4"
 THINGS = (
     ("gold", JUGGLER, 20, (0.46, 0.04, 0.2, 0.92)),
-    ("water", JUGGLER, 60, (0.48, 0.04, 0.2, 0.92)),
-    ("flowers", STREET, 0, (0.16, 0.28, 0.2, 0.5)),
+    ("water", STREET, 0, (0.16, 0.28, 0.2, 0.5)),
     ("lava", STREET, 0, (0.34, 0.5, 0.22, 0.27)),
-    ("brass gears", STREET, 60, (0.72, 0.53, 0.26, 0.25)),
 )
 """Text, clip, first frame, and a box around the thing."""
-FRAMES = 4
-TILE = 280, 400
+FRAMES = 3
+TILE = 400, 480
 
 
 def main(

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import partial
+from dataclasses import dataclass, field, replace
+from functools import cached_property, lru_cache, partial
 from pathlib import Path
 from typing import Any, Literal
 
@@ -27,18 +28,23 @@ from soundini.media.synthetic.sounds import bubbles, crackle, surf
 from soundini.media.video import Video
 from soundini.models.store import LIGHT_PACK
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.surfaces.prior import MaterialDecoder
 from soundini_lab.features import region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns
 from soundini_lab.metrics import MotionMeter
 from soundini_lab.report import few_frames
 from soundini_lab.runs import Figures, Task, stored_task
 
-FRAMES = 12
-SECONDS = 10.0
+FRAMES = 7
+SECONDS = 7.0
 """Time that the sound takes over these frames."""
-WIDTH = 480
-STEPS = 20
-"""Sampling steps, of six views each. Every method gets as many views."""
+WIDTH = 320
+STEPS = 6
+"""Sampling steps, with one view of each of three keyframes. The other methods get about as many views."""
+SMALL = {"guidance__augment__views": 1, "guidance__augment__size": 128, "region__size": 128}
+TEXELS = 128
+"""Side of a material."""
 SWELL = 30
 """Decibels by which a swelling sound grows."""
 SOUNDS: dict[str, Callable[..., Sound]] = {"fire": crackle, "sea": surf, "underwater": bubbles}
@@ -113,7 +119,7 @@ def _cases(clips: Sequence[BoxedClip | MaskedClip]) -> list[Case]:
     return [Case(clip, *_TURNS[seed % len(_TURNS)], seed) for seed, clip in enumerate(clips)]
 
 
-CASES = _cases(_CLIPS * 2)
+CASES = _cases(_CLIPS)
 
 
 def davis_cases(folder: Path) -> list[Case]:
@@ -140,54 +146,63 @@ def davis_cases(folder: Path) -> list[Case]:
 
 @dataclass(frozen=True)
 class Variant:
-    """A way to edit a case, by its changes to the settings."""
+    """A way to edit a case, by its changes to the settings.
 
+    Args:
+        metrics: those that a claim needs of it.
+    """
+
+    metrics: tuple[str, ...]
     settings: Mapping[str, Any] = field(default_factory=dict)
     sound: Literal["steady", "swelling", "turning", "gliding"] = "steady"
     whole_frame: bool = False
 
 
-_VIEWS = 6 * STEPS
-_UNGUIDED = {"guidance__lambda_sound": 0, "guidance__lambda_directional": 0}
+_UNGUIDED = {"guidance__strength": 0}
+_UNDIRECTED = {"guidance__lambda_directional": 0}
 _BASELINE = {"region__spread": False, "window__stride": 1, "window__frames": FRAMES}
-_EACH_FRAME = {**_BASELINE, "guidance__augment__views": 1}
-_GLIDING = {
-    "window__stride": 2,
-    "window__frames": FRAMES // 2 + 1,
-    "guidance__augment__views": 1,
-    "guidance__min_change": 1e-5,
-}
-"""What L_DSG was made for: many keyframes in one window, and the smallest change between them counts."""
+_ROUNDS = math.ceil(3 * STEPS / FRAMES)
+"""Steps of a method that takes a view of each frame."""
+_GLIDING = {"window__stride": 2, "window__frames": FRAMES // 2 + 1, "guidance__min_change": 1e-5}
+"""What L_DSG was made for: many keyframes in one window, and the smallest change between them counts.
+
+It needs a tile. A thing is of one material or of the next, so its targets do not glide.
+"""
+_BY_CLIP = "clip", "consistency"
 VARIANTS = {
-    "soundini": Variant(),
-    "without L_SG": Variant(_UNGUIDED),
-    "whole frame": Variant(whole_frame=True),
-    "whole frame without L_SG": Variant(_UNGUIDED, whole_frame=True),
-    "swelling": Variant({"sound__envelope": "loudness"}, "swelling"),
-    "turning": Variant(sound="turning"),
-    "turning without L_DSG": Variant({"guidance__lambda_directional": 0}, "turning"),
-    "gliding": Variant(_GLIDING, "gliding"),
-    "gliding without L_DSG": Variant({**_GLIDING, "guidance__lambda_directional": 0}, "gliding"),
-    "without L_flow": Variant({"guidance__lambda_flow": 0}),
-    "without L_back": Variant({"guidance__lambda_background": 0}),
+    "soundini": Variant(("probability", "growth", "turn", "warp", "motion", "outside", *_BY_CLIP)),
+    "without L_SG": Variant(("probability",), _UNGUIDED),
+    "whole frame": Variant(("probability",), whole_frame=True),
+    "whole frame without L_SG": Variant(("probability",), _UNGUIDED, whole_frame=True),
+    "swelling": Variant(("growth",), {"sound__envelope": "loudness"}, "swelling"),
+    "turning": Variant(("turn",), sound="turning"),
+    "turning without L_DSG": Variant(("turn",), _UNDIRECTED, "turning"),
+    "gliding": Variant(("turn", "course"), _GLIDING, "gliding", whole_frame=True),
+    "gliding without L_DSG": Variant(
+        ("turn", "course"), _GLIDING | _UNDIRECTED, "gliding", whole_frame=True
+    ),
+    "without L_flow": Variant(("warp", "motion"), {"guidance__lambda_flow": 0}),
+    "without L_back": Variant(("outside",), {"guidance__lambda_background": 0}),
     "Neural Layered Atlases": Variant(
-        {**_BASELINE, "method": "layered-atlases", "guidance__augment__views": _VIEWS // STEPS}
+        _BY_CLIP,
+        {
+            **_BASELINE,
+            "method": "layered-atlases",
+            "guidance__augment__views": 3,
+            "atlases__steps": 40,
+        },
     ),
     "Blended Diffusion": Variant(
+        _BY_CLIP,
         {
-            **_EACH_FRAME,
+            **_BASELINE,
             "method": "blended-diffusion",
             "blended__candidates": 1,
-            "sampling__steps": _VIEWS // FRAMES,
-        }
+            "sampling__steps": _ROUNDS,
+        },
     ),
     "VQGAN+CLIP": Variant(
-        {
-            **_EACH_FRAME,
-            "method": "vqgan-clip",
-            "vqgan__iterations": _VIEWS // FRAMES,
-            "region__size": 160,
-        }
+        _BY_CLIP, {**_BASELINE, "method": "vqgan-clip", "vqgan__iterations": _ROUNDS}
     ),
 }
 
@@ -212,35 +227,53 @@ class Examiner:
         }
         return stored_task(self.folder, made_by, partial(self._examine, case, variant))
 
+    @cached_property
+    def _small_pack(self) -> ModelPack:
+        return replace(self.editor.pack, decoder=MaterialDecoder(TEXELS))
+
     def _examine(self, case: Case, variant: Variant) -> Figures:
         source, masks = case.clip.read()
         masks = np.ones_like(masks) if variant.whole_frame else masks
         sound = _sound(case, variant)
         recipe = _recipe(case, variant)
-        edit = self.editor(source, sound, mask=masks, frame_rate=FRAMES / SECONDS, recipe=recipe)
-        return {
-            **self._meaning(case, edit.frames, masks),
-            **self._coherence(source, edit.frames, masks),
-            "shown": {"edited": few_frames(source, edit.frames, masks)["edited"][::2]},
-        }
+        small = SoundEditor(self._small_pack)
+        edit = small(source, sound, mask=masks, frame_rate=FRAMES / SECONDS, recipe=recipe)
+        edited = edit.frames
+        figures = {}
+        if set(variant.metrics) & {"probability", "growth", "turn"}:
+            figures |= self._meaning(case, edited, masks, variant.metrics)
+        if "clip" in variant.metrics:
+            figures |= self._by_clip(case, edited, masks)
+        if set(variant.metrics) & {"warp", "outside"}:
+            figures |= self._coherence(source, edited, masks)
+        shown = {"edited": few_frames(source, edited, masks)["edited"][::2]}
+        return {name: figures[name] for name in variant.metrics} | {"shown": shown}
 
-    @torch.no_grad()
-    def _meaning(self, case: Case, edited: np.ndarray, masks: np.ndarray) -> dict[str, float]:
-        """Measure what every second frame shows."""
-        likeness = self.judge.region(edited[::2], masks[::2])
+    def _meaning(
+        self, case: Case, edited: np.ndarray, masks: np.ndarray, metrics: Sequence[str]
+    ) -> dict[str, float]:
+        """Measure what some frames show: every second one for a course, and otherwise the first and the last."""
+        rows = slice(None, None, 2 if {"growth", "course"} & set(metrics) else FRAMES - 1)
+        likeness = self.judge.region(edited[rows], masks[rows])
         (heard,), (then,) = class_columns(case.sound), class_columns(case.then)
         probabilities = self.judge.probabilities(likeness)
         times = np.arange(len(likeness))
         lead = probabilities[:, then] - probabilities[:, heard]
-        clip = self.editor.pack.text_space
-        device = next(self.editor.pack.denoiser.parameters()).device
-        embeds = clip.embed_images(region_crops(edited, masks, clip.image_size).to(device))
-        sentence = clip.embed_text(SENTENCES[case.sound][:1])[0]
         return {
-            "probability": float(probabilities[:, heard].mean()),
+            "probability": float(probabilities[[0, -1], heard].mean()),
             "growth": rank_correlation(times, likeness[:, heard].numpy()),
             "turn": float(lead[-1] - lead[0]) / 2,
             "course": rank_correlation(times, (likeness[:, then] - likeness[:, heard]).numpy()),
+        }
+
+    @torch.no_grad()
+    def _by_clip(self, case: Case, edited: np.ndarray, masks: np.ndarray) -> dict[str, float]:
+        """Compute the paper's two figures, on the first four frames."""
+        clip = self.editor.pack.text_space
+        crops = region_crops(edited[:4], masks[:4], clip.image_size)
+        embeds = clip.embed_images(crops.to(self.editor.pack.device))
+        sentence = clip.embed_text(SENTENCES[case.sound][:1])[0]
+        return {
             "clip": float((embeds @ sentence).mean()),
             "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
         }
@@ -264,8 +297,10 @@ class Examiner:
 
 
 def _recipe(case: Case, variant: Variant) -> Recipe:
-    """Return the settings. The effect's own drift is off, so that all motion comes from the losses."""
+    """Return the settings. Nothing is drawn and the material's own drift is off, so that the losses make the edit."""
     common = {
+        **SMALL,
+        "sampling__draft": 0,
         "seed": case.seed,
         "sampling__steps": STEPS,
         "sampling__drift__speed": 0,
@@ -290,14 +325,19 @@ def _narrowed(picture: np.ndarray) -> np.ndarray:
     return shrink(picture, (WIDTH, round(WIDTH * picture.shape[0] / picture.shape[1])))
 
 
+@lru_cache(maxsize=2)
+def _synthetic(name: str, seed: int) -> Sound:
+    return SOUNDS[name](SECONDS, seed=seed)
+
+
 def _sound(case: Case, variant: Variant) -> Sound:
-    sound = SOUNDS[case.sound](SECONDS, seed=case.seed)
+    sound = _synthetic(case.sound, case.seed)
     samples = sound.samples
     progress = np.linspace(0, 1, samples.shape[1], dtype=np.float32)
     if variant.sound == "swelling":
         samples = samples * 10 ** (SWELL * (progress - 1) / 20)
     elif variant.sound != "steady":
-        then = SOUNDS[case.then](SECONDS, seed=case.seed).samples
+        then = _synthetic(case.then, case.seed).samples
         angle = np.pi / 2 * np.clip(3 * progress - 1, 0, 1)
         if variant.sound == "gliding":
             angle = np.pi / 2 * progress

@@ -25,7 +25,7 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
         ours = {"probability": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        return dict.fromkeys(claims.METRICS, 0.0) | (ours if name == "soundini" else {})
+        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (ours if name == "soundini" else {})
 
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
 
@@ -44,15 +44,15 @@ def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
     examiner = Examiner(
         SoundEditor.from_pretrained("paper-cpu"), small_judge.small_judge(), tmp_path
     )
-    first = examiner.task(CASES[0], "turning").finish()
-    assert first.keys() >= claims.METRICS.keys()
+    first = examiner.task(CASES[0], "soundini").finish()
+    assert first.keys() >= claims.METRICS.keys() - {"course"}
     assert first["outside"] > 0
     monkeypatch.setattr(SoundEditor, "__call__", None)
-    assert examiner.task(CASES[0], "turning").finish() == first
+    assert examiner.task(CASES[0], "soundini").finish() == first
 
 
 def test_neither_end_of_a_gliding_sound_drowns_the_other():
-    for case in CASES:
+    for case in {frozenset((c.sound, c.then)): c for c in CASES}.values():
         samples = claim_edits._sound(case, VARIANTS["gliding"]).samples[0]
         first, last = (half.std() for half in np.array_split(samples, 2))
         assert 0.5 < first / last < 2
@@ -62,7 +62,7 @@ def test_neither_end_of_a_gliding_sound_drowns_the_other():
 def davis(tmp_path):
     """Two clips whose object moves to the right, and one without masks."""
     for clip in ("a", "b", "unmasked"):
-        for number, frame in enumerate(make.moving_frames(24)):
+        for number, frame in enumerate(make.moving_frames(14)):
             mask = Image.new("P", (96, 64))
             mask.putpalette([0, 0, 0, 0, 0, 128])
             mask.paste(1, (number, 16, number + 32, 48))
@@ -79,8 +79,8 @@ def test_clips_of_davis_come_with_the_mask_of_each_frame(davis):
     first, second = davis_cases(davis)
     assert first.sound != second.sound
     frames, masks = first.clip.read()
-    assert frames.shape == (12, 320, 480, 3)
-    assert masks[:, 160].argmax(1).tolist() == list(range(0, 120, 10))
+    assert frames.shape == (7, 213, 320, 3)
+    assert masks[:, 100].argmax(1).tolist() == [0, 7, 13, 20, 27, 33, 40]
     assert masks.max() == 1
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"

@@ -320,6 +320,31 @@ def test_a_thing_may_be_hidden_in_a_keyframe(pack, thing):
     assert (difference(edited, source).mean((1, 2, 3)) > 0).tolist() == [False, True, False]
 
 
+def test_l_flow_holds_the_frames_of_a_thing_together(pack, thing):
+    def flicker(weight):
+        edited = edit(pack, still(3), guidance__lambda_flow=weight, sampling__noise="independent")
+        return difference(edited[1:], edited[:-1]).mean()
+
+    assert flicker(100) < 0.8 * flicker(0)
+
+
+def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack):
+    source = still(3)
+    fire = {"guidance__text": "", "sound__heard_as": "fire", "sampling__steps": 2}
+    graded = edit(pack, source, **fire)
+    drawn = edit(pack, source, **fire, method="drawn")
+    assert 0 < difference(graded, drawn).mean() < 0.5 * difference(drawn, source).mean()
+    np.testing.assert_array_equal(graded[:, ~INSIDE], source[:, ~INSIDE])
+
+
+@pytest.mark.parametrize(
+    "change", [{"sampling__draft": 0}, {"guidance__text": "moss"}, {"sound__heard_as": "sea"}]
+)
+def test_older_recipes_words_and_other_sounds_get_a_tile(pack, monkeypatch, change):
+    fire = {"guidance__text": "", "sound__heard_as": "fire"}
+    assert not planned(pack, monkeypatch, NOISE, 2, **fire | change).cues.effects
+
+
 def bursts(*spans, seconds=4):
     samples = np.zeros((1, 16_000 * seconds), np.float32)
     for begin, end in spans:

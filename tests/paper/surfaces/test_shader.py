@@ -8,17 +8,17 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini.base.boxes import Box
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.surfaces.body import GRID, Body, Follower, outlines_thing
 from soundini.paper.surfaces.coat import coated, lit, ripple
 from soundini.paper.surfaces.finishes import FINISHES
 from soundini.paper.surfaces.prior import MaterialDecoder
 from soundini.paper.surfaces.shader import ShaderDecoder, shade
+from soundini.scene.footage import Seen
 from soundini.scene.layers import PARTS
+from soundini.scene.mattes import Mattes
 
 CPU = torch.device("cpu")
-WHOLE = Box(0, 0, 160, 120)
 DECODER = ShaderDecoder(MaterialDecoder(64))
 LATENT = 3 * torch.randn(1, 3, 64, 96, generator=torch.Generator().manual_seed(0))
 
@@ -35,8 +35,8 @@ def scene(shift=0, angle=0):
 
 
 def body_of(frame, mask):
-    pose = Follower(DISFlow(), CPU)(frame, frame, mask)
-    return pose, Body.of(pose, frame, frame, mask, WHOLE, spills=False, device=CPU)
+    pose = Follower(DISFlow(), CPU)(Seen(frame), frame, mask)
+    return pose, Body.of(pose, frame, mask, spills=False, device=CPU)
 
 
 @pytest.fixture(scope="module")
@@ -53,11 +53,49 @@ def test_the_texture_sticks_to_a_limb_that_moves_and_swings():
     places = []
     for i in range(6):
         frame, mask, ends = scene(3 * i, 2 * i)
-        pose = follower(frame, frame, mask)
+        pose = follower(Seen(frame), frame, mask)
         x, y = ((ends - (pose.square.x, pose.square.y)) * GRID / pose.square.side).astype(int).T
         places.append(pose.size * pose.skin[y, x])
     # The ends have moved by 15 pixels to the right, and by 5 up or down.
     assert np.abs(places[-1] - places[0]).max() < 2
+
+
+def test_grain_is_averaged_out_but_a_real_change_is_not():
+    frame, mask, _ = scene()
+    frame = frame // 2 + 60
+    grain = np.random.default_rng(0).integers(0, 9, (4, 120, 160, 1), np.uint8)
+    follower = Follower(DISFlow(), CPU)
+    pictures = [*(frame + grain), frame // 3]
+    steadied = [follower(Seen(x), x, mask).own for x in pictures]
+    alone = [body_of(x, mask)[0].own for x in pictures[2:]]
+    assert np.abs(steadied[3] - steadied[2]).mean() < 0.6 * np.abs(alone[1] - alone[0]).mean()
+    np.testing.assert_allclose(steadied[-1], alone[-1], atol=0.01)
+
+
+def seen_as(part, frame):
+    parts = np.zeros((len(PARTS), 30, 40), np.float32)
+    parts[PARTS.index(part)] = 1
+    return Seen(frame, Mattes(parts))
+
+
+@pytest.mark.parametrize("skin", [(235, 190, 170), (95, 60, 45)], ids=["light", "dark"])
+def test_a_rough_material_spares_the_face_of_a_person(skin):
+    frame = np.full((120, 160, 3), (60, 90, 150), np.uint8)
+    mask = np.zeros((120, 160), np.float32)
+    mask[42:115, 55:105] = 1
+    for picture, value in ((frame, skin), (mask, 1)):
+        cv2.circle(picture, (80, 28), 17, value, -1)
+    frame[100:110, 60:72] = skin  # a hand
+
+    def roughness(part):
+        pose = Follower(DISFlow(), CPU)(seen_as(part, frame), frame, mask)
+        picture = painted(Body.of(pose, frame, mask, spills=False, device=CPU), "soft")[0, 1]
+        whole = np.pad(picture, ((pose.view.y, 0), (pose.view.x, 0)))
+        return np.abs(np.diff([whole[22:36, 73:87], whole[70:84, 73:87]])).mean((1, 2))
+
+    face, chest = roughness("person") / roughness("animal")
+    assert face < 0.5
+    assert chest == pytest.approx(1, abs=0.02)
 
 
 @pytest.mark.parametrize("finish", FINISHES)
@@ -65,7 +103,7 @@ def test_a_finish_changes_only_the_thing_and_can_be_guided(body, finish):
     latent = LATENT.clone().requires_grad_()
     picture, _ = coated(body, [(shade(DECODER(latent), FINISHES[finish], body), 1)])
     change = (picture - body.source).abs().mean(1)[0]
-    inside = torch.from_numpy(scene()[1] > 0)
+    inside = body.scattered(body.allowed)[0, 0] > 0
     assert change[inside].mean() > 0.05
     assert not change[~inside].any()
     (gradient,) = torch.autograd.grad(picture.sum(), latent)
@@ -92,8 +130,8 @@ def test_a_material_rises_from_the_foot_and_ends_without_a_jump(body):
         return (painted(body, "metal", share) - body.source).abs().amax((0, 1, 3)).gt(0.01)
 
     assert not rows(0).any()
-    assert rows(0.5)[72]
-    assert not rows(0.5)[:50].any()
+    assert rows(0.5)[-9]
+    assert not rows(0.5)[:10].any()
     assert (painted(body, "metal", 0.999) - painted(body, "metal")).abs().max() < 0.05
 
 
@@ -110,11 +148,11 @@ def test_lava_warms_the_ground_at_its_foot_most():
     pose, body = body_of(frame, mask)
     _, emitted = coated(body, [(shade(DECODER(LATENT), FINISHES["molten"], body), 1)])
     light, matte = (body.scattered(x)[0].permute(1, 2, 0).numpy() for x in (emitted, body.matte))
-    shining = lit(frame, light, matte, WHOLE, pose, 1.0).astype(int)
+    shining = lit(frame, light, matte, pose, 1.0).astype(int)
     warmth = shining[..., 0] - shining[..., 2]
     assert warmth[84, 70] > warmth[36, 70] > warmth[2, 2]
     assert warmth[84, 70] > 20
-    np.testing.assert_array_equal(lit(frame, 0 * light, matte, WHOLE, pose, 0.0), frame)
+    np.testing.assert_array_equal(lit(frame, 0 * light, matte, pose, 0.0), frame)
 
 
 @pytest.mark.parametrize("part", [np.s_[5, 5], np.s_[0], np.s_[:], np.s_[::40, ::40]])
@@ -123,9 +161,9 @@ def test_a_point_a_line_or_everything_can_be_a_thing(part):
     mask = np.zeros((120, 160), np.float32)
     mask[part] = 1
     follower = Follower(DISFlow(), CPU)
-    _, pose = (follower(frame, frame, mask) for _ in range(2))
-    for view in (WHOLE, 32):
-        body = Body.of(pose, frame, frame, mask, view, spills=True, device=CPU)
+    _, pose = (follower(seen_as("person", frame), frame, mask) for _ in range(2))
+    for side in (None, 32):
+        body = Body.of(pose, frame, mask, side=side, spills=True, device=CPU)
         assert painted(body, "water").isfinite().all()
 
 
@@ -134,8 +172,6 @@ def test_a_point_a_line_or_everything_can_be_a_thing(part):
     [("animal", True, True), ("animal", False, False), ("ground", True, False)],
 )
 def test_a_thing_is_a_figure_with_its_outline(part, is_dented, expected):
-    parts = np.zeros((len(PARTS), 30, 40), np.float32)
-    parts[PARTS.index(part)] = 1
-    mask = scene()[1]
+    frame, mask, _ = scene()
     mask[60:, 60:80] *= not is_dented
-    assert outlines_thing(parts, mask) == expected
+    assert outlines_thing(seen_as(part, frame).mattes.parts, mask) == expected

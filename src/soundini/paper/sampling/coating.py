@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, pairwise
@@ -10,6 +9,7 @@ from itertools import chain, pairwise
 import cv2
 import numpy as np
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
@@ -70,35 +70,38 @@ class ShadedKeyframes:
     def decode(self, latents: Tensor, shift: Tensor | None) -> Decoded:
         """Paint the keyframes. The image encoder sees them as they are."""
         shader = self.decoder(latents)
+        shaders = [shader.between(i, 0) for i in range(len(latents))]
 
         def painted(i: int, body: Body) -> Tensor:
-            shaded = shade(shader.between(i, 0), self.finishes[i], body, shift=shift)
+            shaded = shade(shaders[i], self.finishes[i], body, shift=shift)
             return 2 * coated(body, [(shaded, 1)])[0] - 1
 
         frames = [painted(*each) for each in enumerate(self.bodies)]
         neighbours = _paired([painted(*each) for each in enumerate(self.before)], frames)
-        # L_flow is a mean over the picture, of which the thing fills a part.
-        filled = max(len(body.points) for body in self.bodies) / frames[0][0, 0].numel()
+        # Errors of the flow grow with the contrast, so L_flow would make the thing dull.
+        contrast = self.bodies[-1].gathered(frames[-1]).std(correction=0) + 0.05
         seen = torch.cat(frames)
-        texture = 2 * shader.material.tiles[:, :3] - 1
-        return Decoded(seen, seen, neighbours / math.sqrt(max(filled, 0.01)), texture)
+        return Decoded(seen, seen, neighbours / contrast, 2 * shader.material.tiles[:, :3] - 1)
 
     def pairs(self, flow: FlowEstimator, alike: Sequence[bool]) -> FlowPairs:
-        """Return the flow between the pictures that L_flow compares. Different materials are not compared."""
-        sources = ([2 * b.source - 1 for b in bodies] for bodies in (self.before, self.bodies))
-        pairs = estimate_pairs(_paired(*sources), flow)
-        counts = pairs.visible_fwd.new_zeros(len(pairs), 1, 1, 1)
+        """Return the flow between the pictures that L_flow compares: on the thing, while it is of one material."""
+        both = self.before, self.bodies
+        pairs = estimate_pairs(_paired(*([2 * b.source - 1 for b in x] for x in both)), flow)
+        mattes = _paired(*([b.scattered(b.matte) for b in x] for x in both))
+        counts = mattes.new_zeros(len(pairs), 1, 1, 1)
         counts[::2, 0, 0, 0] = counts.new_tensor(alike)
-        visible = counts * pairs.visible_fwd, counts * pairs.visible_bwd
-        return FlowPairs(pairs.flow_fwd, pairs.flow_bwd, *visible)
+        forward = counts * mattes[:-1] * pairs.visible_fwd
+        backward = counts * mattes[1:] * pairs.visible_bwd
+        return FlowPairs(pairs.flow_fwd, pairs.flow_bwd, forward, backward)
 
     def equalise(self, gradient: Tensor) -> Tensor:
         return self.decoder.equalise(gradient)
 
 
 def _paired(before: Sequence[Tensor], keyframes: Sequence[Tensor]) -> Tensor:
-    """Put each keyframe but the first after the frame before it."""
-    return torch.cat([*chain(*zip(before, keyframes[1:], strict=True))] or [*keyframes])
+    """Put each keyframe but the first after the frame before it, at half the size."""
+    pictures = [*chain(*zip(before, keyframes[1:], strict=True))] or keyframes
+    return torch.cat([F.avg_pool2d(picture, 2) for picture in pictures])
 
 
 def thing_latent(

@@ -1,4 +1,4 @@
-"""Sample a material once for each kind of sound, and paint all frames with it: a tile on a surface, a shader on a thing, a grade on a drawing."""
+"""Sample a material once for each kind of sound, and paint all frames with it: as a tile, a shader or a grade."""
 
 from __future__ import annotations
 

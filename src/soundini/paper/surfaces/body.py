@@ -37,7 +37,7 @@ FRINGE = 0.035
 LEAST_CONTRAST = 0.1
 """Added to the local contrast, by which light is divided. Without it, the noise of a plain surface would become its relief."""
 MEMORY = 0.75
-"""Weight of the frame before in the form and the light of a thing. Masks tremble, and a mirror shows every grain of the footage."""
+"""Weight of the frame before in the form and the light of a thing. Masks tremble, and a mirror shows the footage's grain."""
 CHANGED = 0.16
 """Difference in log brightness from which the frame before is not trusted."""
 DIMMED = 0.15

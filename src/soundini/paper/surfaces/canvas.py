@@ -10,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.paper.surfaces.patterns import closed, wrapped
 from soundini.paper.surfaces.plane import Facing
 from soundini.paper.surfaces.prior import Material
 
@@ -142,10 +143,9 @@ class PaintGround:
         """
         uv = self.uv if shift is None else self.uv + shift.view(1, 2, 1, 1)
         footprint = material.tiles.shape[-1] * self.footprint
-        # One more row and column, so that the last texel is interpolated with the first.
-        tiles = F.pad(material.tiles, (0, 1, 0, 1), mode="circular")
+        tiles = closed(material.tiles)
         if self.patches is None:
-            sharp, blurred, order = _look_up(tiles, uv).split(3, 1)
+            sharp, blurred, order = wrapped(tiles, uv).split(3, 1)
         else:
             sharp, blurred, order = _patched(tiles, uv, self.patches).split(3, 1)
             sharp = sharp * _detail(tiles, uv, footprint)
@@ -168,17 +168,12 @@ class PaintGround:
         return torch.lerp(lit, colours * self.shade, alpha).clamp(0, 1)
 
 
-def _look_up(tiles: Tensor, uv: Tensor) -> Tensor:
-    grid = (2 * (uv - uv.floor()) - 1).permute(0, 2, 3, 1)
-    return F.grid_sample(tiles, grid, align_corners=True)
-
-
 def _patched(tiles: Tensor, uv: Tensor, patches: Tensor) -> Tensor:
     """Look up tiles with another shift in each patch. Where two patches meet, the brighter texel lies on top."""
     number = patches.floor()
     shift = uv.new_tensor(PATCH_SHIFT).view(1, 2, 1, 1)
-    this = _look_up(tiles, uv + number * shift)
-    following = _look_up(tiles, uv + (number + 1) * shift)
+    this = wrapped(tiles, uv + number * shift)
+    following = wrapped(tiles, uv + (number + 1) * shift)
     lead = patches - number - 0.5 + 0.35 * (following[:, -1:] - this[:, -1:])
     return torch.lerp(this, following, (0.5 + 8 * lead).clamp(0, 1))
 
@@ -187,7 +182,7 @@ def _detail(tiles: Tensor, uv: Tensor, footprint: Tensor) -> Tensor:
     """Return a factor that adds the material's own fine structure at a smaller scale, where its texels would show."""
     fine = (tiles[:, :3].mean(1, keepdim=True) + 0.1) / (tiles[:, 3:6].mean(1, keepdim=True) + 0.1)
     weight = (1.5 - DETAIL_SCALE * footprint).clamp(0, DETAIL)
-    return 1 + weight * (_look_up(fine, DETAIL_SCALE * uv) - 1)
+    return 1 + weight * (wrapped(fine, DETAIL_SCALE * uv) - 1)
 
 
 def _texture_coordinates(

@@ -67,6 +67,8 @@ class Material:
         """Interpolate from one moment towards the next."""
         second = min(first + 1, len(self.tiles) - 1)
         fields = (self.tiles, self.field, self.light, self.radiance)
+        if not fraction:
+            return Material(*(x[first, None] for x in fields))
         return Material(*(torch.lerp(x[first], x[second], fraction)[None] for x in fields))
 
 
@@ -119,12 +121,12 @@ class MaterialDecoder:
         field = torch.zeros_like(levels[-1])
         for number, level in reversed(list(enumerate(levels))):
             deviation = DEVIATIONS[number] * (grain if number < FINE_LEVELS else 1)
-            scale = deviation * _channels(latents, 1, CHROMA[number], CHROMA[number])
+            scale = deviation * channels(latents, 1, CHROMA[number], CHROMA[number])
             field = (field if field.shape == level.shape else _doubled(field)) + scale * level
         field = field - field.mean((2, 3), keepdim=True)
         brightness = field[:, :1]
-        field = field + TONING * toning * _channels(latents, 0, 1, 1) * brightness
-        field = field + tint * _channels(latents, *TINT)
+        field = field + TONING * toning * channels(latents, 0, 1, 1) * brightness
+        field = field + tint * channels(latents, *TINT)
         colours = _colours_of(field)
         blurred = _doubled(_doubled(F.avg_pool2d(colours, 4)))
         return Material(
@@ -190,8 +192,9 @@ def _size(values: Tensor, over: tuple[int, ...]) -> Tensor:
     return values.square().mean(over, keepdim=True).sqrt().clamp_min(1e-15)
 
 
-def _channels(like: Tensor, *values: float) -> Tensor:
-    return like.new_tensor(values).view(1, 3, 1, 1)
+def channels(like: Tensor, *values: float) -> Tensor:
+    """Return a value for each channel, ``[1, C, 1, 1]``."""
+    return like.new_tensor(values).view(1, -1, 1, 1)
 
 
 def _to_rgb(colours: Tensor) -> Tensor:

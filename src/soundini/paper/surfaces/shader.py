@@ -16,7 +16,7 @@ from soundini.paper.surfaces import patterns
 from soundini.paper.surfaces.body import FRINGE, Body
 from soundini.paper.surfaces.finishes import Finish
 from soundini.paper.surfaces.patterns import closed, wrapped
-from soundini.paper.surfaces.prior import Material, MaterialDecoder
+from soundini.paper.surfaces.prior import Material, MaterialDecoder, channels
 
 TILE = 0.8
 """Side of the sampled texture, in sizes of the thing."""
@@ -83,7 +83,7 @@ class ShaderDecoder:
             self.tiles(latents),
             _tinted(CURVE * curve),
             _tinted(MATCAP * matcap),
-            _channels(latents, *OWN_LIGHT) * (0.5 * torch.tanh(2 * GAINS * gains)).exp(),
+            channels(latents, *OWN_LIGHT) * (0.5 * torch.tanh(2 * GAINS * gains)).exp(),
         )
 
     def equalise(self, gradient: Tensor) -> Tensor:
@@ -138,7 +138,7 @@ def shade(
     skin = body.skin if ripple is None else body.skin + 0.02 * ripple
     if shift is not None:
         skin = skin + TILE * shift.view(1, 2, 1, 1)
-    down = _channels(skin, 0.0, finish.speed * seconds)
+    down = channels(skin, 0.0, finish.speed * seconds)
     outline, thickness, _ = body.form.split((2, 1, 1), 1)
     face = body.face
     rough = 1 - CALM * face
@@ -148,7 +148,7 @@ def shade(
         slope = slope + ripple
     texture_at, matte, caustics = skin, body.matte, 0.0
     if finish.waves:
-        stretched = _channels(skin, 0.8, 0.45)
+        stretched = channels(skin, 0.8, 0.45)
         waves = wrapped(patterns.waves(device), stretched * (skin - down))
         swell = waves[:, :1]
         waves = waves + 0.7 * wrapped(patterns.waves(device), 2.3 * stretched * (skin - 0.6 * down))
@@ -161,8 +161,8 @@ def shade(
     if finish.colour < 1:
         albedo = torch.lerp(albedo.mean(1, keepdim=True), albedo, finish.colour)
     slope = slope - finish.bump * rough * bumps
-    gains = shader.gains * _channels(skin, finish.detail, 1 + 0.5 * finish.pattern, 1)
-    gains = torch.lerp(gains, _channels(skin, *FACE_LIGHT), face)
+    gains = shader.gains * channels(skin, finish.detail, 1 + 0.5 * finish.pattern, 1)
+    gains = torch.lerp(gains, channels(skin, *FACE_LIGHT), face)
     own = (gains * body.bands).sum(1, keepdim=True)
     if ripple is not None:
         own = own + ripple.square().sum(1, keepdim=True)
@@ -178,7 +178,7 @@ def shade(
     sampled = (
         _look_up(_smooth(shader.curve), tone) + _look_up(_smooth(shader.matcap), normal)
     ).exp()
-    key = (torch.cat([normal, facing], 1) * _channels(skin, *KEY_LIGHT)).sum(1, keepdim=True)
+    key = (torch.cat([normal, facing], 1) * channels(skin, *KEY_LIGHT)).sum(1, keepdim=True)
     lambert = 0.25 + 1.2 * ((key + 0.35) / 1.35).clamp(min=0) ** 2
     falling = lambert * sampled * own.exp()
     light = albedo * falling / (0.65 + 0.35 * falling)  # a dull surface has no highlights
@@ -320,7 +320,7 @@ def _glow(
     features = 0.4 * (0.8 * fine + 0.7 * middle + 0.35 * broad).exp()
     heat = torch.lerp(heat, features, CALM**0.5 * body.face)
     white = 0.8 * hue.amin(1, keepdim=True)
-    hue = torch.lerp((hue - white) / (1 - white), _channels(hue, *EMBER), finish.heat)
+    hue = torch.lerp((hue - white) / (1 - white), channels(hue, *EMBER), finish.heat)
     return 4 * heat**2 * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())
 
 
@@ -348,7 +348,3 @@ def _tinted(cells: Tensor) -> Tensor:
     return LIMIT * torch.tanh(
         (brightness + CHROMA * torch.cat([warmth, green / 2, -warmth], 1)) / LIMIT
     )
-
-
-def _channels(like: Tensor, *values: float) -> Tensor:
-    return like.new_tensor(values).view(1, -1, 1, 1)

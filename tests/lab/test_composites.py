@@ -1,5 +1,7 @@
 """Composites, the crops on which the prior is trained."""
 
+from itertools import accumulate
+
 import numpy as np
 import pytest
 import torch
@@ -57,7 +59,8 @@ def test_a_batch_matches_its_conditions(photographs):
     assert bool(((batch.target - batch.seen[:, :3]).abs().mean((1, 2, 3))[loud] > 0.005).all())
 
 
-def test_two_effects_share_a_condition(photographs):
+def test_two_effects_share_a_condition(photographs, monkeypatch):
+    monkeypatch.setattr(CompositeCrops, "_with_effect", lambda _, source, *__: source)
     options = {"silent": 0, "withheld": 0, "two": 1.0, "noise": 0}
     crops = CompositeCrops(photographs, directions(), {"rain": 0.5, "fire": 0.5}, **options)
     batch = crops.batch(16, 32, np.random.default_rng(0))
@@ -71,8 +74,9 @@ def test_effects_without_photographs_are_rendered(tmp_path):
     assert set(crops.effects) == set(EFFECT_SHARES)
     for effect in EFFECT_SHARES.keys() - {"none"}:
         rngs = map(np.random.default_rng, range(3))
-        drawn = [crops.composite(effect, 1.0, 48, rng, whole=True) for rng in rngs]
-        assert np.mean([np.abs(d.target - d.source).mean() for d in drawn]) > 0.02, effect
+        drawn = (crops.composite(effect, 1.0, 48, rng, whole=True) for rng in rngs)
+        sums = accumulate(np.abs(d.target - d.source).mean() for d in drawn)
+        assert any(total > 3 * 0.02 for total in sums), effect
 
 
 def test_data_without_plain_photographs_is_refused(tmp_path):

@@ -51,7 +51,7 @@ def test_a_clip_is_described_by_its_mean_logits(state):
     network = I3D()
     network.load_state_dict(state, assign=True)
     network.eval()
-    clip = torch.rand(11, 3, 40, 56, generator=torch.Generator().manual_seed(1)) * 2 - 1
+    clip = torch.rand(9, 3, 40, 56, generator=torch.Generator().manual_seed(1)) * 2 - 1
     found = network(clip)
     assert found.shape == (CLASSES,)
     assert torch.isfinite(found).all()

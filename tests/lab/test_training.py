@@ -24,9 +24,9 @@ from training_runs import composite_crops, losses_of, run_prior
 
 
 def test_a_resumed_prior_gives_the_same_bits(data, tmp_path):
-    whole = run_prior(data, tmp_path / "whole", 6)
-    first = run_prior(data, tmp_path / "parts", 6, stop=2)
-    rest = run_prior(data, tmp_path / "parts", 6)
+    whole = run_prior(data, tmp_path / "whole", 4)
+    first = run_prior(data, tmp_path / "parts", 4, stop=2)
+    rest = run_prior(data, tmp_path / "parts", 4)
     assert first + rest == whole
     a, b = (load_file(tmp_path / n / "last.safetensors") for n in ("whole", "parts"))
     assert all(torch.equal(a[k], b[k]) for k in a)

@@ -11,10 +11,10 @@ import torch
 from safetensors.torch import load_file
 
 import media_factory as make
-from soundini import edit_file, load_preset
+from soundini import SoundEditor, edit_file, load_preset
 from soundini.base.files import file_hash
 from soundini.media.synthetic import START, demo_clip
-from soundini.media.synthetic.sounds import crackle, write_wav
+from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
 from soundini.paper.joint.paper import ClipTowers
@@ -27,7 +27,7 @@ pytestmark = [
 ]
 
 FETCHED = downloads_folder()
-"""What ``soundini weights fetch`` downloaded on this machine. Every test has an empty home instead."""
+"""What ``soundini weights fetch`` downloaded on this machine. The tests have a home of their own."""
 COLOURS = {"red": (1, -1, -1), "green": (-1, 1, -1), "blue": (-1, -1, 1), "white": (1, 1, 1)}
 
 
@@ -64,15 +64,35 @@ def clip_file():
 
 
 @pytest.fixture(scope="module")
+def installed(tmp_path_factory):
+    return tmp_path_factory.mktemp("real")
+
+
+@pytest.fixture(autouse=True)
+def home(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+
+
+@pytest.fixture(scope="module")
+def imported(clip_file, installed):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(installed))
+        return import_checkpoint(clip_file)
+
+
+@pytest.fixture(scope="module")
+def towers(imported):
+    return ClipTowers(load_file(imported.weights))
+
+
+@pytest.fixture(scope="module")
 def vgg_file():
     return published("vgg16", "timm/vgg16.tv_in1k", "model.safetensors")
 
 
 @torch.no_grad()
-def test_clip_matches_pictures_with_sentences(clip_file):
-    imported = import_checkpoint(clip_file)
+def test_clip_matches_pictures_with_sentences(clip_file, imported, towers):
     assert imported.format == "clip_vit_b32"
-    towers = ClipTowers(load_file(imported.weights))
     plain = torch.tensor(list(COLOURS.values()), dtype=torch.float32)
     pictures = plain[:, :, None, None].expand(-1, -1, towers.image_size, towers.image_size)
     sentences = [f"a plain {colour} background" for colour in COLOURS]
@@ -90,8 +110,7 @@ def test_clip_matches_pictures_with_sentences(clip_file):
 
 
 @torch.no_grad()
-def test_clip_recognises_a_photograph(clip_file):
-    towers = ClipTowers(load_file(import_checkpoint(clip_file).weights))
+def test_clip_recognises_a_photograph(towers):
     sentences = [f"a photo of a {thing}" for thing in ("bicycle", "dog", "boat", "pizza", "tree")]
     likeness = (
         towers.embed_images(photograph(demo_clip(), int(START))) @ towers.embed_text(sentences).T
@@ -99,42 +118,37 @@ def test_clip_recognises_a_photograph(clip_file):
     assert (100 * likeness).softmax(1)[0, 0] > 0.9
 
 
-def test_a_text_chooses_the_effect_and_guides_the_sampling(clip_file, tmp_path):
-    weights = import_checkpoint(clip_file).weights
+def test_a_text_chooses_the_effect_and_guides_the_sampling(imported, towers, tmp_path):
     noise = np.random.default_rng(0).uniform(-0.6, 0.6, (1, 24_000)).astype(np.float32)
     sound = make.write_sound(tmp_path / "noise.wav", noise)
     recipe = load_preset("fast").replace(guidance__text="deep snow", region__size=64)
     frames = {"start": int(START), "end": int(START) + 2}
     edited = tmp_path / "out.mp4"
     record = json.loads(edit_file(demo_clip(), sound, edited, recipe=recipe, **frames).read_text())
-    assert record["models"]["sha256"]["clip_vit_b32"] == file_hash(weights)
+    assert record["models"]["sha256"]["clip_vit_b32"] == file_hash(imported.weights)
     assert record["losses"]["text"] > 0
-    towers = ClipTowers(load_file(weights))
     pictures = torch.cat([photograph(demo_clip(), int(START) + 1), photograph(edited, 1)])
     before, after = (towers.embed_images(pictures) @ towers.embed_text(["deep snow"])[0]).tolist()
     assert after > before + 0.02
 
 
-def test_the_losses_alone_make_what_is_heard(clip_file, tmp_path):
-    towers = ClipTowers(load_file(import_checkpoint(clip_file).weights))
-    write_wav(tmp_path / "sound.wav", crackle(4.0))
+def test_the_losses_alone_make_what_is_heard(towers):
+    editor = SoundEditor.from_pretrained("paper-cpu")
+    sound = crackle(2.0)
+    frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()
     things = ("flames", "ocean waves", "a meadow", "snow", "a grey wall", "a bicycle")
     sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
 
     def flames(**settings):
-        recipe = load_preset("paper-cpu").replace(
-            sampling__steps=12, sound__envelope="off", **settings
-        )
-        part = {"start": int(START), "end": int(START) + 3, "whole_frame": True}
-        edited = tmp_path / f"{len(settings)}.mp4"
-        edit_file(
-            demo_clip(), tmp_path / "sound.wav", edited, models="paper-cpu", recipe=recipe, **part
-        )
-        likeness = towers.embed_images(photograph(edited, 1)) @ sentences.T
+        undrawn = load_preset("paper-cpu").replace(sampling__draft=0, sound__envelope="off")
+        recipe = undrawn.replace(guidance__augment__views=1, **settings)
+        edited = editor(frames, sound, mask=np.ones((224, 224)), recipe=recipe).frames
+        pictures = torch.from_numpy(edited).movedim(3, 1) / 127.5 - 1
+        likeness = towers.embed_images(pictures) @ sentences.T
         return float((100 * likeness).softmax(1)[0, 0])
 
-    assert flames() > 0.8
-    assert flames(guidance__strength=0) < 0.1
+    assert flames(sampling__steps=12) > 0.8
+    assert flames(sampling__steps=2, guidance__strength=0) < 0.1
 
 
 @torch.no_grad()

@@ -18,6 +18,7 @@ from soundini.drawing.stream import Frame
 from soundini.editing import files
 from soundini.events import MasksReady, StepDone
 from soundini.media.sound import Sound
+from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.packs.loading import load_pack
@@ -252,8 +253,7 @@ def frames_of(path):
         return np.stack([frame.rgb for frame in reader.frames()])
 
 
-@pytest.mark.parametrize("stop_at", [2, 7])
-def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch, stop_at):
+def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
     from soundini.paper.sampling.window_files import WindowFiles
 
     monkeypatch.setattr("soundini.paper.sampling.painting.SAME_TARGET", 2)
@@ -265,18 +265,28 @@ def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch, 
         return files.run_edit(files.prepare_edit(request, pack), store)
 
     list(run("whole.mp4"))
-    store = WindowFiles(tmp_path, "job", 0, print)
-    stopped = run("resumed.mp4", store)
-    next(event for event in stopped if isinstance(event, StepDone) and event.step == stop_at)
-    stopped.close()
-    steps = [event.step for event in run("resumed.mp4", store) if isinstance(event, StepDone)]
-    assert steps == list(range(stop_at + 1, 9))
-    np.testing.assert_array_equal(*(frames_of(tmp_path / n) for n in ("whole.mp4", "resumed.mp4")))
+    for stop_at in (2, 7):
+        name = f"resumed-{stop_at}.mp4"
+        (folder := tmp_path / str(stop_at)).mkdir()
+        store = WindowFiles(folder, "job", 0, print)
+        stopped = run(name, store)
+        next(event for event in stopped if isinstance(event, StepDone) and event.step == stop_at)
+        stopped.close()
+        steps = [event.step for event in run(name, store) if isinstance(event, StepDone)]
+        assert steps == list(range(stop_at + 1, 9))
+        np.testing.assert_array_equal(*(frames_of(tmp_path / n) for n in ("whole.mp4", name)))
 
 
 def test_without_a_region_one_is_chosen_and_the_request_stays_as_it_was(media, tmp_path, capsys):
     asked = ["edit", str(media[0]), "--sound", str(media[1]), "--models", "paper-cpu"]
-    asked += ["--set", "sampling.steps=2", "-o", str(tmp_path / "out.mp4")]
+    asked += [
+        "--set",
+        "sampling.steps=1",
+        "--set",
+        "region.size=64",
+        "-o",
+        str(tmp_path / "out.mp4"),
+    ]
     assert main([*asked, "--dry-run"]) == 0
     assert main([*asked, "--layer", str(tmp_path / "layer")]) == 0
     assert capsys.readouterr().out.count("the region that suits it is") == 2
@@ -322,27 +332,34 @@ def test_a_thing_may_be_hidden_in_a_keyframe(pack, thing):
 
 def test_l_flow_holds_the_frames_of_a_thing_together(pack, thing):
     def flicker(weight):
-        edited = edit(pack, still(3), guidance__lambda_flow=weight, sampling__noise="independent")
-        return difference(edited[1:], edited[:-1]).mean()
+        settings = {"guidance__lambda_flow": weight, "sampling__noise": "independent"}
+        edited = edit(pack, still(2), sampling__steps=12, **settings)[:, INSIDE]
+        return difference(*edited).mean() / edited.std()
 
     assert flicker(100) < 0.8 * flicker(0)
 
 
-def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack):
-    source = still(3)
-    fire = {"guidance__text": "", "sound__heard_as": "fire", "sampling__steps": 2}
-    graded = edit(pack, source, **fire)
-    drawn = edit(pack, source, **fire, method="drawn")
+@pytest.fixture(scope="module")
+def fire():
+    return crackle(2.0)
+
+
+def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack, fire):
+    source = still(2)
+    recipe = RECIPE.replace(guidance__text="", sampling__steps=2)
+    graded, drawn = (
+        SoundEditor(pack)(source, fire, mask=MASK, recipe=recipe.replace(method=method)).frames
+        for method in ("soundini", "drawn")
+    )
     assert 0 < difference(graded, drawn).mean() < 0.5 * difference(drawn, source).mean()
     np.testing.assert_array_equal(graded[:, ~INSIDE], source[:, ~INSIDE])
 
 
-@pytest.mark.parametrize(
-    "change", [{"sampling__draft": 0}, {"guidance__text": "moss"}, {"sound__heard_as": "sea"}]
-)
-def test_older_recipes_words_and_other_sounds_get_a_tile(pack, monkeypatch, change):
-    fire = {"guidance__text": "", "sound__heard_as": "fire"}
-    assert not planned(pack, monkeypatch, NOISE, 2, **fire | change).cues.effects
+def test_older_recipes_words_and_other_sounds_get_a_tile(pack, monkeypatch, fire):
+    for sound, change in ((fire, {"sampling__draft": 0}), (fire, {"guidance__text": "moss"})):
+        settings = {"guidance__text": ""} | change
+        assert not planned(pack, monkeypatch, sound, 2, **settings).cues.effects
+    assert not planned(pack, monkeypatch, surf(2.0), 2, guidance__text="").cues.effects
 
 
 def bursts(*spans, seconds=4):

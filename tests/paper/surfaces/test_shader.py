@@ -78,7 +78,7 @@ def seen_as(part, frame):
     return Seen(frame, Mattes(parts))
 
 
-@pytest.mark.parametrize("skin", [(235, 190, 170), (95, 60, 45)], ids=["light", "dark"])
+@pytest.mark.parametrize("skin", [(235, 190, 170), (100, 58, 25)], ids=["light", "dark"])
 def test_a_rough_material_spares_the_face_of_a_person(skin):
     frame = np.full((120, 160, 3), (60, 90, 150), np.uint8)
     mask = np.zeros((120, 160), np.float32)

@@ -336,12 +336,12 @@ def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
 
 
 def _is_person(seen: Seen, mask: np.ndarray) -> bool:
-    """Return whether a good part of a thing is a person. It may ride a horse."""
+    """Return whether a thing is mostly a person. A brown horse would be taken for its rider's face."""
     if seen.mattes is None:
         return False
     person = seen.mattes.parts[PARTS.index("person")]
     weights = shrink(mask, person.shape[::-1])
-    return bool((person * weights).sum() > 0.25 * weights.sum())
+    return bool((person * weights).sum() > 0.5 * weights.sum())
 
 
 def _solid(mask: np.ndarray) -> np.ndarray:
@@ -425,7 +425,7 @@ def _steadied(own: np.ndarray, earlier: np.ndarray) -> np.ndarray:
 def _face(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
     """Guess where a person's face is: the highest large patch in the colour of skin."""
     red, green, blue = cv2.split(np.log(blur(picture, 1.0) + np.float32(10)))
-    skin = inside * smoothstep(red - green, *SKIN_HUES) * (np.abs(green - blue - 0.15) < 0.3)
+    skin = inside * smoothstep(red - green, *SKIN_HUES) * (green - blue > -0.15)
     reach = np.ones((1 + 2 * round(0.03 * unit),) * 2, np.uint8)
     patches = cv2.morphologyEx((skin > 0.5).view(np.uint8), cv2.MORPH_CLOSE, reach)
     depth = cv2.distanceTransform(patches, cv2.DIST_L2, 3)

@@ -347,11 +347,12 @@ def fire():
 def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack, fire):
     source = still(2)
     recipe = RECIPE.replace(guidance__text="", sampling__steps=2)
-    graded, drawn = (
-        SoundEditor(pack)(source, fire, mask=MASK, recipe=recipe.replace(method=method)).frames
-        for method in ("soundini", "drawn")
+    graded, unguided, drawn = (
+        SoundEditor(pack)(source, fire, mask=MASK, recipe=recipe.replace(**change)).frames
+        for change in ({}, {"guidance__strength": 0}, {"method": "drawn"})
     )
-    assert 0 < difference(graded, drawn).mean() < 0.5 * difference(drawn, source).mean()
+    assert difference(unguided, drawn).mean() < 0.2 * difference(drawn, source).mean()
+    assert difference(graded, drawn).mean() > 2 * difference(unguided, drawn).mean()
     np.testing.assert_array_equal(graded[:, ~INSIDE], source[:, ~INSIDE])
 
 

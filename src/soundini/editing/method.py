@@ -26,6 +26,8 @@ PassMethod = Literal["drawn", "refined", "sampled"]
 """How a pass makes its picture. What is refined is drawn first, and sampled from there."""
 PICTURES = ("fire", "explosion", "thunderstorm")
 """Effects that no material can show."""
+DOUBT = 0.25
+"""Share of sounds without an effect that such a picture may leave out."""
 
 
 def with_models(request: EditRequest, offer: Callable[[], object] | None = None) -> EditRequest:
@@ -142,7 +144,9 @@ def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
     weights = dict(zip(names, track.strength @ shares, strict=True))
     weights.pop(NO_EFFECT, None)
     pictures = sum(weights.get(name, 0) for name in PICTURES)
-    return all(map(is_drawn, weights)) and pictures > sum(weights.values()) / 2
+    undrawn = sum(weight for name, weight in weights.items() if not is_drawn(name))
+    total = sum(weights.values())
+    return pictures > total / 2 and undrawn < DOUBT * total
 
 
 def _knows(pack: Pack, recipe: Recipe, track: SoundTrack) -> bool:

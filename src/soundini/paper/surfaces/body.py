@@ -163,7 +163,7 @@ class Follower:
             form += MEMORY * (_moved(before.form, back) - form)
             face += MEMORY * (_moved(before.face, back) - face)
             then = before.square.in_box(before.view)
-            back = (back + 0.5) * (then.side / GRID) + np.float32((then.x - 0.5, then.y - 0.5))
+            back = ((back + 0.5) * (then.side / GRID) + (then.x, then.y) - 0.5).astype(np.float32)
             back = _warped(back, square.to_grid(view), (view.width, view.height))
             own = _steadied(own, _moved(before.own.astype(np.float32), back, cubic=True))
             motion = _scene_motion(self._flow_between(grey(scene), earlier_scene), inside)

@@ -346,7 +346,7 @@ def fire():
 
 def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack, fire):
     source = still(2)
-    recipe = RECIPE.replace(guidance__text="", sampling__steps=2)
+    recipe = RECIPE.replace(guidance__text="", sampling__steps=8)
     graded, unguided, drawn = (
         SoundEditor(pack)(source, fire, mask=MASK, recipe=recipe.replace(**change)).frames
         for change in ({}, {"guidance__strength": 0}, {"method": "drawn"})

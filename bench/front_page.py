@@ -1,9 +1,9 @@
 """Make the README's animation, and its film with sound.
 
-    python bench/front_page.py CLIPS [-o docs/images]
+    python bench/front_page.py MEDIA [-o docs/images]
 
-CLIPS is a folder with the clips that are named below; THIRD_PARTY.md says where they come from. Each is edited by a synthetic
-sound whose file has a neutral name, with default settings. The waves need CLIP.
+MEDIA is a folder with the clips and recordings that are named below; THIRD_PARTY.md says where they come from. Each recording
+gets a neutral file name, and each edit has default settings. The lava needs: soundini weights fetch paper-cpu objects
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import tempfile
 from pathlib import Path
+from typing import Any, NamedTuple
 
 import av
 import numpy as np
@@ -18,29 +19,41 @@ from PIL import Image, ImageDraw, ImageOps
 
 from soundini import edit_file
 from soundini.media.loudness import peaks
-from soundini.media.sound import Sound
+from soundini.media.sound import Sound, load_sound, resample
 from soundini.media.synthetic.sounds import RATE, write_wav
-from soundini.media.synthetic.synthetic import SYNTHETIC
 
-SECONDS = 5
+SECONDS = 4
 FRAME_RATE = 24
 WIDTH, HEIGHT = 704, 396
 LANE = 52
 """Height of the waveform below a picture."""
 
 
-def swelling(sound: Sound) -> Sound:
-    """Let a sound rise from silence."""
-    rise = np.linspace(0, 1.4, sound.samples.shape[1], dtype=np.float32).clip(0, 1) ** 2
-    return Sound(sound.samples * rise, sound.sample_rate)
+class Shot(NamedTuple):
+    clip: str
+    recording: str
+    begin: float
+    """Second of the recording."""
+    caption: str
+    options: dict[str, Any]
 
 
+JUGGLER = {"object": (0.46, 0.04, 0.2, 0.92), "models": "paper-cpu"}
 SHOTS = (
-    ("05_default_juggle.mp4", SYNTHETIC["music"](SECONDS), "music: drawn", None),
-    ("01_dog.mp4", swelling(SYNTHETIC["sea"](SECONDS)), "waves: guided diffusion", "paper-cpu"),
-    ("palmtrees_loop_512.mp4", SYNTHETIC["thunderstorm"](SECONDS), "thunder: drawn", None),
+    Shot("05_default_juggle.mp4", "fireplace.ogg", 0, "a fire: guided diffusion", JUGGLER),
+    Shot("palmtrees_loop_512.mp4", "storm.ogg", 1.5, "thunder: drawn", {}),
+    Shot("01_dog.mp4", "Kevin_MacLeod_-_Vibe_Ace.ogg", 14, "a song: drawn", {}),
 )
-"""Clip, sound, caption and models."""
+
+
+def excerpt_of(shot: Shot, media: Path) -> Sound:
+    """Cut a recording to the shot's length. On a thing it swells from silence, so that one sees the material rise."""
+    whole = resample(load_sound(media / shot.recording).mono(), RATE).samples
+    samples = whole[:, round(shot.begin * RATE) :][:, : SECONDS * RATE]
+    samples = 0.9 * samples / np.abs(samples).max()
+    if "object" in shot.options:
+        samples *= np.linspace(-0.4, 2.2, samples.shape[1], dtype=np.float32).clip(0, 1) ** 2
+    return Sound(samples, RATE)
 
 
 def write_excerpt(source: Path, path: Path) -> None:
@@ -84,21 +97,22 @@ def with_waveform(picture: Image.Image, sound: Sound, caption: str, done: float)
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("clips", type=Path)
+    parser.add_argument("media", type=Path)
     parser.add_argument("-o", "--output", type=Path, default=Path("docs/images"))
     arguments = parser.parse_args()
     pictures = []
+    sounds = [excerpt_of(shot, arguments.media) for shot in SHOTS]
     with tempfile.TemporaryDirectory() as name:
         source, take, edited = (Path(name) / file for file in ("in.mp4", "take.wav", "out.mp4"))
-        for clip, sound, caption, models in SHOTS:
-            write_excerpt(arguments.clips / clip, source)
+        for shot, sound in zip(SHOTS, sounds, strict=True):
+            write_excerpt(arguments.media / shot.clip, source)
             write_wav(take, sound)
-            edit_file(source, take, edited, models=models)
+            edit_file(source, take, edited, **shot.options)
             with av.open(str(edited)) as film:
                 frames = [frame.to_image() for frame in film.decode(video=0)]
             for number, frame in enumerate(frames):
-                pictures.append(with_waveform(frame, sound, caption, number / len(frames)))
-    track = np.concatenate([sound.samples for _, sound, _, _ in SHOTS], 1)
+                pictures.append(with_waveform(frame, sound, shot.caption, number / len(frames)))
+    track = np.concatenate([sound.samples for sound in sounds], 1)
     write_film(pictures, track, arguments.output / "front.mp4", crf=27)
     first, *others = pictures[::2]
     how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 30, "method": 5, "kmax": 1}

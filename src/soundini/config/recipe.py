@@ -59,7 +59,7 @@ class DriftConfig(Section):
     """Motion of the effects themselves: right and down, in region heights per second."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on all velocities. With 0, effects do not move by themselves. ``paper-cpu`` uses only this one."""
+    """Factor on all velocities. With 0 nothing travels, but effects still flicker. ``paper-cpu`` uses only this one."""
     fire: Velocity = (0.0, -0.9)
     """Flames, which rise."""
     explosion: Velocity = (0.0, -0.25)

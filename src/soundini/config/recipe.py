@@ -94,7 +94,8 @@ class SamplingConfig(Section):
     """Noise level at which sampling starts if no effect is drawn: 1 ignores the source, 0.3 keeps its structure."""
     draft: Share = 0.25
     """``embedded`` models: the effect is drawn first, and sampling starts from that picture at this noise level. 1 keeps almost
-    nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``: the paper's method."""
+    nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``: the paper's method.
+    At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm first."""
     eta: Share = 0.0
     """DDIM only: share of fresh noise at each step."""
     clip: bool = True

@@ -89,7 +89,10 @@ def can_run_network() -> bool:
     """Return whether torch and a recent enough transformers are installed."""
     if not (find_spec("torch") and find_spec("transformers")):
         return False
-    return int(metadata.version("transformers").partition(".")[0]) >= 5
+    try:
+        return int(metadata.version("transformers").partition(".")[0]) >= 5
+    except metadata.PackageNotFoundError:  # pip is still unpacking it, beside ``make web``
+        return False
 
 
 def load_network(device: str = "auto") -> ObjectNetwork | None:

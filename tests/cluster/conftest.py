@@ -19,6 +19,8 @@ def cluster(tmp_path_factory):
     """A real cluster of three node processes on this machine: a head that does no work, and two nodes of one core."""
     before = dict(os.environ)
     os.environ.update(QUIET)
+    # Ray lowers the priority of its workers, which then starve beside the other tests.
+    os.environ["RAY_worker_niceness"] = "0"  # noqa: SIM112
     os.environ["SOUNDINI_HOME"] = str(tmp_path_factory.mktemp("home"))
     made = Cluster(initialize_head=True, head_node_args={**NODE, "num_cpus": 0})
     for _ in range(2):

@@ -98,6 +98,26 @@ def test_a_rough_material_spares_the_face_of_a_person(skin):
     assert chest == pytest.approx(1, abs=0.02)
 
 
+def test_the_eyes_of_an_animal_are_spared_and_its_plain_coat_is_not():
+    frame = np.full((120, 160, 3), 170, np.uint8)
+    mask = cv2.ellipse(np.zeros((120, 160), np.float32), (80, 60), (60, 35), 0, 0, 360, 1, -1)
+    for eye in ((42, 56), (56, 56)):
+        cv2.circle(frame, eye, 3, (20, 20, 20), -1)
+    pose = Follower(DISFlow(), CPU)(seen_as("animal", frame), frame, mask)
+    places = pose.square.places(len(pose.face))
+    eyes, coat = (pose.face[np.abs(places - at).max(-1) < 8] for at in ((49, 56), (110, 60)))
+    assert eyes.min() > 0.9
+    assert coat.max() < 0.1
+
+
+def test_colourless_water_is_bluer_than_glass(body):
+    grey = DECODER(torch.zeros_like(LATENT))
+    water, glass = (
+        shade(grey, FINISHES[name], body).colours.mean((0, 2, 3)) for name in ("water", "glass")
+    )
+    assert water[2] / water[0] > 1.3 * glass[2] / glass[0]
+
+
 @pytest.mark.parametrize("finish", FINISHES)
 def test_a_finish_changes_only_the_thing_and_can_be_guided(body, finish):
     latent = LATENT.clone().requires_grad_()

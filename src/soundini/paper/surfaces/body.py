@@ -44,6 +44,8 @@ DIMMED = 0.15
 """Contrast that the scene keeps while the flow of a thing is found. Otherwise it would drag thin limbs along."""
 SKIN_HUES = (0.04, 0.1)
 """Logarithms of the ratio of red to green between which a colour becomes that of skin, of any tone."""
+STRIKING = (0.85, 1.35)
+"""Local contrast, relative to a thing's mean, between which a place becomes one of its features."""
 FREE_STRETCH = 0.25
 """Distortion up to which a texture follows the flow exactly. Beyond it, it slides until it is smooth again."""
 
@@ -92,7 +94,7 @@ class Pose:
         size: the root of its area in pixels, steadied. It is the unit of all lengths on it.
         skin: position of each pixel on its surface, which moves with it.
         form: x and y of the normal of its inflated outline, its thickness, and its height from 0 at the foot to 1.
-        face: 1 on a person's face.
+        face: 1 on a person's face, or on the features of anything else.
         own: its log brightness in the pixels of ``view``, steadied.
         light: the same under three blurs, and its local contrast.
         behind: the scene without it, ``uint8``.
@@ -142,7 +144,7 @@ class Follower:
         view = Box(left, top, right - left, bottom - top)
         own = _log_light(seen.picture[top:bottom, left:right])
         scene = shrink(picture, (GRID, GRID))
-        face = _face(scene, inside, unit) * _is_person(seen, mask)
+        face = (_face if _is_person(seen, mask) else _features)(scene, inside, unit)
         places = square.places(GRID)
         skin = places / size
         form = np.dstack(
@@ -435,6 +437,16 @@ def _face(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
     distance = np.linalg.norm((places - places[best] - (0, 0.2 * radius)) * (1, 0.8), axis=2)
     near_skin = smoothstep(blur(patches.astype(np.float32), 0.3 * radius), 0.1, 0.6)
     return smoothstep(distance / radius, 1.5, 1.0) * near_skin
+
+
+def _features(picture: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
+    """Find what a thing is known by, such as eyes, a muzzle or wheels: where it has more contrast than elsewhere."""
+    light = grey(picture).astype(np.float32)[..., None]
+    core = cv2.erode(inside, np.ones((5, 5))) + 1e-3 * inside
+    detail = _within(light, core, 0.008 * unit) - _within(light, core, 0.04 * unit)
+    contrast = np.sqrt(_within(detail**2, core, 0.08 * unit))[..., 0]
+    usual = float((contrast * core).sum() / (core.sum() + 1e-6)) + 1
+    return smoothstep(contrast / usual, *STRIKING)
 
 
 def _light(own: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:

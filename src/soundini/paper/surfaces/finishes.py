@@ -25,6 +25,7 @@ class Finish:
         bump: slope that this texture gives the surface.
         detail: how much of the thing's finest details it keeps.
         veins: darkness of veins.
+        stitches: depth of knitted stitches.
         cracks: brightness of cracks.
         fuzz: how far tufts stand out.
         waves: slope of the waves that run down it.
@@ -43,6 +44,7 @@ class Finish:
     bump: float = 0.0
     detail: float = 1.0
     veins: float = 0.0
+    stitches: float = 0.0
     cracks: float = 0.0
     fuzz: float = 0.0
     waves: float = 0.0
@@ -116,7 +118,6 @@ FINISHES = {
             "leaves",
             "flowers",
             "fur",
-            "wool",
             "feathers",
             "snow",
             "clouds",
@@ -125,6 +126,13 @@ FINISHES = {
         bump=0.2,
         detail=0.6,
         fuzz=1.0,
+    ),
+    "knitted": Finish(
+        ("wool", "knitted wool", "yarn", "crochet"),
+        pattern=0.25,
+        detail=0.4,
+        stitches=1.0,
+        fuzz=0.4,
     ),
     "dull": Finish(
         ("wood", "rust", "stone", "sand", "clay", "bricks", "paper", "cloth", "gears", "stripes"),

@@ -38,6 +38,10 @@ KEY_LIGHT = (-0.42, -0.62, 0.66)
 """Direction to the light that gives a dull thing its form: from the upper left."""
 EMBER = (1.0, 0.25, 0.035)
 """Light of what glows by its heat."""
+DEEP_WATER = (0.25, 0.6, 1.0)
+"""Light that passes a colourless liquid."""
+STITCH = 0.085
+"""Width of a stitch, in sizes of the thing."""
 REFRACTION = 0.16
 """Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
 GRADE = 0.6
@@ -158,6 +162,9 @@ def shade(
         texture_at = skin - down + 0.012 * waves
     mean, pattern, bumps = _texture(shader.material, texture_at, body.pixels)
     albedo = mean * (finish.pattern * rough * pattern).exp()
+    if finish.clear and finish.waves:  # without a colour, a liquid would be taken for glass
+        paleness = mean.amin(1, keepdim=True) / mean.amax(1, keepdim=True)
+        albedo = albedo * channels(albedo, *DEEP_WATER) ** paleness
     if finish.colour < 1:
         albedo = torch.lerp(albedo.mean(1, keepdim=True), albedo, finish.colour)
     slope = slope - finish.bump * rough * bumps
@@ -170,6 +177,8 @@ def shade(
         tufts = rough * wrapped(_shrunk(patterns.clouds(device)[:, 1:], body.pixels), skin)
         matte = _grown(body, finish.fuzz * rough * torch.sigmoid(tufts - 0.8))
         own = own + 0.2 * tufts - 0.5 * (1 - body.matte)
+    if finish.stitches:
+        own = own + finish.stitches * rough**0.5 * _stitches(skin + 0.06 * outline, body.pixels)
     if finish.veins:
         albedo = albedo * (1 - finish.veins * rough * _veins(skin))
     normal = slope * (1 + slope.square().sum(1, keepdim=True) ** 2).pow(-0.25)
@@ -199,7 +208,7 @@ def shade(
         gathered = 0.55 * (-(((key - 0.12) / 0.13) ** 2)).exp()
         through = ((behind + 0.04) * rays + gathered) * sampled * hue ** (0.5 + 2.2 * thickness)
         light = (
-            torch.lerp((1.3 - 0.6 * face) * light, through, finish.clear * rough)
+            torch.lerp((1.3 - 0.6 * face) * light, through, finish.clear * rough**0.5)
             + 0.6 * caustics * hue**0.4
         )
     if finish.cracks:
@@ -293,6 +302,14 @@ def _veins(skin: Tensor) -> Tensor:
     return (patches * veins).clamp(max=1)
 
 
+def _stitches(skin: Tensor, pixels: float) -> Tensor:
+    """Return the log brightness of columns of V-shaped stitches. Those of a few pixels fade, because they would glitter."""
+    across, down = (skin / STITCH).split(1, 1)
+    aside = (2 * (across % 1) - 1).abs()
+    yarn = torch.sin(torch.pi * aside) * torch.sin(torch.pi * (1.3 * down + 1.1 * aside)).abs()
+    return min(1.0, STITCH * pixels / 10) ** 2 * (2.2 * yarn.clamp(min=0).sqrt() - 1.45)
+
+
 def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
     """Return the light that cracks and frost scatter."""
     crack = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, :1]
@@ -317,6 +334,7 @@ def _glow(
     heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
     folds = 0.5 * (-0.7 * fine - middle - 0.25).clamp(0, 1.5) + 0.25 * rim**4
     heat = finish.crust * heat + (3 - 2 * finish.crust) * folds + 0.1 * (1 - finish.crust)
+    heat = heat * (0.35 * finish.crust * (middle + broad)).exp()
     features = 0.4 * (0.8 * fine + 0.7 * middle + 0.35 * broad).exp()
     heat = torch.lerp(heat, features, CALM**0.5 * body.face)
     white = 0.8 * hue.amin(1, keepdim=True)

@@ -7,6 +7,7 @@ import pytest
 
 from soundini.effects.night import NightSettings
 from soundini.effects.registry import builtin_effects
+from soundini.effects.thunderstorm import StormSettings
 from soundini.kit import Canvas
 from soundini.kit.scene import Moment
 from soundini.kit.testing import SIZE, sample_scene
@@ -86,3 +87,33 @@ def test_the_sea_rises_high_behind_a_portrait():
     change = np.abs(drawn("sea", scene) - scene.picture.mean(-1))
     assert change[95:125, :120].mean() > 0.05
     assert change[50:150, 150:250].max() < 0.01
+
+
+def test_the_sea_brings_its_sky_into_a_portrait():
+    scene = sample_scene("room")
+    before, after = (
+        each[:30, :100].mean((0, 1)) for each in (scene.picture, builtin_effects()["sea"](scene))
+    )
+    assert after[2] - after[0] > 0.2 > before[2] - before[0]
+
+
+def test_a_storm_brings_clouds_and_a_bolt_into_a_room():
+    scene = replace(sample_scene("room"), settings=StormSettings(density=0))
+    lit, dark = (drawn("thunderstorm", replace(scene, moment=Moment(age=age))) for age in (0, 3))
+    wall, face = np.s_[:50, :120], np.s_[60:140, 160:240]
+    assert dark[wall].mean() < 0.25 * scene.picture[wall].mean()
+    assert dark[face].mean() > 0.6 * scene.picture[face].mean()
+    assert (lit - dark)[:50].max() > 0.7
+
+
+def test_fog_leaves_a_face_clear():
+    scene = with_person("lake", np.s_[20:, 130:250])
+    face = np.s_[60:140, 150:230]
+    assert drawn("smoke", scene)[face].std() > 0.7 * scene.picture.mean(-1)[face].std()
+
+
+def test_a_wide_head_is_no_crowd_that_hides_an_explosion(monkeypatch):
+    scene = replace(with_person("room", np.s_[20:100, 50:340]), moment=Moment(1.0, age=0.5))
+    whole = drawn("explosion", scene)
+    monkeypatch.setattr("soundini.effects.explosion._beyond_crowd", lambda _, behind: behind)
+    assert np.array_equal(whole, drawn("explosion", scene))

@@ -167,7 +167,7 @@ def test_a_storm_bends_trees_but_no_walls(part, bends):
     shares[PARTS.index(part)] = 1
     scene = Scene(picture, Layers(shares, picture), np.ones((360, 480), np.float32), 1.0, 3)
     film = [thunderstorm(replace(scene, moment=Moment(time, age=9.0))) for time in range(6)]
-    tops = [frame[40:80].mean((0, 2)).argmax() for frame in film]
+    tops = [frame[170:210].mean((0, 2)).argmax() for frame in film]
     assert (max(tops) > 243) == bends
 
 
@@ -189,17 +189,6 @@ def test_a_grade_darkens_what_the_sun_lights_but_no_lamp(part, around, shines):
     canvas = Canvas(scene)
     canvas.grade(gain=(0.27, 0.33, 0.39), saturation=0.45)
     assert (canvas.picture[CAR].mean() > 0.45) == shines
-
-
-def test_indoors_a_storm_is_its_light():
-    picture = np.full((HEIGHT, WIDTH, 3), 0.3, np.float32)
-    shares = np.zeros((len(PARTS), HEIGHT, WIDTH), np.float32)
-    shares[PARTS.index("building")] = 1
-    room = replace(street(layers=Layers(shares, picture)), picture=picture)
-    lit, dark = (thunderstorm(replace(room, moment=Moment(age=age))) for age in (0, 3))
-    assert lit.mean() > 1.5 * dark.mean()
-    assert np.abs(np.diff(lit, 2, axis=1)).max() < 0.02  # no bolt and no drops
-    assert np.abs(np.diff(dark, axis=1)).max() < 0.002  # no clouds
 
 
 def paved(ground):

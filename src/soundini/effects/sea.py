@@ -6,6 +6,8 @@ As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundin
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import cv2
 import numpy as np
 
@@ -19,6 +21,7 @@ from soundini.kit import (
     Settings,
     Size,
     blend,
+    blur,
     effect,
     lerp,
     recolor,
@@ -26,7 +29,9 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
-from soundini.kit.layout import GRID_ROWS, Shot
+from soundini.kit.layout import Shot
+from soundini.kit.light import SMALL_SKY
+from soundini.kit.subject import background, portrait_share
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -40,14 +45,15 @@ from soundini.kit.water_light import (
     wet_bank,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
-from soundini.scene.layers import LIVING
 
 WATER = "#29b0f0"  # its natural colour
 DEEP = (0.07, 0.25, 0.29)  # deep water, relative to daylight
 CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crests
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 BEHIND = 0.64  # fraction of a portrait that it fills behind people
-PORTRAIT = (0.15, 0.3)  # fraction of people at the picture's foot between which it is one
+SKY = ((0.36, 0.56, 0.8), (0.8, 0.88, 0.94))  # behind a portrait: high up, and at the horizon
+DEFOCUS = 1.4  # blur of the far sea behind it, units
+OPENS = (0.08, 0.3)  # amounts between which that sky appears
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
@@ -80,9 +86,7 @@ class SeaSettings(Settings):
 
 
 def _place(shot: Shot) -> list[float]:
-    """Judge how surely a shot is a portrait, in which the sea can rise high and hide nothing that matters."""
-    people = np.median([view.parts(*LIVING)[-GRID_ROWS // 5 :].mean() for view in shot.views])
-    return [float(smoothstep(float(people), *PORTRAIT))] * len(shot)
+    return [portrait_share(shot)] * len(shot)
 
 
 @effect(
@@ -107,6 +111,10 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     count = height - first
     if count < 4:
         return
+    is_backdrop = basin.in_front and portrait > 0.5
+    if is_backdrop and scene.layout.sky < SMALL_SKY:
+        scene = replace(scene, picture=_under_open_sky(scene, first + basin.end))
+        canvas.picture = scene.picture.copy()
     still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
@@ -129,11 +137,27 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     plane = plane.seen_at(lerp(rows[:count], seen, 0.35))
     surface = _surface(scene, basin, plane, tile, light, fields, boiling, cover)
     look = cv2.resize(shaded(scene, basin, surface, cover, light, roughness=1), cover.shape[::-1])
+    if is_backdrop:  # out of focus, as the background of a portrait is
+        far = smoothstep(np.broadcast_to(rows[:count] / count, cover.shape), 0.8, 0.3)
+        look = blend(look, blur(look, DEFOCUS * scene.unit), far)
+        cover = lerp(cover, blur(cover, DEFOCUS * scene.unit), far)
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)
     damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
     damp *= scene.ground[first:, :: plane.step]
     canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, cover)
+
+
+def _under_open_sky(scene: Scene, horizon: float) -> np.ndarray:
+    """Return the picture with a sky behind its figures. A sea that ends at a blurred wall looks pasted on."""
+    rows, columns = scene.grid(4)
+    above = np.maximum(horizon - rows, 0) / scene.size[0]
+    at = rows, columns - 6 * scene.unit * scene.moment.time
+    clouds = scene.noise("clouds", (45 * scene.unit, 210 * scene.unit), at, period=20)
+    pale = lerp(np.exp(-above / 0.18), 1.15, 0.8 * smoothstep(clouds, 0.45, 0.95))
+    zenith, haze = np.multiply(SKY, min(1.0, 0.1 + scene.brightness))
+    sky = scene.enlarged(tint(1 - pale, zenith) + tint(pale, haze))
+    return blend(scene.picture, sky, smoothstep(scene.amount, *OPENS) * background(scene))
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:

@@ -27,7 +27,10 @@ from soundini.kit.volumes import steady
 
 SPACING = 3  # units between the points at which smoke is computed
 BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))  # nearness, size, height, thickness
-VEIL = 0.3  # fraction of a bank that lies in front of nearer people
+VEIL = 0.3  # fraction of its smoke that lies in front of a thing
+THINNED = 0.88  # fraction of a bank that nearer people are free of
+FEATHER = 10.0  # units over which it thins out
+CLEAR_ROWS = (1.05, 0.7)  # between which the nearest bank leaves them free too, frame heights
 STEP_BACK = 0.1  # frame heights by which they must stand before it
 BILLOW = 120.0  # units
 DRIFT = 90.0  # units per second, of a bank of size 1 in a wind of 1
@@ -111,9 +114,10 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
     """Draw haze, and banks on the ground from far to near. People stand between them."""
     settings = scene.settings
     height = scene.size[0]
-    canvas.grade(gain=(0.66, 0.71, 0.77), saturation=0.8)
+    canvas.grade(gain=(0.56, 0.61, 0.68), saturation=0.8)
+    canvas.key_light()
     canvas.clouds(color, brightness=0.9, shade=0.12)
-    canvas.fog(color, 0.6 * settings.density, brightness=0.88, gusts=0.9)
+    canvas.fog(color, (0.6 - 0.45 * scene.close_up) * settings.density, brightness=0.88, gusts=0.9)
     rows, _ = scene.grid(SPACING)
     horizon = height * vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
     for number, (near, size, depth, opacity) in enumerate(BANKS):
@@ -123,10 +127,16 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
         above = (foot - rows) / (settings.size * height)
         layer = np.exp(-((above / np.where(above > 0, depth, 0.6 * depth)) ** 2))
         thick = 0.1 * layer + smoothstep(puffs + 0.4 * layer, 0.55, 1.3) * layer**0.5
-        alpha = scene.enlarged(canvas.amount * (1 - np.exp(-opacity * settings.density * thick)))
-        if near < 1:
-            alpha *= VEIL + (1 - VEIL) * scene.behind(foot + STEP_BACK * height)
-        canvas.air(color).cover(alpha, scene.enlarged(light))
+        alpha = canvas.amount * (1 - np.exp(-opacity * settings.density * thick))
+        # Fog thins out over a figure. An edge would show every error of its matte.
+        hidden = 1 - shrink(
+            scene.behind(foot + STEP_BACK * height if near < 1 else 0), rows.shape[::-1]
+        )
+        hidden = smoothstep(blur(hidden, FEATHER / SPACING), 0.25, 0.9)
+        if near >= 1:
+            hidden *= smoothstep(rows / height, *CLEAR_ROWS)
+        alpha *= 1 - THINNED * hidden
+        canvas.air(color).cover(scene.enlarged(alpha), scene.enlarged(light))
 
 
 def _plume(

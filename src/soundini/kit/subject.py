@@ -10,8 +10,9 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, strips
+from soundini.kit.layout import GRID_ROWS, Shot
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.layers import FOREGROUND, LIVING
 
 SMALLEST = 0.002  # fraction of the picture below which figures are no subject
 LARGE = 0.25  # fraction of figures around a place from which they are a subject
@@ -24,6 +25,19 @@ GAPS = 0.4  # width of the holes in a figure that the pool fills, picture height
 POOL = (0.13, 0.5)  # its deviation in picture heights, and its fraction of the light
 INSIDE = 0.022  # deviation of the fade inside the outline, picture heights
 KEY = (0.88, 0.14)  # fraction of its own light that the subject keeps, and more on the lit side
+PORTRAIT = (0.15, 0.3)  # fraction of people at the picture's foot between which it is one
+CHOKE = 1.6  # units by which figures shrink in front of a new background
+
+
+def background(scene: Scene) -> np.ndarray:
+    """Return where a new background shows. The matte is choked, or a rim of the old one would stay."""
+    return smoothstep(blur(scene.layers.front, CHOKE * scene.unit), 1.0, 0.5)
+
+
+def portrait_share(shot: Shot) -> float:
+    """Judge how surely a shot is a portrait, in which an effect can fill the background and hide nothing that matters."""
+    people = np.median([view.parts(*LIVING)[-GRID_ROWS // 5 :].mean() for view in shot.views])
+    return float(smoothstep(float(people), *PORTRAIT))
 
 
 def has_subject(scene: Scene) -> bool:

@@ -24,6 +24,7 @@ from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, nearness, nearness_below
 from soundini.kit.layout import WHITE
 from soundini.kit.scene import Scene
+from soundini.kit.subject import background
 from soundini.scene.layers import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
@@ -204,6 +205,8 @@ def covered(
     if basin.in_front:
         behind = np.clip(basin.level - basin.first - seen, 0, 1)
         people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
+        if scene.layers.has_solid_figures:
+            people = 1 - background(scene)[basin.first :]
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]

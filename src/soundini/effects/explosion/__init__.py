@@ -229,9 +229,10 @@ def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
     across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
     inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
     wall = cv2.dilate(inner, across) > 0.5
-    if not wall.any():
+    if not wall.any() or scene.close_up == 1:  # one face can be as wide as a crowd
         return behind
-    below = np.maximum.accumulate(wall, 0).astype(np.float32)
+    is_ground = scene.coarse_parts("ground", "water") > 0.2
+    below = (np.maximum.accumulate(wall, 0) & is_ground).astype(np.float32)
     people = cv2.resize(scene.layers.shares[PARTS.index("person")], scene.size[::-1])
     free = smoothstep(people, *UNSURE_HEADS)
     return behind * free * scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))

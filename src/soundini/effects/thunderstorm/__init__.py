@@ -33,6 +33,7 @@ from soundini.kit.lamps import facing_right
 from soundini.kit.layout import Spot
 from soundini.kit.light import BOLT_FADE, HIGHEST_FOOT, SMALL_SKY, flash_at, strike_column
 from soundini.kit.pointing import pointed
+from soundini.kit.subject import background, portrait_share
 from soundini.kit.volumes import steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -45,21 +46,18 @@ GLOOM = (0.37, 0.45, 0.53)  # factors on the daylight
 KEY = (0.86, 0.93, 1.0)  # colour of the light on the subject
 BOLT = np.array([0.9, 0.88, 1.1])
 BOLT_WIDTH = 0.4  # with its branches, picture heights
-CONTRAST = (1.6, 1.45)  # indoors and outdoors
+CONTRAST = 1.45
 VIGNETTE = 0.6  # fraction of the light that is missing far from where the storm is open
 WET = 0.35  # fraction that wet ground absorbs, where it mirrors no light
 SHINE = 0.55  # light of a flash on the scene, in multiples of the daylight
 WITHIN = 0.8  # and in the clouds
 MIST = 0.4  # opacity of the rain, at the horizon
-LOW_CLOUDS = (0.5, 0.15)  # rows between which clouds hide mountains, picture heights
-PANE = (0.26, 0.34)  # width and height of a window pane's light on a wall, picture heights
+LOW_CLOUDS = (0.36, 0.8)  # row down to which they hang without a sky, and behind a portrait
+SPARED = 0.06  # distance that they keep from other figures, picture heights
+FRAYED = 0.3  # height over which they thin out, picture heights
 LINGERS = 0.6  # how far the weather outlasts a clap, from 0 to 1
 WIND = 0.55
 GUST_BEND = 18.0  # units by which the strongest gust of that wind moves the top of a tree
-WINDOW_POWER = 16  # how much the brightest parts of a room count as its window
-OPEN_AIR = (0.03, 0.1)  # fraction of sky, nature and vehicles between which rain sets in
-STREET = (0.1, 0.2)  # the same for the ground
-WALLS = (0.15, 0.3)  # fraction of walls and furniture between which it stops
 UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
@@ -79,20 +77,12 @@ class StormSettings(Settings):
 
 
 def _place(shot: Shot) -> list[dict[str, float]]:
-    """Find the row where a shot's sky ends, and judge how surely it is outdoors, where rain falls.
-
-    Outdoors it shows nature, vehicles, or more ground than a room has.
-    """
-    open_air = shot.coverage("sky", "water", "mountain", "vehicle")
-    open_air += 0.4 * shot.coverage("plants")  # rooms have some too
-    indoors = smoothstep(shot.coverage("building", "other"), *WALLS)
-    indoors *= 1 - smoothstep(open_air, *OPEN_AIR)
-    indoors *= 1 - smoothstep(shot.layout.ground, *STREET)
+    """Find the row where a shot's sky ends, and how surely it is a portrait."""
     ends = []
     for view in shot.views:
         above = np.cumsum(view.parts("sky").mean(1))
         ends.append(np.searchsorted(above, 0.93 * above[-1]) / len(above) - view.camera[1])
-    return [{"outdoors": 1 - float(indoors), "skyline": float(np.median(ends))}] * len(shot)
+    return [{"skyline": float(np.median(ends)), "portrait": portrait_share(shot)}] * len(shot)
 
 
 def _spot(scene: Scene[StormSettings]) -> Spot:
@@ -120,50 +110,44 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
     weather = min(1.0, scene.amount / max(scene.moment.decay, 0.01) ** LINGERS)
     amount = canvas.amount = steady(weather) ** 1.25
-    sites = scene.sites or {}  # earlier releases stored fewer
-    outdoors = sites.get("outdoors", 1.0)
     height, width = scene.size
-    right, down = scene.moment.camera
+    right, _ = scene.moment.camera
     sun = width * (0.5 + scene.draws("sun").between(-0.25, 0.25)) + vanishing_shift(right, width)
-    sun = float(lerp(_window(scene), sun, outdoors))
     foot = _foot(scene)
     backlight = _around(scene, complex(sun, 0.45 * height), 0.55)
 
     canvas.grade(
         gain=np.divide(GLOOM, max(scene.brightness, 0.6) ** 0.7),
         saturation=0.7,
-        contrast=float(lerp(*CONTRAST, outdoors)),
+        contrast=CONTRAST,
     )
     canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
-    wet = outdoors * (
-        _sheen(scene, complex(sun, 0.4 * height), 0.15) - WET * scene.coarse_parts("ground")
-    )
+    wet = _sheen(scene, complex(sun, 0.4 * height), 0.15) - WET * scene.coarse_parts("ground")
     canvas.air(AIR).brighten(
         scene.enlarged(1 + amount * (wet - VIGNETTE * (1 - backlight) * (1 + wet)))
     )
-    if outdoors:
-        mist = scene.enlarged(amount * outdoors * _mist(scene))
-        canvas.air(AIR).cover(mist, scene.enlarged(0.08 + 0.6 * scene.brightness * backlight))
-    skyline = height * sites.get("skyline", scene.layout.horizon) + down
-    sky, through = _draw_sky(scene, canvas, skyline, sun)
+    mist = scene.enlarged(amount * _mist(scene))
+    canvas.air(AIR).cover(mist, scene.enlarged(0.08 + 0.6 * scene.brightness * backlight))
+    backdrop = _backdrop(scene, canvas.sky, foot) if flash > 0 else None
+    through = _draw_sky(scene, canvas, sun)
     canvas.key_light(KEY, side=float(np.tanh(8 * (sun / width - 0.5))))
 
     yield "light"
     struck = _around(scene, complex(foot.real, 0.4 * foot.imag), 0.3)
     if flash > 0:
-        light = SHINE * _flash_light(scene, foot, sun, outdoors) * (1 - sky)
+        light = SHINE * _flash_light(scene, foot) * (1 - canvas.sky)
         light += WITHIN * through * scene.enlarged(0.1 + struck)
         canvas.light(light, rgb(settings.color) * AIR, amount=flash)
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
-    if seen > 0 and (backdrop := _backdrop(scene, canvas.sky, foot, outdoors)) is not None:
+    if seen > 0 and backdrop is not None:
         bolt = draw_bolt(scene, foot, backdrop, settings.size)
         canvas.light(bolt, rgb(settings.color) * BOLT, amount=1.1 * seen)
     canvas.particles(
         DROPS,
         AIR,
         brightness=0.2 + (0.25 + 0.4 * scene.brightness) * backlight + flash * (0.2 + struck),
-        density=outdoors * settings.density,
+        density=settings.density,
         wind=settings.wind,
         fall=2.4,
         sheets=True,
@@ -197,17 +181,28 @@ def _mist(scene: Scene) -> np.ndarray:
     return MIST * far * smoothstep(sheets, 0.15, 0.85) * (1 - scene.coarse(scene.layers.front))
 
 
-def _draw_sky(
-    scene: Scene, canvas: Canvas, skyline: float, sun: float
-) -> tuple[np.ndarray, np.ndarray]:
-    """Draw clouds into the sky and over mountains. Return where they are, and how much of a flash shines through them."""
+def _low_clouds(scene: Scene, base: float, portrait: float) -> np.ndarray:
+    """Return where clouds hang in a scene without sky: above some row, behind figures, and not on the ground."""
+    rows, columns = scene.coarse_grid
+    at = rows, columns - 20 * scene.unit * scene.moment.time
+    rags = scene.noise("rags", (70 * scene.unit, 170 * scene.unit), at, period=6) - 0.5
+    low = smoothstep((base - rows) / (FRAYED * scene.size[0]) + 0.6 * rags, -0.5, 0.5)
+    low *= 1 - blur(scene.coarse_parts("ground", "water"), 2)
+    # The mattes of small figures lose heads and arms, which clouds would swallow.
+    near = blur(scene.coarse(scene.layers.front), SPARED * len(rows))
+    low *= lerp(smoothstep(near, 0.4, 0), 1, portrait)
+    return scene.enlarged(low) * background(scene)
+
+
+def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
+    """Draw clouds, which become the canvas's sky. Return how much of a flash shines through them."""
+    sites = scene.sites or {}  # earlier releases stored fewer
+    skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
+    if scene.layout.sky < SMALL_SKY:
+        portrait = sites.get("portrait", 0.0)
+        skyline = scene.size[0] * float(lerp(*LOW_CLOUDS, portrait))
+        canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, skyline, portrait))
     sky = canvas.sky
-    if scene.layout.sky < SMALL_SKY and scene.coverage("mountain") > 0.01:
-        rows = scene.coarse_grid[0] / scene.size[0]
-        slopes = np.minimum(1.5 * blur(scene.coarse_parts("mountain", "sky"), 3), 1)
-        low = scene.enlarged(slopes * smoothstep(rows, *LOW_CLOUDS)) * (1 - scene.layers.front)
-        sky = np.maximum(sky, low)
-        skyline = LOW_CLOUDS[0] * scene.size[0]
     through = np.zeros_like(sky)
     count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))
     if count:
@@ -221,27 +216,15 @@ def _draw_sky(
             kept = (1 - edges[part] * min(1, 3 * canvas.amount)) * (1 - cover)
             picture[part] = add_scaled(scale(colors[part], cover), picture[part], kept)
         through[:count] = above * cv2.resize(thin, above.shape[::-1])
-    return sky, through
+    return through
 
 
-def _flash_light(scene: Scene, foot: complex, window: float, outdoors: float) -> np.ndarray:
-    """Return the light that things throw back in a flash: hard, from one side, and indoors through panes."""
-    height = scene.size[0]
-    rows, columns = scene.coarse_grid
-    lamp = float(lerp(window, foot.real, outdoors))
-    solid = scene.coarse(scene.layers.front)
-    away = np.tanh((lamp - columns) / (0.3 * height))
-    facing = away * cv2.resize(facing_right(scene), rows.shape[::-1])
-    light = (0.25 + _around(scene, complex(lamp, foot.imag), 0.6)) * (1 + 0.8 * facing)
-    if outdoors < 1:
-        side = 1 if 2 * window < scene.size[1] else -1
-        across = (columns - scene.size[1] / 2) / height
-        down = rows / height - 0.4 - 0.3 * side * across
-        panes = np.ones_like(rows)
-        for at, size in ((across - 0.15 * side, PANE[0]), (down, PANE[1])):
-            panes *= smoothstep(np.abs(np.abs(at) / size - 0.55), 0.52, 0.4)
-        light += (1 - outdoors) * (1 - solid) * (1.2 * panes - 0.35 * light)
-    light += outdoors * _sheen(scene, foot, 0.04)
+def _flash_light(scene: Scene, foot: complex) -> np.ndarray:
+    """Return the light that things throw back in a flash: hard, and from one side."""
+    columns = scene.coarse_grid[1]
+    away = np.tanh((foot.real - columns) / (0.3 * scene.size[0]))
+    facing = away * cv2.resize(facing_right(scene), columns.shape[::-1])
+    light = (0.25 + _around(scene, foot, 0.6)) * (1 + 0.8 * facing) + _sheen(scene, foot, 0.04)
     own = grey(scene.filmed)
     own *= own
     own *= scene.enlarged(light / (0.15 + 0.35 * scene.brightness))
@@ -259,15 +242,8 @@ def _foot(scene: Scene) -> complex:
     return complex(column, max(scene.layers.horizon, HIGHEST_FOOT * scene.size[0]))
 
 
-def _window(scene: Scene) -> float:
-    """Return the column that the light of a room comes from."""
-    # The floor keeps the powers of dark places from getting too small for a float, which is slow.
-    light = np.maximum(scene.coarse(scene.base_light), 0.1) ** WINDOW_POWER + 1e-9
-    return float(np.average(scene.coarse_grid[1], weights=light))
-
-
-def _backdrop(scene: Scene, sky: np.ndarray, foot: complex, outdoors: float) -> np.ndarray | None:
-    """Return where a bolt can be seen: in the sky, or behind figures if it strikes nearby. None is nowhere."""
+def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray:
+    """Return where a bolt can be seen: in the sky, or behind figures if it strikes nearby."""
     if scene.thing:
         return scene.at_thing
     if pointed(scene):
@@ -277,4 +253,4 @@ def _backdrop(scene: Scene, sky: np.ndarray, foot: complex, outdoors: float) -> 
         return scene.matte * (1 - scene.layers.front)
     if scene.has_region or scene.layout.sky >= SMALL_SKY:
         return behind
-    return scene.behind(0) if outdoors > 0.5 else None
+    return scene.behind(0)

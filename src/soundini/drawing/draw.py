@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import cmath
 import time
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
@@ -30,7 +31,6 @@ from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
-from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.picture import Edges
 from soundini.scene.stage import FAINTEST, Stage
 
@@ -48,6 +48,8 @@ SHUTTER = 0.5
 """Fraction of a frame's time for which the shutter is open, if several exposures are averaged."""
 PIXELS_AT_ONCE = 8_000_000
 """Largest number of pixels in all frames that are drawn at the same time."""
+THREAD_PIXELS = 60_000
+"""Pixels of a frame for each thread. The steps of a smaller one are so short that threads mostly wait for the interpreter."""
 PIXEL_BYTES = 150
 """Bytes that a pixel takes while it is drawn."""
 SMALL_HOLE = 0.2
@@ -98,7 +100,8 @@ class Drawing:
     def threads(self) -> int:
         """Frames that are drawn in parallel."""
         height, width = self.size
-        return min(thread_count(), KEYFRAME_STEP, max(1, PIXELS_AT_ONCE // (height * width)))
+        useful = min(height * width // THREAD_PIXELS, PIXELS_AT_ONCE // (height * width))
+        return max(1, min(thread_count(), useful))
 
     @property
     def bytes(self) -> int:
@@ -112,7 +115,7 @@ class Drawing:
         """Draw into the frames.
 
         Args:
-            spent: called with the seconds that each group of frames takes.
+            spent: called with the seconds that each frame takes.
         """
         drawn = self._drawn(stream, cues.turned(self.region_size), spent)
         yield from self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
@@ -133,23 +136,27 @@ class Drawing:
             yield guard.guarded(item, float(cues.times[row]), allowed)
 
     def _drawn(self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None) -> Stream:
-        """Draw a few frames at once. Each is begun while the mattes of the next are found."""
-        starts = range(-int(cues.frames[0] % KEYFRAME_STEP), len(cues), KEYFRAME_STEP)
-        for start in starts:  # a group ends with a frame that is parsed
-            began = time.perf_counter()
-            drawn: list[Future[Frame]] = []
-            with one_thread(), ThreadPoolExecutor(self.threads) as pool:
-                for row in range(max(0, start), min(len(cues), start + KEYFRAME_STEP)):
-                    frames = yield from take(stream, 1)
-                    if not frames or not self._is_visible(frames[0], cues, row):
-                        drawn += [pool.submit(replace, frame) for frame in frames]
-                        continue
-                    layout = cues.layouts[row] if cues.layouts else None
-                    drawn.append(pool.submit(self._draw, frames.pop(), cues[[row]], layout))
-            if spent is not None:
-                spent(time.perf_counter() - began)
-            while drawn:  # so that each is freed when the next stage is done with it
-                yield drawn.pop(0).result()
+        """Draw a few frames at once, while the next ones are read and the last ones written."""
+        drawn: deque[Future[Frame]] = deque()
+        threads = self.threads
+        with one_thread(), ThreadPoolExecutor(threads) as pool:
+            for row in range(len(cues) + threads):
+                began = time.perf_counter()
+                frames = yield from take(stream, int(row < len(cues)))
+                if frames:
+                    drawn.append(self._begin(pool, frames.pop(), cues, row))
+                if drawn and row >= threads:
+                    frames.append(drawn.popleft().result())
+                if spent is not None:
+                    spent(time.perf_counter() - began)
+                if frames:  # so that it is freed when the next stage is done with it
+                    yield frames.pop()
+
+    def _begin(self, pool: Executor, frame: Frame, cues: Cues, row: int) -> Future[Frame]:
+        if not self._is_visible(frame, cues, row):
+            return pool.submit(replace, frame)
+        layout = cues.layouts[row] if cues.layouts else None
+        return pool.submit(self._draw, frame, cues[[row]], layout)
 
     @staticmethod
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import av
 import av.codec.codec
@@ -120,7 +120,8 @@ class VideoWriter:
         self._last: tuple[int, int] | None = None
         # The encoder needs to know for each frame which field comes first.
         self._mark = None if fields is None else Filters(("setparams", f"field_mode={fields}"))
-        self._waiting: deque[AvFrame] = deque()
+        self._waiting: deque[Future[AvFrame]] = deque()
+        self._converters = ThreadPoolExecutor(_HELD_BACK)
         self._encoder = ThreadPoolExecutor(1)
         self._queue: deque[Future[None]] = deque()
         self._durations: dict[int, int] = {}
@@ -185,27 +186,31 @@ class VideoWriter:
         if pts <= (self._last[0] if self._last is not None else -1):
             raise ValueError(f"frame at {float(time)} s does not come after the one before")
         ticks = max(1, round((duration or 1 / Fraction(like.frame_rate)) / self._time_base))
-        pixel_format = cast("str", self._stream.pix_fmt)
-        if self._pixel_format == RGB:
-            frame = AvFrame.from_ndarray(np.ascontiguousarray(rgb), format="rgb24")
-        elif source is not None and source.planes is not None:
-            frame = self._converter.changed(source.planes, source.rgb, rgb, pixel_format)
-        else:
-            frame = self._converter.to_yuv(rgb, pixel_format)
-        frame.pts = pts
-        frame.time_base = self._time_base
         self._last = (pts, ticks)
         self._durations[pts] = ticks
-        self._waiting.append(frame if self._mark is None else self._mark(frame))
+        # The caller may use its array again.
+        self._waiting.append(self._converters.submit(self._converted, rgb.copy(), pts, source))
         if len(self._waiting) > _HELD_BACK:
             self._queue.append(self._encoder.submit(self._encode, self._waiting.popleft()))
         longest = _QUEUE_PIXELS // (like.width * like.height)
         while self._queue and (self._queue[0].done() or len(self._queue) > longest):
             self._queue.popleft().result()
 
-    def _encode(self, frame: AvFrame) -> None:
+    def _converted(self, rgb: np.ndarray, pts: int, source: VideoFrame | None) -> AvFrame:
+        if self._pixel_format == RGB:
+            frame = AvFrame.from_ndarray(rgb, format="rgb24")
+        elif source is not None and source.planes is not None:
+            frame = self._converter.changed(source.planes, source.rgb, rgb, self._pixel_format)
+        else:
+            frame = self._converter.to_yuv(rgb, self._pixel_format)
+        frame.pts = pts
+        frame.time_base = self._time_base
+        return frame
+
+    def _encode(self, converted: Future[AvFrame]) -> None:
+        frame = converted.result()
         try:
-            self._mux(self._stream.encode(frame))
+            self._mux(self._stream.encode(frame if self._mark is None else self._mark(frame)))
             if self._sound is not None:
                 self._container.mux(list(self._sound.until((frame.pts or 0) * self._time_base)))
         except (av.error.FFmpegError, OSError) as error:
@@ -223,7 +228,7 @@ class VideoWriter:
             if len(self._waiting) == _HELD_BACK and self._last[1] > 1.5 * nominal:
                 # MP4 keeps the duration of the packet stored last, which must be that of the frame shown last.
                 for frame in self._waiting:
-                    frame.pict_type = PictureType.P
+                    frame.result().pict_type = PictureType.P
             while self._waiting:
                 self._encode(self._waiting.popleft())
             self._mux(self._stream.encode(None))
@@ -238,6 +243,7 @@ class VideoWriter:
 
     def _abandon(self) -> None:
         self._encoder.shutdown(cancel_futures=True)
+        self._converters.shutdown(cancel_futures=True)
         if self._sound is not None:
             self._sound.close()
         container = getattr(self, "_container", None)

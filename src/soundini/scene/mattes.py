@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
+from functools import partial
 from threading import Lock
 from typing import Protocol
 
@@ -12,7 +14,7 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.base.threads import one_thread
+from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.layers import FOREGROUND, PARTS
@@ -92,7 +94,6 @@ class _Frame:
 
 @dataclass(frozen=True)
 class _Keyframe:
-    number: int
     frame: _Frame
     shares: np.ndarray
 
@@ -135,7 +136,7 @@ class ParsedMattes:
             if before is not None and (number + 1) % KEYFRAME_STEP:
                 waiting.append(frame)
                 continue
-            after = _Keyframe(number, frame, self._parse(frame))
+            after = _Keyframe(frame, self._parse(frame))
             if before is not None:
                 yield from self._between(before, waiting, after)
             yield after.shares
@@ -143,35 +144,32 @@ class ParsedMattes:
             waiting = []
         if before is not None and waiting:
             last = waiting.pop()
-            after = _Keyframe(before.number + len(waiting) + 1, last, self._parse(last))
+            after = _Keyframe(last, self._parse(last))
             yield from self._between(before, waiting, after)
             yield after.shares
 
     def _between(
         self, before: _Keyframe, frames: list[_Frame], after: _Keyframe
-    ) -> Iterator[np.ndarray]:
-        """Interpolate the shares of the frames between two keyframes.
+    ) -> list[np.ndarray]:
+        """Interpolate the shares of the frames between two keyframes, all at once."""
+        times = [(1 + number) / (1 + len(frames)) for number in range(len(frames))]
+        with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
+            return list(pool.map(partial(self._mixed, before, after), frames, times))
 
-        A frame that resembles neither keyframe, such as one after a cut, is parsed itself.
-        """
-        for number, frame in enumerate(frames, before.number + 1):
-            if np.array_equal(
-                frame.picture, before.frame.picture
-            ):  # as in the film of a photograph
-                yield before.shares
-                continue
-            earlier, earlier_trust = _carry(before, frame)
-            later, later_trust = _carry(after, frame)
-            earlier_weight = _same_shot(earlier_trust)
-            later_weight = _same_shot(later_trust)
-            same_shot = earlier_weight + later_weight > 0
-            if not same_shot or np.maximum(earlier_trust, later_trust).mean() < 0.5:
-                yield self._parse(frame)
-                continue
-            time = (number - before.number) / (after.number - before.number)
-            earlier_trust = (1 - time) * earlier_weight * (earlier_trust + 1e-3)
-            later_trust = time * later_weight * (later_trust + 1e-3)
-            yield earlier + later_trust / (earlier_trust + later_trust) * (later - earlier)
+    def _mixed(self, before: _Keyframe, after: _Keyframe, frame: _Frame, time: float) -> np.ndarray:
+        """Mix two keyframes' shares along the flow. A frame that resembles neither, as after a cut, is parsed itself."""
+        if np.array_equal(frame.picture, before.frame.picture):  # as in the film of a photograph
+            return before.shares
+        earlier, earlier_trust = _carry(before, frame)
+        later, later_trust = _carry(after, frame)
+        earlier_weight = _same_shot(earlier_trust)
+        later_weight = _same_shot(later_trust)
+        same_shot = earlier_weight + later_weight > 0
+        if not same_shot or np.maximum(earlier_trust, later_trust).mean() < 0.5:
+            return self._parse(frame)
+        earlier_trust = (1 - time) * earlier_weight * (earlier_trust + 1e-3)
+        later_trust = time * later_weight * (later_trust + 1e-3)
+        return earlier + later_trust / (earlier_trust + later_trust) * (later - earlier)
 
 
 def _same_shot(trust: np.ndarray) -> float:
@@ -182,10 +180,9 @@ def _same_shot(trust: np.ndarray) -> float:
 def _carry(keyframe: _Keyframe, frame: _Frame) -> tuple[np.ndarray, np.ndarray]:
     """Warp a keyframe's shares to another frame. Also return the confidence, in [0, 1]."""
     light = frame.light
-    with one_thread():
-        engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
-        engine.setFinestScale(1)  # or legs and arms would move with the background
-        flow = engine.calc(light, keyframe.frame.light, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
+    engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
+    engine.setFinestScale(1)  # or legs and arms would move with the background
+    flow = engine.calc(light, keyframe.frame.light, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
     height, width = light.shape
     x = flow[..., 0] + np.arange(width, dtype=np.float32)
     y = flow[..., 1] + np.arange(height, dtype=np.float32)[:, None]

@@ -328,7 +328,7 @@ def _looped(sound: Sound, first: int, count: int) -> np.ndarray:
     if seam:
         step = period[:, :1] - period[:, -1:]
         period[:, -seam:] += step * np.linspace(0, 1, seam + 1, dtype=np.float32)[1:]
-    return period[:, np.arange(first, first + count) % period.shape[1]]
+    return np.tile(np.roll(period, -first, 1), -(-count // period.shape[1]))[:, :count]
 
 
 def in_band(sound: Sound, low: float, high: float) -> Sound:

@@ -32,8 +32,12 @@ from soundini.media.video_info import Filters, VideoInfo, read_info, stream_dura
 
 _MIN_SKIPPED_FRAMES = 24
 """Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
-_KEYFRAME_DISTANCE = 2.0
-"""Seconds. If two pictures of :meth:`Video.near` are further apart, each is the nearest keyframe."""
+_KEYFRAME_DISTANCE = (2.0, 0.5)
+"""Seconds, in a small and a large video. If two pictures of :meth:`Video.near` are further apart, each is a keyframe."""
+LARGE = 500_000
+"""Pixels of a frame from which decoding takes a good part of the time of a preview."""
+_ROUGHLY = {"skip_frame": "noref", "skip_loop_filter": "all"}
+"""Options with which a decoder takes half the time. Its errors vanish in a small picture."""
 _NUMBERED_PACKETS = {"mpegts"}
 """Containers that number their packets. In joined files the numbers start again, which FFmpeg reports as damage."""
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
@@ -212,29 +216,35 @@ class Video:
                 None if planes is None else tuple(map(turn, planes)),
             )
 
-    def near(self, times: Sequence[float]) -> Iterator[np.ndarray]:
+    def near(self, times: Sequence[float]) -> Generator[np.ndarray, None, None]:
         """Yield a picture ``uint8 [H, W, 3]`` for each of some rising times, for an overview of the video.
 
-        It is the next frame, or the nearest keyframe if the times are far apart. A damaged file may yield fewer pictures.
+        It is the next frame, or the nearest keyframe if the times are far apart. In a large video, frames that no others
+        depend on are passed over. A damaged file may yield fewer pictures.
         """
         info = self.info
         crop = _cropping(info)
         to_sdr = _sdr_converter(info)
-        sought = len(times) < 2 or times[1] - times[0] > _KEYFRAME_DISTANCE
+        is_large = info.width * info.height >= LARGE
+        sought = len(times) < 2 or times[1] - times[0] > _KEYFRAME_DISTANCE[is_large]
         converter: ColorConverter | None = None
         frame: AvFrame | None = None
         with open_input(info.path) as container, suppress(av.error.FFmpegError):
             stream = video_stream(container, info.path)
-            stream.thread_type = "AUTO"
+            if is_large:
+                stream.codec_context.options = dict(_ROUGHLY)
             decoded = frames_of(container, stream)
             for time in times:
-                if sought:
-                    ticks = round((Fraction(time) + info.start_time) / info.time_base)
+                ticks = round((Fraction(time) + info.start_time) / info.time_base)
+                if sought or (is_large and frame is None and time > 0):
                     container.seek(ticks, stream=stream)
-                    decoded = frames_of(container, stream)
-                for frame in decoded:
-                    if sought or (frame.pts or 0) * info.time_base - info.start_time >= time:
-                        break
+                    decoded = (_keyframe if sought and info.fields is None else frames_of)(
+                        container, stream
+                    )
+                if sought or frame is None or (frame.pts or 0) < ticks:
+                    for frame in decoded:
+                        if sought or (frame.pts or 0) >= ticks:
+                            break
                 if frame is None:
                     return
                 shown = to_sdr(crop(frame))
@@ -413,6 +423,14 @@ class Video:
             frame=frame,
             why=why,
         )
+
+
+def _keyframe(container: InputContainer, stream: VideoStream) -> Iterator[AvFrame]:
+    """Decode the next keyframe alone. A decoder would hold it back until it has seen a few more frames."""
+    for packet in packets_of(container, stream):
+        if packet.is_keyframe:
+            yield from stream.decode(packet) or stream.decode(None)
+            return
 
 
 def _nearest_rate(step: Fraction) -> Fraction:

@@ -4,6 +4,7 @@ import asyncio
 import struct
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Generator
+from inspect import GEN_RUNNING, getgeneratorstate
 from typing import Annotated, Literal, TypeVar
 
 from fastapi import APIRouter, Header, Query, Request, Response
@@ -418,7 +419,9 @@ async def _streamed(
                 yield encode(item)
                 item = await run_in_threadpool(next, items, None)
         finally:
-            items.close()
+            # A server that is stopped does not wait for the thread.
+            if getgeneratorstate(items) != GEN_RUNNING:
+                items.close()
 
     return StreamingResponse(stream(), media_type=media_type, headers=_UNBUFFERED)
 

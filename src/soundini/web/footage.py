@@ -32,7 +32,7 @@ _PATIENCE = 2.0
 """Processor seconds of reading that a visitor waits for."""
 _DECODED_SHARE = 0.85
 """Share of that time until all frames are decoded. Then the shots are looked at."""
-_REPORTED_FRAMES = 10
+_REPORTED_FRAMES = 5
 
 
 def is_slow_to_read(facts: VideoFacts, frames: int) -> bool:

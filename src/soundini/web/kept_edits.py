@@ -53,23 +53,28 @@ class PlayedEdit(FileEdit):
 
     Args:
         read: holds the masks that are on disk.
+        is_rough: whether a frame may be replaced by one next to it.
     """
 
     read: ReadEdit
     small_frames: SmallFrames
+    is_rough: bool = False
 
     def sources(self, planes: str | None = None) -> Generator[VideoFrame, None, None]:
         numbers = self.frames
         assert self.side is not None
-        with closing(self.small_frames.read(self.info, numbers, self.side)) as pictures:
+        times = [float(self.began + time) for time in self.times[:-1]] if self.is_rough else ()
+        with closing(self.small_frames.read(self.info, numbers, self.side, times)) as pictures:
             for row, rgb in enumerate(pictures):
                 time, end = self.times[row : row + 2]
                 yield VideoFrame(numbers[row], self.began + time, end - time, rgb)
 
-    def within(self, side: int) -> PlayedEdit:
+    def within(self, side: int, *, is_rough: bool) -> PlayedEdit:
         """Return the same edit of frames with at most so many pixels a side."""
         size = size_within((self.info.height, self.info.width), side)
-        return replace(self, passes=ReadEdit.shrunk(self.passes, size), side=side)
+        return replace(
+            self, passes=ReadEdit.shrunk(self.passes, size), side=side, is_rough=is_rough
+        )
 
 
 class KeptEdits:

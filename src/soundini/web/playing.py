@@ -56,6 +56,8 @@ _PAINTED = {
 """Settings of a sound that has a material: short windows, and no search for the way to sample that fits into the memory."""
 _MAX_KEPT_BYTES = 256 * MIB
 """Size of all drawn frames of a visitor that are kept on disk."""
+_ROUGH_RATE = 4
+"""Pictures a second from which nobody sees that a draft is a frame or two off."""
 _JPEG_QUALITY = 82
 _NUMBERS = "frames"
 """File that lists the numbers of an edit's frames."""
@@ -185,8 +187,11 @@ class FramePlayer:
     ) -> Generator[tuple[int, bytes], None, None]:
         form = played.form
         listed = folder / _NUMBERS
+        is_rough = played.is_draft and 1 < fineness.step <= played.frame_rate / _ROUGH_RATE
         edit = cache(
-            lambda: with_materials(self._plan(played).within(fineness.side), played.materials)
+            lambda: with_materials(
+                self._plan(played).within(fineness.side, is_rough=is_rough), played.materials
+            )
         )
         if not listed.is_file():
             keyframes = (mask.frame for one in form.each if one.tracks for mask in one.masks)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 from collections import OrderedDict
 from collections.abc import Generator, Sequence
+from contextlib import closing
 from pathlib import Path
 
 import cv2
@@ -12,12 +13,11 @@ import numpy as np
 
 from soundini.base.resize import shrink, size_within
 from soundini.media.photograph import open_again
+from soundini.media.video import LARGE
 from soundini.media.video_info import VideoInfo
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.limits import MIB
 
-_LARGE = 500_000
-"""Pixels of a frame from which it is worth keeping."""
 _MOST_BYTES = 256 * MIB
 _JPEG_QUALITY = 90
 
@@ -44,9 +44,13 @@ class SmallFrames:
                 self._bytes -= self._pictures.popitem(last=False)[1].nbytes
 
     def read(
-        self, info: VideoInfo, numbers: Sequence[int], side: int
+        self, info: VideoInfo, numbers: Sequence[int], side: int, times: Sequence[float] = ()
     ) -> Generator[np.ndarray, None, None]:
-        """Yield some frames, in rising order. From the first one that is not kept, they are decoded."""
+        """Yield some frames, in rising order. From the first one that is not kept, they are decoded.
+
+        Args:
+            times: their seconds, if a frame close to each will do. That takes less than half the time.
+        """
         kept_side = max(side, FLOW_SIDE) if _is_large(info) else side
         height, width = size_within((info.height, info.width), side)
         done = 0
@@ -56,6 +60,11 @@ class SmallFrames:
                 break
             yield shrink(rgb, (width, height))
             done += 1
+        if _is_large(info) and len(times) > done + 1:
+            with open_again(info, side=side) as reader, closing(reader.near(times[done:])) as near:
+                for rgb in near:
+                    yield shrink(rgb, (width, height))
+                    done += 1
         if missing := set(numbers[done:]):
             with open_again(info, side=kept_side) as reader:
                 for frame in reader.frames(numbers[done], numbers[-1] + 1):
@@ -65,4 +74,4 @@ class SmallFrames:
 
 
 def _is_large(info: VideoInfo) -> bool:
-    return info.width * info.height >= _LARGE and not info.is_photograph
+    return info.width * info.height >= LARGE and not info.is_photograph

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 _RESERVE = (1.0, 2.0)
 """Seconds by which a draft is drawn ahead of its playing before reading goes on, and at most."""
-_PATIENCE = 1.0
+_PATIENCE = 2.0
 """Seconds for which a step of reading waits at most, so that it ends on a slow machine too."""
 
 Item = TypeVar("Item")

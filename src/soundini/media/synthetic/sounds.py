@@ -79,12 +79,15 @@ def shower(seconds: float, seed: int = 0) -> Sound:
     count = round(seconds * RATE)
     hiss = band_noise(rng, count, RATE, 500, 14000) + 0.5 * band_noise(rng, count, RATE, 150, 1200)
     samples = 0.06 * hiss
-    for start in rng.uniform(0, seconds, rng.poisson(_DROPS_PER_SECOND * seconds)):
-        time = np.arange(round(0.006 * RATE)) / RATE
-        pitch = rng.uniform(1500, 9000)
-        decay = rng.uniform(0.0005, 0.002)
-        drop = 0.05 * rng.pareto(3) * np.sin(2 * np.pi * pitch * time) * np.exp(-time / decay)
-        add_event(samples, drop, start)
+    starts = rng.uniform(0, seconds, rng.poisson(_DROPS_PER_SECOND * seconds))
+    time = sample_times(0.006)
+    # Many drops at once: thousands of small steps take seconds in a server whose other threads are busy.
+    for some in np.array_split(starts, 1 + round(seconds)):
+        drawn = [(rng.uniform(1500, 9000), rng.uniform(0.0005, 0.002), rng.pareto(3)) for _ in some]
+        pitch, decay, level = np.reshape(drawn, (-1, 3)).T[..., None]
+        drops = 0.05 * level * np.sin(2 * np.pi * pitch * time) * np.exp(-time / decay)
+        places = (some * RATE).astype(int)[:, None] + np.arange(len(time))
+        np.add.at(samples, places[places < count], drops[places < count])
     return normalised(samples)
 
 

@@ -15,11 +15,13 @@ const LEVELS = [
   { side: 480, step: 1, cost: 0.8 },
   { side: 320, step: 1, cost: 0.7 },
   { side: 320, step: 2, cost: 0.3 },
-  { side: 320, step: 3, cost: 0.22 },
+  { side: 240, step: 2, cost: 0.25 },
+  { side: 240, step: 3, cost: 0.2 },
   { side: 240, step: 5, cost: 0.15 },
 ];
 const SHARP = 0;
-const DRAFT = 3; // the finest level of a draft, which leaves time for reading the video
+const SMOOTH = 4; // the coarsest level that does not judder. Drafts are no finer, which leaves time for reading the video
+const WARMING = 3000; // milliseconds for which a stream is given time before it may judder
 const SPARE = 1.2; // factor by which drawing should be faster than playing
 const MEASURED = [500, 1500]; // least and most milliseconds over which its speed is measured
 const BURST = 60; // milliseconds within which frames arrive that were drawn together
@@ -69,7 +71,8 @@ export const isStarting = () => held || pending || stream?.arrivals.length === 0
 export const isBehind = () =>
   held ||
   (isDrawing() &&
-    countFrom(playing ?? draft.frame, isDrawn) < Math.min(frameCount(), playing === null ? 1 : facts().frame_rate / 2));
+    countFrom(playing ?? draft.frame, isDrawn) <
+      Math.min(frameCount(), playing === null ? 1 : RESERVE * facts().frame_rate));
 
 const firstFrame = () => frameAt(partStart());
 const frameCount = () => lastFrame() + 1 - firstFrame();
@@ -168,13 +171,22 @@ export const playAt = (frame) => {
       drawFrom(after(frame, lead), SHARP);
     return undefined;
   }
-  const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, DRAFT) : level);
+  const drawAhead = () => drawFrom(after(frame, Math.max(ready, lead)), isDraft() ? Math.max(level, SMOOTH) : level);
   const [least, most] = AHEAD.map((seconds) => (partSeconds() > KEPT ? seconds * facts().frame_rate : Infinity));
   if (!stream) return ready < least ? drawAhead() : undefined;
   if (ready > most) return stop();
   const speed = speedOf(stream);
-  if (speed === null || ready > lead + RESERVE * facts().frame_rate) return undefined;
-  level = levelFor(speed, stream.level);
+  if (speed === null) return undefined;
+  const isWarm = performance.now() - stream.arrivals[0] > WARMING;
+  if (ready > RESERVE * facts().frame_rate) {
+    // Juddering gets another try, since the server may have been busy with something else.
+    const finer = stream.level > SMOOTH ? stream.level - 1 : levelFor(speed, stream.level);
+    if (!isWarm || finer >= stream.level || (isDraft() && finer < SMOOTH)) return undefined;
+    level = finer;
+    return drawAhead();
+  }
+  if (ready > lead / 2 && stream.level >= SMOOTH) return undefined;
+  level = Math.min(levelFor(speed, stream.level), Math.max(SMOOTH, stream.level + isWarm));
   const isSlow = speed < 1 && level > stream.level;
   const isAhead = (stream.last - frame + frameCount()) % frameCount() < lead + RESERVE * facts().frame_rate;
   const isLost = !ready && !isAhead && partSeconds() > SHORT_PART;
@@ -223,7 +235,7 @@ watch(null, drawIfChanged);
 watchJobs(drawIfChanged);
 watchReading((isNew) => {
   if (!isNew) return;
-  level = firstLevel();
+  if (playing === null) level = firstLevel();
   latency = LEAST_LATENCY;
   drawAgain();
 });

@@ -30,6 +30,7 @@ import { compareButton, element as viewer, screen, showEdit, source, status } fr
 import { layOut, setView, shareOf, timeAt, view } from "./view.js";
 
 const STRIP_HEIGHT = 44; // pixels
+const NEEDLE_STEPS = 300; // along the timeline; each lays out the page again
 const ZOOMED = 0.25; // share of the video below which its part fills the timeline
 const AROUND = 0.25; // share of the part's length that is then shown on either side
 const pictures = make("img", { class: "strip", alt: "", draggable: "false" });
@@ -233,6 +234,7 @@ const playFrom = (time) => {
   source.currentTime = time + least() / 4;
   source.play().catch(({ name }) => name === "NotAllowedError" && stop()); // after other errors, a copy is loaded
   cancelAnimationFrame(painting);
+  shownFrame = -1;
   follow();
 };
 export const toggle = () => (plays ? stop() : playEdit());
@@ -246,6 +248,7 @@ watchEdit(() => {
   showDrawn();
 });
 let shownFrame = -1;
+let shownTime = -1;
 let painting = 0;
 const follow = () => {
   painting = requestAnimationFrame(follow);
@@ -254,13 +257,14 @@ const follow = () => {
   if (source.paused || !source.readyState) return;
   const time = source.currentTime;
   const frame = frameAt(time - least() / 2);
-  if (frame !== shownFrame) {
-    shownFrame = frame;
-    playAt(frame);
-    showEdit(frame);
-    showWaiting();
-  }
+  if (frame === shownFrame) return;
+  shownFrame = frame;
+  playAt(frame);
+  showEdit(frame);
+  showWaiting();
   sound(time);
+  if (Math.abs(time - shownTime) < (view[1] - view[0]) / NEEDLE_STEPS && Math.abs(time - shownTime) < 0.1) return;
+  shownTime = time;
   needle.style.left = share(time);
   clock.textContent = `${seconds(time)} / ${seconds(length())}`;
 };

@@ -52,7 +52,7 @@ WET = 0.35  # fraction that wet ground absorbs, where it mirrors no light
 SHINE = 0.55  # light of a flash on the scene, in multiples of the daylight
 WITHIN = 0.8  # and in the clouds
 MIST = 0.4  # opacity of the rain, at the horizon
-LOW_CLOUDS = (0.36, 0.8)  # row down to which they hang without a sky, and behind a portrait
+LOW_CLOUDS = (0.3, 0.8)  # row down to which they hang without a sky, and behind a portrait
 SPARED = 0.06  # distance that they keep from other figures, picture heights
 FRAYED = 0.3  # height over which they thin out, picture heights
 LINGERS = 0.6  # how far the weather outlasts a clap, from 0 to 1
@@ -181,11 +181,12 @@ def _mist(scene: Scene) -> np.ndarray:
     return MIST * far * smoothstep(sheets, 0.15, 0.85) * (1 - scene.coarse(scene.layers.front))
 
 
-def _low_clouds(scene: Scene, base: float, portrait: float) -> np.ndarray:
-    """Return where clouds hang in a scene without sky: above some row, behind figures, and not on the ground."""
+def _low_clouds(scene: Scene, portrait: float) -> np.ndarray:
+    """Return where clouds hang in a scene without sky: high up, behind figures, and not on the ground."""
     rows, columns = scene.coarse_grid
     at = rows, columns - 20 * scene.unit * scene.moment.time
     rags = scene.noise("rags", (70 * scene.unit, 170 * scene.unit), at, period=6) - 0.5
+    base = scene.size[0] * lerp(*LOW_CLOUDS, portrait)
     low = smoothstep((base - rows) / (FRAYED * scene.size[0]) + 0.6 * rags, -0.5, 0.5)
     low *= 1 - blur(scene.coarse_parts("ground", "water"), 2)
     # The mattes of small figures lose heads and arms, which clouds would swallow.
@@ -199,9 +200,9 @@ def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
     sites = scene.sites or {}  # earlier releases stored fewer
     skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
     if scene.layout.sky < SMALL_SKY:
-        portrait = sites.get("portrait", 0.0)
-        skyline = scene.size[0] * float(lerp(*LOW_CLOUDS, portrait))
-        canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, skyline, portrait))
+        # So the blazing horizon shows behind a portrait, and not across the walls of a street.
+        skyline = scene.size[0] * LOW_CLOUDS[1]
+        canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, sites.get("portrait", 0.0)))
     sky = canvas.sky
     through = np.zeros_like(sky)
     count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))

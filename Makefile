@@ -132,6 +132,6 @@ $(PRETTIER_HOME)/.installed: | $(VENV)/.installed-test
 	@touch $@
 
 $(BIN)/python:
-	@test -n "$(PYTHON)" || { echo "soundini needs Python 3.11 to 3.14: install 3.13, or name it with make PYTHON=..." >&2; exit 2; }
+	@test -n "$(PYTHON)" || { echo "soundini needs Python 3.11 to 3.13: install 3.13, or name it with make PYTHON=..." >&2; exit 2; }
 	@$(PYTHON) -c 'import ensurepip' 2>/dev/null || { echo "this Python cannot make environments: install python3-venv (Debian, Ubuntu)" >&2; exit 2; }
 	$(PYTHON) -m venv $(VENV)

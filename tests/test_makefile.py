@@ -33,7 +33,7 @@ def test_a_python_with_wheels_is_preferred(tmp_path):
 def test_a_python_without_wheels_is_refused(tmp_path):
     ended = make_environment(tmp_path, python3=15)
     assert ended.returncode == 2
-    assert "soundini needs Python 3.11 to 3.14" in ended.stderr
+    assert "soundini needs Python 3.11 to 3.13" in ended.stderr
 
 
 def steps_of(target, folder):

@@ -3,9 +3,11 @@
 import os
 
 import cv2
+import numpy as np
 import torch
 
 import media_factory as make
+from soundini import SoundEditor, load_preset
 from soundini.base.threads import one_thread
 from soundini.config.recipe import Recipe
 from soundini.drawing.draw import Drawing
@@ -17,7 +19,7 @@ def test_each_thread_draws_one_frame(monkeypatch):
     taken = []
     for threads in (1, 3):
         monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
-        taken.append(Drawing(Recipe(), {}, (64, 96), (64, 96)).bytes)
+        taken.append(Drawing(Recipe(), {}, (540, 960), (540, 960)).bytes)
     assert taken[1] == 3 * taken[0]
 
 
@@ -43,3 +45,15 @@ def test_the_decoder_takes_no_more_threads_than_opencv(tmp_path, monkeypatch):
         (container,) = reader._open
         assert container.streams.video[0].codec_context.thread_count == cv2.getNumThreads()
         frames.close()
+
+
+def test_drawn_frames_do_not_depend_on_the_number_of_threads(monkeypatch, clip, hiss):
+    frames = clip.repeat(8, 1).repeat(8, 2)
+    editor = SoundEditor.from_pretrained("embedded")
+    recipe = load_preset("fast").replace(effect__name="rain")
+    edits = []
+    for threads in (1, 3):
+        monkeypatch.setattr(torch, "get_num_threads", lambda count=threads: count)
+        edits.append(editor(frames, hiss, recipe=recipe).frames)
+    assert np.array_equal(*edits)
+    assert not np.array_equal(edits[0], frames)

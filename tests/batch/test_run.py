@@ -17,6 +17,8 @@ from soundini.errors import ConfigError
 from soundini.events import FrameDone, StepDone
 from soundini.jobs.job import Job, jobs_folder, read_record
 
+pytestmark = pytest.mark.long
+
 VIDEOS = {"video": "clips/*.mp4"}
 VIDEO = {"video": "clips/beach.mp4"}
 
@@ -191,7 +193,6 @@ def test_links_that_come_later_are_not_written_through(batch, checked, folder, t
     assert not list(tmp_path.glob("*.mp4"))
 
 
-@pytest.mark.long
 def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
     made = batch(**VIDEO)
     stop_after(made, models, 4)  # of nine, in three windows
@@ -203,7 +204,6 @@ def test_stopped_row_goes_on_where_it_was(batch, do, models, tmp_path):
 
 
 @pytest.mark.parametrize("change", ["settings", "input", "weights", "record"])
-@pytest.mark.long
 def test_stopped_row_that_is_another_now_begins_anew(batch, do, models, folder, tmp_path, change):
     stop_after(batch(**VIDEO), models, 4)
     made = batch(**VIDEO, **({"start": 1} if change == "settings" else {}))

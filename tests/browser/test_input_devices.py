@@ -6,13 +6,14 @@ from pathlib import Path
 import pytest
 
 import media_factory as make
-from web_visitor import BEYOND, DRAFT, STROKE
+from web_visitor import BEYOND, DRAFT, SCREENS, STROKE
 
 FOCUSED = "document.activeElement.getAttribute('aria-label') ?? document.activeElement.innerText"
 
 
-def test_everything_can_be_done_with_the_keyboard(visit, media):
-    visitor = visit().bring(media)
+@pytest.mark.parametrize("screen", SCREENS)
+def test_everything_can_be_done_with_the_keyboard(visit, media, axe, screen):
+    visitor = visit(**SCREENS[screen]).bring(media)
     page = visitor.page
     page.locator(".tile[tabindex='0']").first.focus()
     page.locator(".tile[data-effect=fire]").press("ArrowDown")
@@ -48,6 +49,7 @@ def test_everything_can_be_done_with_the_keyboard(visit, media):
     for _ in range(5):
         page.get_by_label("End of the part").press("ArrowLeft")
     visitor.until(f"{DRAFT}.end === 0.5")
+    assert visitor.faults(axe) == []
     page.get_by_role("slider", name="explosion").press("Delete")
     visitor.until(f"{DRAFT}.sound === null")
     assert visitor.trouble == []

@@ -7,6 +7,8 @@ import media_factory as make
 from soundini.editing.overview import EXCERPT_FRAMES
 from soundini.scene.camera import CameraPath
 
+pytestmark = pytest.mark.long
+
 FRAMES = 240
 
 

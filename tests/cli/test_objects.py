@@ -13,6 +13,8 @@ from soundini.request.record import Record
 
 from .conftest import assert_refused
 
+pytestmark = pytest.mark.long
+
 HEIGHT, WIDTH = 96, 160
 FRAMES = 12
 

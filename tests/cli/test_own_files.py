@@ -14,6 +14,8 @@ from soundini.request.record import Record
 
 from .conftest import QUICK, assert_refused, write_noise
 
+pytestmark = pytest.mark.long
+
 LEFT = "4,8,30,40"
 RIGHT = "60,8,30,40"
 

@@ -22,6 +22,8 @@ from soundini.scene.camera import CameraPath
 
 from .conftest import assert_refused
 
+pytestmark = pytest.mark.long
+
 
 def table_for(**changes):
     """Give the classes of some effects another one."""

@@ -29,6 +29,8 @@ from .pages import (
 )
 from .typed import check, own_arguments
 
+pytestmark = pytest.mark.long
+
 BLOCKS = [b for page in markdown_files() for b in blocks_of(page)]
 BLOCKS += [*notebook_blocks(), *container_blocks()]
 SIZE = (96, 128)
@@ -189,7 +191,6 @@ def test_commands_of_long_videos_run(capfd):
     assert "freed" in capfd.readouterr().out
 
 
-@pytest.mark.long
 @pytest.mark.usefixtures("batch_files")
 def test_batch_runs(capfd):
     for arguments in commands_of("batch.md"):

@@ -14,6 +14,8 @@ from soundini.events import FrameDone
 from soundini.media.sound import Sound, load_sound
 from soundini.request.edit import EditRequest, MaskRequest
 
+pytestmark = pytest.mark.long
+
 RATE = 48_000
 HIT = 6.4
 """Second of the recording at which it is loudest."""

@@ -13,6 +13,8 @@ from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, re
 from soundini.jobs.log import LOG, LOSSES
 from soundini.paper.sampling.window_files import STATE, WINDOWS
 
+pytestmark = pytest.mark.long
+
 
 def stopped(folder, request, steps, between=0.0):
     """A job that was stopped after so many steps."""
@@ -74,7 +76,6 @@ def test_what_is_done_is_not_done_again(request_for, plain, tmp_path, steps):
     assert request.output.read_bytes() == plain
 
 
-@pytest.mark.long
 def test_what_lies_between_keyframes_comes_to_the_same_bytes(request_for, tmp_path):
     settings = ("window.stride=3", "window.frames=4", "window.overlap=1")  # 0 3 6 9, 9 12 13
     whole = request_for("whole.mp4", *settings)

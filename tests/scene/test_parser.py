@@ -109,9 +109,11 @@ def test_parts_change_at_a_cut():
 
 
 def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatch):
+    thirds = iter((0, 2))
+
     def carry(keyframe, frame):
         trust = np.zeros(frame.light.shape, np.float32)
-        trust[keyframe.number :: 3] = 1
+        trust[next(thirds) :: 3] = 1
         return keyframe.shares, trust
 
     monkeypatch.setattr("soundini.scene.mattes._carry", carry)

@@ -92,7 +92,7 @@ def test_a_photograph_lasts_as_long_as_the_sound(service, form, tmp_path):
 
 def test_a_draft_plays_before_its_part_is_read(service, form, monkeypatch):
     monkeypatch.setattr(footage, "_PATIENCE", 0)
-    monkeypatch.setattr(small_frames, "_LARGE", 0)
+    monkeypatch.setattr(small_frames, "LARGE", 0)
     form = form.model_copy(update={"end": "11"})
     decoded = []
     frames = Video.frames

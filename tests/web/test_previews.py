@@ -10,6 +10,8 @@ from soundini.web.job_runner import preparing_preview
 
 from .conftest import ME, QUICK, SLOW, follow, frames_of, painted, running, wait
 
+pytestmark = pytest.mark.long
+
 WARNING = (
     "nothing is heard after 0.2 s of 1.0 s, and the rest is unchanged; "
     "sound.loop=true repeats a short sound"

@@ -210,3 +210,12 @@ def test_the_curve_is_bent_by_hand(service, form_for):
     middle = len(plain) // 2
     assert bent[middle] < 0.02 < plain[middle]
     assert (bent[0], bent[-1]) == (plain[0], plain[-1])
+
+
+def test_the_promise_for_a_material_nears_what_it_takes(monkeypatch):
+    monkeypatch.setattr("soundini.web.pace._product_seconds", lambda: (0.005, 0.005))
+    pace, recipe = Pace("embedded"), load_preset("paper-cpu")
+    assert 30 < pace.describing(recipe) < 180
+    for _ in range(4):
+        pace.learn_describing(pace.describing(recipe), 300)
+    assert pace.describing(recipe) == pytest.approx(300, rel=0.15)

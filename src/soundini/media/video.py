@@ -8,19 +8,19 @@ from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
-from itertools import pairwise
+from itertools import chain, pairwise
 from pathlib import Path
 from typing import cast
 
 import av.codec.codec
 import av.error
-import cv2
 import numpy as np
 from av.container import InputContainer
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame as AvFrame
 from av.video.stream import VideoStream
 
+from soundini.base.threads import thread_count
 from soundini.errors import MediaError, Message
 from soundini.media.color import ColorConverter, planes_of
 from soundini.media.containers import is_cut_off
@@ -32,8 +32,8 @@ from soundini.media.video_info import Filters, VideoInfo, read_info, stream_dura
 
 _MIN_SKIPPED_FRAMES = 24
 """Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
-_KEYFRAME_DISTANCE = (2.0, 0.5)
-"""Seconds, in a small and a large video. If two pictures of :meth:`Video.near` are further apart, each is a keyframe."""
+_KEYFRAME_DISTANCE = (0.5, 2.0)
+"""Seconds, in 4K and up to a million pixels. If two pictures of :meth:`Video.near` are further apart, each is a keyframe."""
 LARGE = 500_000
 """Pixels of a frame from which decoding takes a good part of the time of a preview."""
 _ROUGHLY = {"skip_frame": "noref", "skip_loop_filter": "all"}
@@ -219,14 +219,16 @@ class Video:
     def near(self, times: Sequence[float]) -> Generator[np.ndarray, None, None]:
         """Yield a picture ``uint8 [H, W, 3]`` for each of some rising times, for an overview of the video.
 
-        It is the next frame, or the nearest keyframe if the times are far apart. In a large video, frames that no others
+        It is the next frame, or the keyframe before if the times are far apart. In a large video, frames that no others
         depend on are passed over. A damaged file may yield fewer pictures.
         """
         info = self.info
         crop = _cropping(info)
         to_sdr = _sdr_converter(info)
         is_large = info.width * info.height >= LARGE
-        sought = len(times) < 2 or times[1] - times[0] > _KEYFRAME_DISTANCE[is_large]
+        least, most = _KEYFRAME_DISTANCE
+        apart = np.clip(most * 1e6 / (info.width * info.height), least, most)
+        sought = len(times) < 2 or times[1] - times[0] > apart
         converter: ColorConverter | None = None
         frame: AvFrame | None = None
         with open_input(info.path) as container, suppress(av.error.FFmpegError):
@@ -236,11 +238,11 @@ class Video:
             decoded = frames_of(container, stream)
             for time in times:
                 ticks = round((Fraction(time) + info.start_time) / info.time_base)
-                if sought or (is_large and frame is None and time > 0):
+                if sought:
                     container.seek(ticks, stream=stream)
-                    decoded = (_keyframe if sought and info.fields is None else frames_of)(
-                        container, stream
-                    )
+                    decoded = (_keyframe if info.fields is None else frames_of)(container, stream)
+                elif is_large and frame is None and time > 0:
+                    decoded = _frames_from(container, stream, ticks, info.time_base)
                 if sought or frame is None or (frame.pts or 0) < ticks:
                     for frame in decoded:
                         if sought or (frame.pts or 0) >= ticks:
@@ -425,6 +427,18 @@ class Video:
         )
 
 
+def _frames_from(
+    container: InputContainer, stream: VideoStream, ticks: int, tick: Fraction
+) -> Iterator[AvFrame]:
+    """Decode from a keyframe before some time. In a file without an index, a seek lands after it."""
+    for seconds in (0, 2, 12):
+        container.seek(ticks - round(seconds / tick), stream=stream)
+        frames = frames_of(container, stream)
+        if (first := next(frames, None)) is not None and (first.pts or 0) <= ticks:
+            return chain([first], frames)
+    return iter(())
+
+
 def _keyframe(container: InputContainer, stream: VideoStream) -> Iterator[AvFrame]:
     """Decode the next keyframe alone. A decoder would hold it back until it has seen a few more frames."""
     for packet in packets_of(container, stream):
@@ -440,8 +454,7 @@ def _nearest_rate(step: Fraction) -> Fraction:
 
 def _decoder_threads(info: VideoInfo) -> int:
     """Return the number of threads that decode. Each of them holds pictures, which have 12 MB or more in 4K."""
-    # OpenCV's number respects a container's quota, and the cores of a cluster's worker.
-    return max(1, min(cv2.getNumThreads(), _MAX_DECODED_PIXELS // (info.width * info.height)))
+    return max(1, min(thread_count(), _MAX_DECODED_PIXELS // (info.width * info.height)))
 
 
 def _cropping(info: VideoInfo) -> Callable[[AvFrame], AvFrame]:

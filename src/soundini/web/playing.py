@@ -188,6 +188,7 @@ class FramePlayer:
         form = played.form
         listed = folder / _NUMBERS
         is_rough = played.is_draft and 1 < fineness.step <= played.frame_rate / _ROUGH_RATE
+        ending = "rough.jpg" if is_rough else "jpg"
         edit = cache(
             lambda: with_materials(
                 self._plan(played).within(fineness.side, is_rough=is_rough), played.materials
@@ -203,10 +204,10 @@ class FramePlayer:
         step = fineness.step
         for part in (range(start, len(numbers), step), range(0, start, step)):
             for done, place in enumerate(part):
-                path = folder / f"{numbers[place]}.jpg"
+                path = folder / f"{numbers[place]}.{ending}"
                 if not path.is_file():
                     for number, picture in self._draw(edit(), part[done:], alone=place == start):
-                        _keep(picture, folder / f"{number}.jpg")
+                        _keep(picture, folder / f"{number}.{ending}")
                         yield number, picture
                     break
                 yield numbers[place], path.read_bytes()
@@ -278,7 +279,7 @@ class FramePlayer:
                     return
                 if isinstance(event, FrameDone):
                     done = event.index + 1
-                    # so many are drawn together
+                    # so many share a parsed frame
                     if is_usual and done % KEYFRAME_STEP == 0 and (seen := is_seen[:done].sum()):
                         self._observe(*(spent / seen * seen_in_all / len(edit.passes)).tolist())
                     yield numbers[event.index], _jpeg(event.rgb)

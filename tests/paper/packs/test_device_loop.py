@@ -21,6 +21,8 @@ from soundini.paper.perceptual.distances import TapDistance
 from soundini.paper.sampling import window
 from soundini.paper.sampling.window import WindowInputs, sample_window
 
+pytestmark = pytest.mark.long
+
 SIZE = 32
 
 
@@ -109,7 +111,6 @@ class _Copies(TorchDispatchMode):
         return func(*args, **kwargs)
 
 
-@pytest.mark.long
 def test_no_copy_of_a_step_waits_for_the_device(pack):
     """Once the loop runs, with RAFT."""
     recipe = override(load_preset("paper"), ["sampling.steps=3"])

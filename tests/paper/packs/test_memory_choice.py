@@ -14,6 +14,8 @@ from soundini.paper.sampling import cost
 from soundini.paper.sampling.cost import forecast, ways_to_compute
 from soundini.paper.sampling.footprint import Footprint, footprint, network_bytes
 
+pytestmark = pytest.mark.long
+
 AUTO = ("compute.chunk=auto", "compute.checkpoint=auto", "compute.offload=auto")
 SIZE = (32, 32)
 

@@ -229,13 +229,14 @@ def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
     across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
     inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
     wall = cv2.dilate(inner, across) > 0.5
-    if not wall.any() or scene.close_up == 1:  # one face can be as wide as a crowd
+    if not wall.any():
         return behind
     is_ground = scene.coarse_parts("ground", "water") > 0.2
     below = (np.maximum.accumulate(wall, 0) & is_ground).astype(np.float32)
     people = cv2.resize(scene.layers.shares[PARTS.index("person")], scene.size[::-1])
     free = smoothstep(people, *UNSURE_HEADS)
-    return behind * free * scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
+    free *= scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
+    return behind * lerp(1, free, 1 - scene.close_up)  # one face can be as wide as a crowd
 
 
 def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.ndarray) -> np.ndarray:

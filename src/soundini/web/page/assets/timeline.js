@@ -257,12 +257,12 @@ const follow = () => {
   if (source.paused || !source.readyState) return;
   const time = source.currentTime;
   const frame = frameAt(time - least() / 2);
+  sound(time);
   if (frame === shownFrame) return;
   shownFrame = frame;
   playAt(frame);
   showEdit(frame);
   showWaiting();
-  sound(time);
   if (Math.abs(time - shownTime) < (view[1] - view[0]) / NEEDLE_STEPS && Math.abs(time - shownTime) < 0.1) return;
   shownTime = time;
   needle.style.left = share(time);

@@ -37,13 +37,14 @@ def test_overlapping_limits_of_opencv_end_with_the_last():
     assert (during, after) == (1, 3)
 
 
-def test_the_decoder_takes_no_more_threads_than_opencv(tmp_path, monkeypatch):
+def test_the_decoder_takes_that_share_also_while_frames_are_drawn(tmp_path, monkeypatch):
+    monkeypatch.setattr(torch, "get_num_threads", lambda: 3)
     monkeypatch.setattr(os, "cpu_count", lambda: 64)
     with Video(make.write_video(tmp_path / "a.mp4", 4)) as reader, one_thread():
         frames = reader.frames()
         next(frames)
         (container,) = reader._open
-        assert container.streams.video[0].codec_context.thread_count == cv2.getNumThreads()
+        assert container.streams.video[0].codec_context.thread_count == 3
         frames.close()
 
 

@@ -131,7 +131,12 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     visitor.click("Choose a thing")
     page.get_by_text("156 MB from huggingface.co").wait_for()
     visitor.click("Not now")
+    held = []
+    page.route("**/outlines", lambda route: held.append(route))
     visitor.tap(0.3, 0.6)
+    visitor.until_painted((0.3, 0.6))  # roughly, before the exact outline is there
+    page.unroute_all(behavior="ignoreErrors")
+    page.get_by_role("button", name="burns").wait_for()
     visitor.until_painted((0.3, 0.6))
     assert visitor.painted((0.7, 0.6), (0.5, 0.1)) == [0, 0]
     is_sound(visitor, axe)

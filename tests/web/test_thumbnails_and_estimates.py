@@ -213,7 +213,7 @@ def test_the_curve_is_bent_by_hand(service, form_for):
 
 
 def test_the_promise_for_a_material_nears_what_it_takes(monkeypatch):
-    monkeypatch.setattr("soundini.web.pace._product_seconds", lambda: (0.005, 0.005))
+    monkeypatch.setattr("soundini.web.pace._product_seconds", lambda: (0.005, 3.0))
     pace, recipe = Pace("embedded"), load_preset("paper-cpu")
     assert 30 < pace.describing(recipe) < 180
     for _ in range(4):

@@ -40,6 +40,7 @@ class FilePictures:
         self.models = models
         # If two threads import diffusers at once, one of them finds it half imported.
         self._loading = threading.Lock()
+        self._finding = threading.Lock()
         self._copying = threading.Lock()
         self._finders: Latest[ParsedPicture] = Latest(_KEPT_FINDERS)
         self._network: ObjectNetwork | None = None
@@ -139,7 +140,7 @@ class FilePictures:
             picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
             return ParsedPicture(picture, load_parser(self.models))
 
-        with self._loading:
+        with self._finding:
             finder = self._finders.get((file_id, index), parsed)
             return finder.smaller_at(x, y) if smaller else finder.at(x, y)
 

@@ -34,7 +34,7 @@ LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
-_TIMED_SECONDS = 0.1
+_TIMED_PRODUCTS = 16
 SAMPLING_SECONDS = 1.5e-5
 """Processor time of the embedded network for a pixel. It counts until the first edit that samples has loaded the network."""
 MIN_FRAMES = 5
@@ -64,8 +64,7 @@ class Pace:
             seconds, side = time_network(with_prior(pack).denoiser)
             self._pixel_seconds = seconds / side**2
         self._threads = thread_count()
-        seconds, processor_seconds = _product_seconds()
-        self._waiting = seconds / processor_seconds
+        _, self._waiting = _product_seconds()
 
     def observe(self, seconds: float, processor_seconds: float) -> None:
         """Note how long a frame took to draw for playing. That shows what the effect costs, and how busy the machine is."""
@@ -114,7 +113,7 @@ class Pace:
         return self._correction * frames * (work * waited / played + sampling)
 
     def describing(self, recipe: Recipe) -> float:
-        """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied now."""
+        """Estimate the seconds in which the light pack samples a material, by how fast matrices are multiplied."""
         views = steps_of(recipe) * recipe.guidance.augment.views * recipe.window.frames
         products = VIEW_PRODUCTS * views + LOADING_PRODUCTS * (self._described is None)
         threads = max(1, self._threads) ** THREADS_POWER
@@ -126,14 +125,16 @@ class Pace:
 
 
 def _product_seconds() -> tuple[float, float]:
-    """Return the seconds and the processor seconds in which one thread multiplies some matrices now."""
+    """Return the least seconds in which one thread multiplies some matrices, and the factor by which other work slows it.
+
+    That work, such as following a thing, mostly ends long before a material is made.
+    """
     matrices = np.ones(_MATRICES, np.float32)
-    began, used = time.perf_counter(), time.thread_time()
-    count = 0
-    while (spent := time.perf_counter() - began) < _TIMED_SECONDS or time.thread_time() == used:
+    times, used = [time.perf_counter()], time.thread_time()
+    while len(times) <= _TIMED_PRODUCTS or time.thread_time() == used:
         _ = matrices @ matrices
-        count += 1
-    return spent / count, (time.thread_time() - used) / count
+        times.append(time.perf_counter())
+    return float(np.diff(times).min()), (times[-1] - times[0]) / (time.thread_time() - used)
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

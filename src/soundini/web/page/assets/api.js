@@ -70,6 +70,8 @@ const open = async (path, form, signal) => {
   throw new Problem(detail(problem), answer.status, problem?.field);
 };
 export const outline = async (form) => createImageBitmap(await (await open("/outlines", form)).blob());
+export const roughOutline = async (file, index, [x, y]) =>
+  createImageBitmap(await (await fetch(`${API}/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`)).blob());
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
 export const streamLines = async (path, form, take, signal) => {
   const reader = (await open(path, form, signal)).body.getReader();

@@ -127,15 +127,16 @@ const darken = () => {
   pen.drawImage(mask, 0, 0, width, height);
   pen.globalCompositeOperation = "source-over";
 };
+let guessed = null; // the rough outline that shows while the server looks for the exact one
 let drawings = 0;
 let isOutlined = false;
 const redraw = async () => {
   const mine = ++drawings;
-  const thing = choosing && (await things.pictureAt(draft.frame));
+  const thing = choosing && (guessed ?? (await things.pictureAt(draft.frame)));
   const painting = stroke?.tool === "choose" ? null : stroke;
   if (mine === drawings) await paintLayer(mask, draft.video?.id, layerAt(draft.frame), painting);
   if (mine !== drawings) return;
-  isOutlined = Boolean(thing);
+  isOutlined = Boolean(thing) && !guessed;
   if (thing) mask.getContext("2d").drawImage(thing, 0, 0, mask.width, mask.height);
   shade.getContext("2d").clearRect(0, 0, shade.width, shade.height);
   if (thing || painting || layerAt(draft.frame)) darken();
@@ -171,11 +172,19 @@ const click = async (first, last) => {
   const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
   const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
   say(text("thing.looking"));
+  let isFound = false;
+  const show = (thing) => {
+    guessed = isFound ? null : thing?.picture;
+    redraw();
+  };
+  if (!isBox) things.guess(from).then(show);
   try {
     say((await things.take(isBox ? box : from)) ? "" : text("part.none"));
   } catch (error) {
     say(sentence(error.message));
   }
+  isFound = true;
+  show();
 };
 const begin = (place) => {
   stroke = { tool, width: Math.round(brushWidth()), points: [place] };

@@ -1,5 +1,5 @@
 // Click a thing, and choose what happens to it. Clicks on other frames correct it there.
-import { outline } from "./api.js";
+import { outline, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
 import { change, draft, facts, formOf, marksOf, objectOf, openRow, watch } from "./draft.js";
 import { make, text } from "./dom.js";
@@ -45,6 +45,8 @@ const read = (bitmap) => {
 };
 export const pictureAt = async (frame) =>
   objectOf(draft) ? (await outlineOf(objectOf(draft), frame).catch(() => null))?.picture : null;
+// Guess the thing at a point by its colours. The network takes a while, above all the first time.
+export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, () => null);
 
 const markOf = (numbers, frame) => `${numbers.map((share) => share.toFixed(4))}@${frame}`;
 // Take the thing at a point or in a box of the current frame, or else the part of the scene there. Returns whether there was any.

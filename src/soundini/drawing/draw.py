@@ -49,7 +49,7 @@ SHUTTER = 0.5
 PIXELS_AT_ONCE = 8_000_000
 """Largest number of pixels in all frames that are drawn at the same time."""
 THREAD_PIXELS = 60_000
-"""Pixels of a frame for each thread. The steps of a smaller one are so short that threads mostly wait for the interpreter."""
+"""Drawing gets one thread for every so many pixels of a frame. On small frames, more would only wait for the GIL."""
 PIXEL_BYTES = 150
 """Bytes that a pixel takes while it is drawn."""
 SMALL_HOLE = 0.2

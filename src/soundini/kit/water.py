@@ -204,9 +204,10 @@ def covered(
     size = scene.size[1], len(seen)
     if basin.in_front:
         behind = np.clip(basin.level - basin.first - seen, 0, 1)
-        people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
         if scene.layers.has_solid_figures:
             people = 1 - background(scene)[basin.first :]
+        else:  # as in release 0.4
+            people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]

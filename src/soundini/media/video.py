@@ -33,11 +33,11 @@ from soundini.media.video_info import Filters, VideoInfo, read_info, stream_dura
 _MIN_SKIPPED_FRAMES = 24
 """Frames. If at least this many come before the first requested one, decoding starts at a keyframe."""
 _KEYFRAME_DISTANCE = (0.5, 2.0)
-"""Seconds, in 4K and up to a million pixels. If two pictures of :meth:`Video.near` are further apart, each is a keyframe."""
+"""Seconds between pictures from which :meth:`Video.near` takes only keyframes: in 4K, and in small videos."""
 LARGE = 500_000
 """Pixels of a frame from which decoding takes a good part of the time of a preview."""
 _ROUGHLY = {"skip_frame": "noref", "skip_loop_filter": "all"}
-"""Options with which a decoder takes half the time. Its errors vanish in a small picture."""
+"""Decoder options that halve its time. The artefacts that they cause do not show in a small picture."""
 _NUMBERED_PACKETS = {"mpegts"}
 """Containers that number their packets. In joined files the numbers start again, which FFmpeg reports as damage."""
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}

@@ -77,7 +77,7 @@ class StormSettings(Settings):
 
 
 def _place(shot: Shot) -> list[dict[str, float]]:
-    """Find the row where a shot's sky ends, and how surely it is a portrait."""
+    """Find the row where a shot's sky ends, and judge whether the shot is a portrait."""
     ends = []
     for view in shot.views:
         above = np.cumsum(view.parts("sky").mean(1))
@@ -128,7 +128,7 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     )
     mist = scene.enlarged(amount * _mist(scene))
     canvas.air(AIR).cover(mist, scene.enlarged(0.08 + 0.6 * scene.brightness * backlight))
-    backdrop = _backdrop(scene, canvas.sky, foot) if flash > 0 else None
+    own_sky = canvas.sky  # before low clouds are added to it
     through = _draw_sky(scene, canvas, sun)
     canvas.key_light(KEY, side=float(np.tanh(8 * (sun / width - 0.5))))
 
@@ -140,8 +140,8 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
         canvas.light(light, rgb(settings.color) * AIR, amount=flash)
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
-    if seen > 0 and backdrop is not None:
-        bolt = draw_bolt(scene, foot, backdrop, settings.size)
+    if seen > 0:
+        bolt = draw_bolt(scene, foot, _backdrop(scene, own_sky, foot), settings.size)
         canvas.light(bolt, rgb(settings.color) * BOLT, amount=1.1 * seen)
     canvas.particles(
         DROPS,

@@ -80,7 +80,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     """
     if not sys.warnoptions:
         warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
-    # Threads of torch that wait must not keep cores busy that others need. It reads these once, when it is imported.
+    # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
     os.environ.setdefault("KMP_BLOCKTIME", "0")
     # Importing torch makes many objects that stay, and the collector would look through them again and again.

@@ -26,7 +26,9 @@ def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
 
 
 def measured(picture: np.ndarray) -> np.ndarray:
-    return picture[::PIXEL_STEP].take(range(0, picture.shape[1], PIXEL_STEP), 1)
+    rows = picture[::PIXEL_STEP]
+    size = -(-picture.shape[1] // PIXEL_STEP), len(rows)
+    return cv2.resize(rows, size, interpolation=cv2.INTER_NEAREST)
 
 
 def mean_size(change: np.ndarray, weight: np.ndarray) -> float:

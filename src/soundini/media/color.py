@@ -10,7 +10,7 @@ import numpy as np
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 
-from soundini.base.pixels import strips
+from soundini.base.pixels import grey, strips
 
 # Code points of ITU-T H.273, which FFmpeg's enums repeat.
 UNSPECIFIED = 2
@@ -50,9 +50,6 @@ SCALER = (
     | Interpolation.ACCURATE_RND
     | Interpolation.BITEXACT
 )
-
-
-_NONE = np.zeros(3)
 
 
 @dataclass(frozen=True)
@@ -118,6 +115,7 @@ class ColorConverter:
         self._weights = _matrix(_LUMA[self._matrix], tags.range == FULL)
         self._offsets = 0 if tags.range == FULL else 16, 128, 128
         self._reformatter = VideoReformatter()
+        self._scaler = VideoReformatter()
 
     def to_rgb(self, frame: AvFrame, side: int | None = None) -> np.ndarray:
         """Convert one decoded frame to ``uint8 [H, W, 3]``.
@@ -127,16 +125,22 @@ class ColorConverter:
         """
         scale = 1.0 if side is None else min(1.0, side / max(frame.width, frame.height))
         full = frame.format.is_rgb or frame.format.name.startswith("yuvj")
+        width, height = (max(1, round(scale * each)) for each in (frame.width, frame.height))
+        if scale < 1 and frame.format.name == COMMON:  # two steps take half the time of one
+            frame = self._scaler.reformat(
+                frame, width, height, interpolation=Interpolation.AREA, threads=1
+            )
         rgb = self._reformatter.reformat(
             frame,
-            width=max(1, round(scale * frame.width)),
-            height=max(1, round(scale * frame.height)),
+            width=width,
+            height=height,
             format="rgb24" if frame.format.is_rgb or scale < 1 else RGB,
             src_colorspace=self._matrix,
             dst_colorspace=self._matrix,
             src_color_range=ColorRange.JPEG if full else self._range,
             dst_color_range=ColorRange.JPEG,
             interpolation=SCALER if scale == 1 else Interpolation.AREA,
+            threads=0 if scale == 1 else 1,
         )
         if rgb.format.name != RGB:
             return np.asarray(rgb.to_ndarray())
@@ -179,16 +183,15 @@ class ColorConverter:
         layout = Layout.of(pixel_format)
         samples = _samples_of(frame, layout)
         for rows in strips(after):
-            touched = cv2.inRange(cv2.absdiff(before[rows], after[rows]), _NONE, _NONE) == 0
-            first, _, wide, _ = cv2.boundingRect(touched.view(np.uint8))
+            reached = _reached(before[rows], after[rows], layout)
+            first, _, wide, _ = cv2.boundingRect(reached)
             if not wide:
                 continue
-            # Take a little more than the touched columns, because chroma is smoothed over its neighbours.
-            left = first // 2 * 2
-            right = (first + wide - 1) // 2 * 2 + 4
-            here = rows, slice(max(0, left - 2), right)
+            # Take one more sample on both sides, because chroma is smoothed over its neighbours.
+            left, right = max(0, first - 1), first + wide + 1
+            here = rows, slice(layout.across * left, layout.across * right)
             difference = cv2.subtract(after[here], before[here], dtype=cv2.CV_32F)
-            self._add(samples, difference, here[0], layout, here[1].start, touched[:, here[1]])
+            self._add(samples, difference, rows, layout, here[1].start, reached[:, left:right])
         return frame
 
     def _add(
@@ -198,16 +201,15 @@ class ColorConverter:
         rows: slice,
         layout: Layout,
         left: int = 0,
-        touched: np.ndarray | None = None,
+        reached: np.ndarray | None = None,
     ) -> None:
         """Add red, green and blue, ``float32 [h, w, 3]``, to the samples of some rows.
 
         Args:
-            left: the first column; it is even, like the first row.
-            touched: bool ``[h, w]``; chroma samples without a touched pixel do not change. None if all are touched.
+            left: the first column; a chroma sample begins there, as at the first row.
+            reached: the chroma samples that may change, by default all.
         """
         luma, blue, red = self._weights[:, None] * np.float32(2 ** (layout.bits - 8))
-        reached = None if touched is None else _reached(touched, layout)
         _add_to(planes[0], cv2.transform(rgb, luma), rows.start, left, layout)
         # Chroma sits on the left luma column and between two luma rows (MPEG-2).
         summed = cv2.add(rgb[0::2], rgb[1::2]) if layout.down == 2 else rgb
@@ -215,9 +217,7 @@ class ColorConverter:
             part = cv2.transform(summed, weights / layout.down)
             if layout.across == 2:
                 part = cv2.GaussianBlur(part, (3, 1), 0, borderType=cv2.BORDER_REPLICATE)[:, ::2]
-            if reached is not None:
-                part *= reached
-            _add_to(plane, part, rows.start // layout.down, left // layout.across, layout)
+            _add_to(plane, part, rows.start // layout.down, left // layout.across, layout, reached)
 
 
 def _matrix(luma: tuple[float, float], full: bool) -> np.ndarray:
@@ -285,16 +285,23 @@ def _samples_of(frame: AvFrame, layout: Layout) -> tuple[np.ndarray, ...]:
     )
 
 
-def _add_to(plane: np.ndarray, part: np.ndarray, top: int, left: int, layout: Layout) -> None:
+def _add_to(
+    plane: np.ndarray,
+    part: np.ndarray,
+    top: int,
+    left: int,
+    layout: Layout,
+    mask: np.ndarray | None = None,
+) -> None:
     """Add levels to a part of a plane, round them, and clip them to the range of its samples."""
     region = plane[top : top + part.shape[0], left : left + part.shape[1]]
-    kind = cv2.CV_8U if layout.bits == 8 else cv2.CV_16U
-    total = cv2.add(region, part, dtype=kind)
-    region[:] = total if layout.bits == 8 else np.minimum(total, 2**layout.bits - 1)
+    cv2.add(region, part, region, mask, cv2.CV_8U if layout.bits == 8 else cv2.CV_16U)
+    if layout.bits > 8:
+        np.minimum(region, 2**layout.bits - 1, out=region)
 
 
-def _reached(touched: np.ndarray, layout: Layout) -> np.ndarray:
-    """Return which chroma samples have a touched pixel, ``bool [h / down, w / across]``."""
-    if layout.down == 2:
-        touched = touched[0::2] | touched[1::2]
-    return touched[:, 0::2] | touched[:, 1::2] if layout.across == 2 else touched
+def _reached(before: np.ndarray, after: np.ndarray, layout: Layout) -> np.ndarray:
+    """Return a mask of the chroma samples that have a changed pixel, ``uint8 [h / down, w / across]``."""
+    size = after.shape[1] // layout.across, len(after) // layout.down
+    # One changed channel of one pixel still leaves a grey level of 7.
+    return grey(cv2.resize(cv2.compare(before, after, cv2.CMP_NE), size))

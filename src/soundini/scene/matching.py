@@ -151,7 +151,7 @@ class Glimpse:
     def _halved(self) -> tuple[int, int]:
         return self.detail.shape[1] // 2, self.detail.shape[0] // 2
 
-    @property
+    @cached_property
     def pixel(self) -> np.ndarray:
         """Width and height of a pixel, frame heights."""
         return np.array([self.aspect, 1]) / self.detail.shape[::-1]
@@ -244,7 +244,8 @@ def _followed(
         found[counted] = np.clip((other - relative) / (other - same), 0, 1)
     # A smooth patch finds its like in any picture, but then its neighbours go elsewhere.
     grid = np.where(counted[:, None], moves, np.nan).view(complex).reshape(before.cells)
-    around = np.pad(grid, 1, constant_values=np.nan)
+    around = np.full(np.add(grid.shape, 2), np.nan, complex)
+    around[1:-1, 1:-1] = grid
     neighbours = around[:-2, 1:-1], around[2:, 1:-1], around[1:-1, :-2], around[1:-1, 2:]
     along = sum(np.abs(each - grid) < TOGETHER * before.pixel[1] for each in neighbours)
     return moves.view(complex)[:, 0], found * np.clip(0.7 * np.ravel(along) - 0.4, 0, 1), counted

@@ -18,7 +18,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
 from soundini.models.store import LIGHT_PACK
-from soundini.scene.mattes import KEYFRAME_STEP
+from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 
 _MIB = 2**20
 _FRAME_BYTES = 7.5
@@ -111,7 +111,7 @@ def _memory_need(one: Pass) -> Callable[[Recipe], float]:
     drawing = 0 if one.drawing is None else one.drawing.bytes
 
     def with_frames(working: int, frames: int) -> float:
-        held = _FRAME_BYTES * max(frames, KEYFRAME_STEP * bool(drawing)) + 1.5 * _CODEC_FRAMES
+        held = _FRAME_BYTES * max(frames, READ_AHEAD * bool(drawing)) + 1.5 * _CODEC_FRAMES
         return max(working, drawing) + height * width * held
 
     if one.sampler is None:

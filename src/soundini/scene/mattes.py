@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import partial
+from itertools import islice
 from threading import Lock
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 import cv2
 import numpy as np
@@ -24,11 +24,16 @@ from soundini.scene.stage import Stage
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
 
+READ_AHEAD = 2 * KEYFRAME_STEP
+"""Most pictures that are read before the mattes of the first of them are given."""
+
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 
 KEPT_KEYFRAMES = 48
 """Parsed frames that are remembered, so that a region and the effects in it parse a short clip once."""
+
+FrameT = TypeVar("FrameT")
 
 
 @dataclass(frozen=True, eq=False)
@@ -95,14 +100,14 @@ class _Frame:
 @dataclass(frozen=True)
 class _Keyframe:
     frame: _Frame
-    shares: np.ndarray
+    shares: Future[np.ndarray]
 
 
 class ParsedMattes:
     """The default :class:`MatteSource`, which needs no torch.
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The shares of other frames are warped from
-    both neighbouring keyframes and mixed. So they depend on no frame beyond these, and up to six pictures are read ahead.
+    both neighbouring keyframes and mixed. So they depend on no frame beyond these.
     """
 
     def __init__(self, parser: SceneParser) -> None:
@@ -129,37 +134,28 @@ class ParsedMattes:
             return self._parsed[key].astype(np.float32)
 
     def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[np.ndarray]:
+        """Find the shares of one group of frames in other threads, while the caller works on the group before."""
         before: _Keyframe | None = None
-        waiting: list[_Frame] = []
-        for number, picture in enumerate(pictures, first):
-            frame = _Frame.of(picture)
-            if before is not None and (number + 1) % KEYFRAME_STEP:
-                waiting.append(frame)
-                continue
-            after = _Keyframe(frame, self._parse(frame))
-            if before is not None:
-                yield from self._between(before, waiting, after)
-            yield after.shares
-            before = after
-            waiting = []
-        if before is not None and waiting:
-            last = waiting.pop()
-            after = _Keyframe(last, self._parse(last))
-            yield from self._between(before, waiting, after)
-            yield after.shares
-
-    def _between(
-        self, before: _Keyframe, frames: list[_Frame], after: _Keyframe
-    ) -> list[np.ndarray]:
-        """Interpolate the shares of the frames between two keyframes, all at once."""
-        times = [(1 + number) / (1 + len(frames)) for number in range(len(frames))]
+        begun: list[Future[np.ndarray]] = []
         with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
-            return list(pool.map(partial(self._mixed, before, after), frames, times))
+            for *frames, last in groups_of(map(_Frame.of, pictures), first):
+                after = _Keyframe(last, pool.submit(self._parse, last))
+                if before is None:
+                    ready = [after.shares]
+                else:
+                    mixed = (
+                        pool.submit(self._mixed, before, after, frame, number / (1 + len(frames)))
+                        for number, frame in enumerate(frames, 1)
+                    )
+                    ready, begun = begun, [*mixed, after.shares]
+                yield from map(Future.result, ready)
+                before = after
+            yield from map(Future.result, begun)
 
     def _mixed(self, before: _Keyframe, after: _Keyframe, frame: _Frame, time: float) -> np.ndarray:
         """Mix two keyframes' shares along the flow. A frame that resembles neither, as after a cut, is parsed itself."""
         if np.array_equal(frame.picture, before.frame.picture):  # as in the film of a photograph
-            return before.shares
+            return before.shares.result()
         earlier, earlier_trust = _carry(before, frame)
         later, later_trust = _carry(after, frame)
         earlier_weight = _same_shot(earlier_trust)
@@ -170,6 +166,16 @@ class ParsedMattes:
         earlier_trust = (1 - time) * earlier_weight * (earlier_trust + 1e-3)
         later_trust = time * later_weight * (later_trust + 1e-3)
         return earlier + later_trust / (earlier_trust + later_trust) * (later - earlier)
+
+
+def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
+    """Split frames into groups that end with a keyframe, given the number of the first."""
+    stream = iter(frames)
+    count = 1
+    while group := list(islice(stream, count)):
+        yield group
+        first += len(group)
+        count = KEYFRAME_STEP - first % KEYFRAME_STEP
 
 
 def _same_shot(trust: np.ndarray) -> float:
@@ -193,7 +199,7 @@ def _carry(keyframe: _Keyframe, frame: _Frame) -> tuple[np.ndarray, np.ndarray]:
     difference = cv2.absdiff(warped(keyframe.frame.light), light).astype(np.float32) / 255
     trust = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
     trust[(x < 0) | (y < 0) | (x > width - 1) | (y > height - 1)] = 0
-    return np.stack([warped(share) for share in keyframe.shares]), trust
+    return np.stack([warped(share) for share in keyframe.shares.result()]), trust
 
 
 def matte_source(models: str = EMBEDDED) -> ParsedMattes:

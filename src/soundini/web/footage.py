@@ -19,7 +19,7 @@ from soundini.scene.camera import JPEG, VIEW_SIDE, VIEW_STEP, CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.layers import FOREGROUND, PARTS
-from soundini.scene.mattes import KEYFRAME_STEP, Mattes, MatteSource
+from soundini.scene.mattes import Mattes, MatteSource, groups_of
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
@@ -124,15 +124,11 @@ class FadedMattes:
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        stream = iter(pictures)
         before = None
-        count = 1
-        while group := list(islice(stream, count)):
+        for group in groups_of(pictures, first):
             after = self.parts(group[-1])
             for share in np.linspace(0, 1, len(group) + 1, dtype=np.float32)[1:]:
                 parts = after if before is None else before + share * (after - before)
                 front = parts[np.isin(PARTS, FOREGROUND)].sum(0)
                 yield Mattes(parts, tracker and tracker.figures(front))
             before = after
-            first += len(group)
-            count = KEYFRAME_STEP - first % KEYFRAME_STEP

@@ -11,7 +11,7 @@ LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 BLUR_REACH = 2.5  # standard deviations; OpenCV's own 4 take longer and look the same
 DISTANCE_SIDE = 480  # longer side in pixels of the grid on which distances are computed
-STRIP_PIXELS = 2**15  # that stay in the processor's cache through several steps
+STRIP_PIXELS = 2**16  # that stay in the processor's cache through several steps
 
 
 def strips(picture: np.ndarray) -> Iterator[slice]:
@@ -19,6 +19,14 @@ def strips(picture: np.ndarray) -> Iterator[slice]:
     height, width = picture.shape[:2]
     step = 2 * math.ceil(STRIP_PIXELS / (2 * max(width, 1)))
     return (slice(top, min(top + step, height)) for top in range(0, height, step))
+
+
+def patches(field: np.ndarray, least: float) -> Iterator[tuple[slice, slice]]:
+    """Yield the box in each strip of a field outside of which it does not exceed a value."""
+    for rows in strips(field):
+        left, top, wide, high = cv2.boundingRect((field[rows] > least).view(np.uint8))
+        if wide:
+            yield slice(rows.start + top, rows.start + top + high), slice(left, left + wide)
 
 
 def smoothstep(x: np.ndarray | float, low: float, high: float) -> np.ndarray:
@@ -38,7 +46,7 @@ def lerp(a: np.ndarray | float, b: np.ndarray | float, alpha: np.ndarray | float
     return np.asarray(a + (b - a) * alpha, np.float32)
 
 
-def wrap(values: np.ndarray, size: int) -> np.ndarray:
+def wrap(values: np.ndarray, size: float) -> np.ndarray:
     """Return values modulo a size. This is faster than ``%``."""
     whole = np.floor(values / size)
     whole *= -size
@@ -46,10 +54,10 @@ def wrap(values: np.ndarray, size: int) -> np.ndarray:
     return np.asarray(whole, np.float32)
 
 
-def scale(picture: np.ndarray, factor: np.ndarray) -> np.ndarray:
-    """Multiply a picture by a field."""
+def scale(picture: np.ndarray, factor: np.ndarray, out: np.ndarray | None = None) -> np.ndarray:
+    """Multiply a picture by a field, into a new picture or into ``out``."""
     factors = cv2.cvtColor(factor.astype(np.float32, copy=False), cv2.COLOR_GRAY2RGB)
-    return cv2.multiply(picture, factors, factors)
+    return cv2.multiply(picture, factors, factors if out is None else out)
 
 
 def add_scaled(total: np.ndarray, picture: np.ndarray, factor: np.ndarray) -> np.ndarray:

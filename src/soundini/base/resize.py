@@ -1,6 +1,7 @@
 """Shrink pictures quickly."""
 
 from collections.abc import Sequence
+from functools import cached_property
 
 import cv2
 import numpy as np
@@ -27,3 +28,20 @@ def size_within(size: Sequence[int], side: float) -> tuple[int, int]:
 def fit_within(image: np.ndarray, side: int) -> np.ndarray:
     height, width = size_within(image.shape, side)
     return shrink(image, (width, height))
+
+
+class Pyramid:
+    """An image that keeps its halvings, so that it is read only once for all smaller sizes."""
+
+    def __init__(self, image: np.ndarray) -> None:
+        self.image = image
+
+    def shrunk(self, size: tuple[int, int]) -> np.ndarray:
+        """Return what :func:`shrink` does. It must not be changed."""
+        if self.image.shape[1] >= 2 * size[0] and len(self.image) >= 2 * size[1]:
+            return self._half.shrunk(size)
+        return shrink(self.image, size)
+
+    @cached_property
+    def _half(self) -> "Pyramid":
+        return Pyramid(cv2.resize(self.image, (self.image.shape[1] // 2, len(self.image) // 2)))

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, scale, tint
+from soundini.base.pixels import grey, tint
 from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
@@ -17,7 +17,6 @@ from soundini.kit import (
     Scene,
     Settings,
     Size,
-    blend,
     effect,
     lerp,
     recolor,
@@ -173,8 +172,9 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
         body += 0.4 * own_light(scene, first, white.shape[1])
     body = through_water(scene, first, (down, right), body, murk)
     surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
-    look = cv2.resize(shaded(scene, basin, surface, cover, light, ROUGHNESS), cover.shape[::-1])
-    canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, opacity * cover)
+    look = shaded(scene, basin, surface, cover, light, ROUGHNESS)
+    wet_bank(canvas.picture[first:], damp)
+    water.pour(canvas.picture[first:], look, opacity * cover)
 
 
 def _far_bank(scene: Scene, depth: np.ndarray, near: np.ndarray) -> np.ndarray:
@@ -211,7 +211,7 @@ def _surface(
     heave = STANDING[1] * spread(tile, STANDING[0], (0.0, 0.0))
     heave += RUNNING[1] * spread(tile, RUNNING[0], moved)
     rough = (0.35 + 0.65 * scene.amount) * (0.35 + 0.5 * inside + 0.5 * streaks + 1.3 * rapids)
-    raised, down, right = cv2.split(scale(heave, rough))
+    raised, down, right = heave * rough.astype(np.float32)
     raised /= STANDING[1]
     white = rapids * (0.9 + 0.07 * raised) + 0.42 * scene.amount * streaks * inside - 0.05
     lace = spread(foam_texture(scene.seed), FOAM, moved)

@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import tint
+from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.kit import (
     Canvas,
@@ -21,7 +22,6 @@ from soundini.kit import (
     Settings,
     Size,
     blend,
-    blur,
     effect,
     lerp,
     recolor,
@@ -31,7 +31,7 @@ from soundini.kit import (
 from soundini.kit.ground import FOCAL_LENGTH, Plane
 from soundini.kit.layout import Shot
 from soundini.kit.light import SMALL_SKY
-from soundini.kit.subject import background, portrait_share
+from soundini.kit.subject import portrait_share
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -114,7 +114,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     is_backdrop = basin.in_front and portrait > 0.5
     if is_backdrop and scene.layout.sky < SMALL_SKY:
         scene = replace(scene, picture=_under_open_sky(scene, first + basin.end))
-        canvas.picture = scene.picture.copy()
+        canvas.picture = scene.picture
     still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
@@ -128,7 +128,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     fields = [depth / (FLOOD * height), *fields]
     boiling = froth(scene, seen.shape)
     seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
-    fields = water.all_as_seen(fields, seen)
+    fields = [water.as_seen(field, seen) for field in fields]
 
     depth = fields[0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
@@ -136,16 +136,28 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     # Ripples that lay on a wave's face as on the plane would be drawn out.
     plane = plane.seen_at(lerp(rows[:count], seen, 0.35))
     surface = _surface(scene, basin, plane, tile, light, fields, boiling, cover)
-    look = cv2.resize(shaded(scene, basin, surface, cover, light, roughness=1), cover.shape[::-1])
-    if is_backdrop:  # out of focus, as the background of a portrait is
-        far = smoothstep(np.broadcast_to(rows[:count] / count, cover.shape), 0.8, 0.3)
-        look = blend(look, blur(look, DEFOCUS * scene.unit), far)
-        cover = lerp(cover, blur(cover, DEFOCUS * scene.unit), far)
+    look = shaded(scene, basin, surface, cover, light, roughness=1)
+    if is_backdrop:
+        _defocus(scene, look)
+        _defocus(scene, cover)
     if basin.own:
         cover *= min(1.0, 2 * scene.amount)
-    damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
-    damp *= scene.ground[first:, :: plane.step]
-    canvas.picture[first:] = blend(wet_bank(scene.picture[first:], damp), look, cover)
+    picture = canvas.picture[first:]
+    if not basin.in_front:
+        damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+        wet_bank(picture, damp * scene.ground[first:, :: plane.step])
+    water.pour(picture, look, cover)
+
+
+def _defocus(scene: Scene, rows: np.ndarray) -> None:
+    """Blur the far rows of water in place, like the background of a portrait."""
+    far = smoothstep(np.arange(len(rows)) / len(rows), 0.8, 0.3)
+    part = rows[: np.count_nonzero(far)]
+    sigma = DEFOCUS * scene.unit
+    soft = cv2.GaussianBlur(
+        part, (2 * round(2.5 * sigma) + 1,) * 2, sigma * rows.shape[1] / scene.size[1], sigmaY=sigma
+    )
+    part[:] = blend(part, soft, np.broadcast_to(far[: len(part), None], part.shape[:2]))
 
 
 def _under_open_sky(scene: Scene, horizon: float) -> np.ndarray:
@@ -157,7 +169,7 @@ def _under_open_sky(scene: Scene, horizon: float) -> np.ndarray:
     pale = lerp(np.exp(-above / 0.18), 1.15, 0.8 * smoothstep(clouds, 0.45, 0.95))
     zenith, haze = np.multiply(SKY, min(1.0, 0.1 + scene.brightness))
     sky = scene.enlarged(tint(1 - pale, zenith) + tint(pale, haze))
-    return blend(scene.picture, sky, smoothstep(scene.amount, *OPENS) * background(scene))
+    return blend(scene.picture, sky, smoothstep(scene.amount, *OPENS) * scene.layers.background)
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:
@@ -204,13 +216,17 @@ def _roll(
     near = basin.near[:, None]
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
     deep, wide = UNEVEN
-    broad = project_tile(tile[..., 0].T.copy(), coarse, (deep * height, wide * height))
-    broad = cv2.resize(broad, plane.across.shape[::-1])
+    broad = project_tile(tile[0].T.copy(), coarse, (deep * height, wide * height))
     length = WIND_SEA[0] * height
-    chop, down, right = cv2.split(project_tile(tile, plane, (length, length), scene.moment.moved))
+    chop, down, right = project_tile(tile, plane, (length, length), scene.moment.moved)
+    # Breakers are long, so half of the columns do for them.
+    halved = -(-still.shape[1] // 2), len(still)
+    broad, chop, still, across = (
+        shrink(each, halved) for each in (broad, chop, still, plane.across)
+    )
 
     behind = 0.13 * broad + 0.012 * chop
-    behind += plane.across * np.float32(SLANT / (WAVELENGTH * height))
+    behind += across * np.float32(SLANT / (WAVELENGTH * height))
     behind += plane.away[:, None] / np.float32(WAVELENGTH * height)
     behind += np.float32(scene.moment.time / PERIOD % 1)
     behind -= np.floor(behind)
@@ -235,9 +251,11 @@ def _roll(
     tumbling += breaks * smoothstep(behind, 0.06, 0)
     white = breaks * smoothstep(behind, 1.1, -0.2) * (0.85 + 0.1 * chop)
     white += 0.3 * amount * np.maximum(chop - 1.3, 0) - 0.12 * (1 - breaks)
-    down *= WIND_SEA[1]
-    down += 0.04 + 0.55 * high * rising * (1.3 - rising) + 0.25 * high * rising
-    return depth, [high * face, down, WIND_SEA[1] * right, white, tumbling]
+    steep = 0.04 + high * rising * (0.965 - 0.55 * rising)
+    depth, thin, steep, white, tumbling = (
+        cv2.resize(each, down.shape[::-1]) for each in (depth, high * face, steep, white, tumbling)
+    )
+    return depth, [thin, WIND_SEA[1] * down + steep, WIND_SEA[1] * right, white, tumbling]
 
 
 def _with_spray(
@@ -281,7 +299,7 @@ def _surface(
     def shining(color: tuple[float, float, float]) -> np.ndarray:
         return light.white * recolor(color, WATER, settings.color, glows=False) ** 2
 
-    _, ripples_down, ripples_right = cv2.split(RIPPLES[1] * spread(tile, RIPPLES[0]))
+    ripples_down, ripples_right = spread(RIPPLES[1] * tile[1:], RIPPLES[0])
     down += ripples_down
     right += ripples_right
     white = np.maximum(white, 1.1 * tumbling) + 0.1 * tumbling

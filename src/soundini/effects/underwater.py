@@ -118,7 +118,7 @@ def _surface(scene: Scene, count: int) -> np.ndarray:
     height, width = scene.size
     horizon = np.clip(scene.layers.horizon, 0.3 * height, height)
     near = np.clip(1 - np.arange(min(count, height)) / horizon, 0.03, 1).astype(np.float32)
-    slopes = np.ascontiguousarray(waves(scene.seed, scene.moment.time)[..., 1])
+    slopes = waves(scene.seed, scene.moment.time)[1]
     shown = project_tile(slopes, Plane(scene, near, scene.layers.step), (height, height))
     shown = cv2.resize(0.45 * shown + 1.3 * near[:, None], (width, len(near)))
     return smoothstep(shown, 0.5, 1.9) * (1 - np.exp(-3 * near))[:, None]

@@ -8,7 +8,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, screen, strips, tint
+from soundini.base.pixels import blend, patches, screen, tint
 from soundini.kit import camera, grade, particles, subject, surfaces, volumes
 from soundini.kit.order import Layer
 from soundini.kit.region import EDGES, Edge
@@ -68,7 +68,7 @@ class Canvas:
         """Return the air in front of the picture, which ignores the amount. Successive layers of one colour share it."""
         if self._air is None or self._lights or not np.array_equal(self._air.color, rgb(color)):
             self._flattened()
-            self._air = volumes.Air(self._scene.size, rgb(color))
+            self._air = volumes.Air(rgb(color))
         return self._air
 
     def paint(self, alpha: np.ndarray | float, color: RGB, *, row: float | None = None) -> None:
@@ -157,7 +157,7 @@ class Canvas:
         """
         if float(self.sky.max()) >= 0.01:
             thick, _ = volumes.clouds(self._scene, self.sky, roughness, spacing=5)
-            light = self._scene.enlarged(brightness * (1 - shade * np.clip(thick, 0, 1)))
+            light = brightness * (1 - shade * np.clip(thick, 0, 1))
             self.air(color).cover(self.amount * self.sky, light)
 
     def particles(
@@ -185,8 +185,6 @@ class Canvas:
         if density > 0:
             layers = [layer.scaled(density, size) for layer in layers]
             alpha = particles.falling(self._scene, layers, self.amount, wind, fall, sheets)
-            if isinstance(brightness, np.ndarray):
-                brightness = self._field(brightness, None)
             self.air(color).cover(alpha, brightness)
 
     def wet_ground(self, wetness: float = 1.0, *, rings: bool = False) -> None:
@@ -305,10 +303,8 @@ class Canvas:
 def _add_light(picture: np.ndarray, field: np.ndarray, color: np.ndarray) -> None:
     lit = field > UNSEEN
     if np.count_nonzero(lit) > SPARSE * lit.size:
-        left, top, wide, high = cv2.boundingRect(lit.view(np.uint8))
-        box = np.s_[top : top + high, left : left + wide]
-        for rows in strips(field[box]):
-            screen(picture[box][rows], tint(field[box][rows], color))
+        for box in patches(field, UNSEEN):
+            screen(picture[box], tint(field[box], color))
         return
     pixels = np.flatnonzero(lit)
     colors = picture.reshape(-1, 3)

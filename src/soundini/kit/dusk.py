@@ -59,7 +59,7 @@ def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:
     small = shrink(sky, scene.grid_size())
     above = scene.layout.horizon + (scene.moment.camera[1] - rows) / scene.size[0]
     low = np.exp(-np.maximum(above, 0) / 0.3)
-    light = grey(shrink(scene.picture, scene.grid_size()))
+    light = grey(scene.shrunk(scene.grid_size()))
     usual = float((light * small).sum() / (small.sum() + 1e-3))
     clouds = 1 + np.clip(1.3 * (light - usual), -0.3, 0.4) * small
     colors = tint((1 - low) * clouds, rgb(zenith)) + tint(low * clouds, rgb(horizon))

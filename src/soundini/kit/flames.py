@@ -9,7 +9,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read, smoothstep, strips
+from soundini.base.pixels import patches, read, smoothstep, strips
 from soundini.base.resize import shrink
 from soundini.kit.exposure import expose, response
 from soundini.kit.particles import trails
@@ -138,12 +138,12 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
         for strip in strips(total):
             y = cv2.scaleAdd(up[strip], BEND[0] * unit / SMEAR, places[0, strip])
             x = cv2.scaleAdd(aside[strip], BEND[1] * unit, places[1, strip])
-            heat = cv2.convertScaleAbs(read(heats, y, x) * (1 + 2 * TORN * aside[strip]).clip(0))
+            heat = cv2.multiply(read(heats, y, x), 1 + 2 * TORN * aside[strip], dtype=cv2.CV_8U)
             glow = cv2.LUT(heat, _glow_table())
             cv2.accumulateProduct(glow, 1 + UNEVEN * up[strip], total[strip])
     around = round(CRISP_SIDE * unit) | 1, round(CRISP_SIDE * unit / SMEAR) | 1
-    total += CRISP * (total - cv2.blur(total, around))
-    total = HOTTEST * (1 - np.exp(-1.5 * np.maximum(cv2.GaussianBlur(total, (1, 3), 0.7), 0)))
+    total = cv2.addWeighted(total, 1 + CRISP, cv2.blur(total, around), -CRISP, 0)
+    total = HOTTEST * (1 - cv2.exp(-1.5 * cv2.max(cv2.GaussianBlur(total, (1, 3), 0.7), 0)))
     glow = np.zeros(scene.size, np.float32)
     box = np.s_[SMEAR * part[0].start : SMEAR * part[0].stop, part[1]]
     glow[box] = cv2.resize(total, None, fx=1, fy=SMEAR)[: len(glow[box])]
@@ -216,14 +216,11 @@ def draw_flames(
     glow = blaze.glow[blaze.box]
     seen = np.clip(1.15 - 1.35 * hidden[blaze.box], 0, 1)
     _shimmer(picture, scene, glow, seen, blaze.eddies)
-    levels = cv2.convertScaleAbs(glow * seen, alpha=255)
+    levels = cv2.multiply(glow, seen, scale=255, dtype=cv2.CV_8U)
     # Soot absorbs as it shines. Without that, flames would vanish in front of what is bright.
     kept = (1 - 0.9 * smoothstep(LEVELS, 0, OPAQUE)) ** 2
-    for rows in strips(levels):
-        left, _, wide, _ = cv2.boundingRect(levels[rows])
-        if wide:
-            box = rows, slice(left, left + wide)
-            picture[box] = expose(picture[box], levels[box], flame_light(color), kept)
+    for box in patches(levels, 0):
+        picture[box] = expose(picture[box], levels[box], flame_light(color), kept)
 
 
 def _spans(field: np.ndarray) -> list[slice]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, strips, tint
+from soundini.base.pixels import LUMA, blend, blur, grey, patches, scale, smoothstep, strips, tint
 from soundini.kit.scene import Scene
 from soundini.scene.layers import LIVING, PARTS
 
@@ -28,10 +28,10 @@ def graded(
         _grey_water(scene, faded, fade, gain / max(float(gain.mean()), 1e-3))
     usual = max(0.05, float(grey(scene.picture[::8, ::8]).mean()))
     if power:
-        base = scene.base_light
+        factors = (np.linspace(0, 1, 256).clip(0.04) / usual) ** power
+        levels = cv2.convertScaleAbs(scene.base_light, alpha=255)
         for rows in strips(faded):
-            factor = cv2.exp(power * cv2.log(base[rows].clip(0.04, 1) / usual))
-            faded[rows] = scale(faded[rows], factor)
+            scale(faded[rows], cv2.LUT(levels[rows], factors.astype(np.float32)), out=faded[rows])
     return _keep_lamps(scene, picture, faded, usual)
 
 
@@ -39,10 +39,9 @@ def _grey_water(scene: Scene, faded: np.ndarray, fade: float, color: np.ndarray)
     """Fade blue water in place, because its blue is the sky's."""
     near = blur(scene.layers.shares[PARTS.index("water")].astype(np.float32), 4)
     near = scene.enlarged(fade * np.minimum(2 * near, 1))
-    for rows in strips(faded):
-        if float(near[rows].max()) > 0.01:
-            blue = smoothstep(scene.picture[rows, :, 2] - scene.picture[rows, :, 0], 0, 0.15)
-            faded[rows] = blend(faded[rows], tint(grey(faded[rows]), color), blue * near[rows])
+    for box in patches(near, 0.01):
+        blue = smoothstep(scene.picture[box][..., 2] - scene.picture[box][..., 0], 0, 0.15)
+        faded[box] = blend(faded[box], tint(grey(faded[box]), color), blue * near[box])
 
 
 def _keep_lamps(scene: Scene, picture: np.ndarray, dark: np.ndarray, usual: float) -> np.ndarray:
@@ -60,8 +59,8 @@ def _keep_lamps(scene: Scene, picture: np.ndarray, dark: np.ndarray, usual: floa
     if not lamps.any():
         return dark
     lamps = scene.enlarged(lamps)
-    for rows in strips(dark):
-        shines = lamps[rows] * smoothstep(scene.base_light[rows], brightest - 0.2, brightest + 0.1)
+    for box in patches(scene.base_light, brightest - 0.2):
+        shines = lamps[box] * smoothstep(scene.base_light[box], brightest - 0.2, brightest + 0.1)
         if shines.any():
-            dark[rows] = blend(dark[rows], picture[rows], shines)
+            dark[box] = blend(dark[box], picture[box], shines)
     return dark

@@ -52,7 +52,7 @@ def facing_right(scene: Scene) -> np.ndarray:
     Figures are taken to be round, and what is brighter to stand out.
     """
     solid = figures(scene)
-    light = grey(shrink(scene.filmed, solid.shape[::-1]))
+    light = grey(scene.layers.pyramid.shrunk(solid.shape[::-1]))
     round_body = 0.3 * blur(solid, 2) + 3.2 * blur(solid, 9)
     slope = solid**2 * cv2.Sobel(round_body, cv2.CV_32F, 1, 0)
     slope += (0.3 + 1.1 * solid) * cv2.Sobel(blur(light, 2), cv2.CV_32F, 1, 0)

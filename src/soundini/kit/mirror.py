@@ -32,7 +32,7 @@ def mirror_image(
         roughness: of the water, in [0, 1]. Rough water blurs images, and shows the sky sooner.
     """
     width, height = scene.grid_size(SPACING)
-    small = np.square(shrink(scene.picture, (width, height)))
+    small = np.square(scene.shrunk((width, height)))
     small *= 1 + HIGHLIGHTS * (1 - float(small.mean())) ** 2 * small * small
     count = max(1, round(height * len(cover) / scene.size[0]))
     wet = np.pad(shrink(cover, (width, count)), ((height - count, 0), (0, 0)))

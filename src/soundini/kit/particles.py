@@ -10,7 +10,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import BLUR_REACH, blur
+from soundini.base.pixels import BLUR_REACH, add_scaled, patches
 from soundini.base.seeds import Draws
 from soundini.kit.scene import Scene
 
@@ -238,8 +238,8 @@ def debris(scene: Scene, row: float, column: float, size: float, count: int) -> 
     return trails(scene, starts[flying], ends[flying], glowing[flying])
 
 
-def rings(scene: Scene, amount: float) -> np.ndarray:
-    """Draw rings around fallen drops, as slopes of the water: ``[H, W]`` around 0."""
+def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:
+    """Draw rings around fallen drops into a picture in place, with the contrast that a field gives."""
     height, width = scene.size
     horizon = min(scene.layers.horizon, 0.9 * height)
     field = np.zeros((height, width), np.uint8)
@@ -255,4 +255,8 @@ def rings(scene: Scene, amount: float) -> np.ndarray:
         corners = centres + radius[:, None, None] * CIRCLE * (1, RING_FLATNESS)
         lines = list(np.round(8 * corners).astype(np.int32))
         cv2.polylines(field, lines, True, 255 * (1 - age), 1, cv2.LINE_AA, 3)
-    return cv2.subtract(field, blur(field, 1.5 * scene.unit), dtype=cv2.CV_32F) / 255
+    slopes = cv2.subtract(
+        field, cv2.blur(field, (max(3, round(5 * scene.unit) | 1),) * 2), dtype=cv2.CV_32F
+    )
+    for box in patches(pools, 0.01):
+        add_scaled(picture[box], picture[box], slopes[box] * pools[box] / 255)

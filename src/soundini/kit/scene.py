@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import Any, Generic, Protocol, TypeVar
@@ -9,8 +10,8 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import distance_inside, grey, smoothstep, wrap
-from soundini.base.resize import shrink
+from soundini.base.pixels import distance_inside, grey, patches, smoothstep, wrap
+from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.music import Music
@@ -172,9 +173,8 @@ class Scene(Generic[SettingsT]):
         mean = cv2.blur(small, (7, 7))
         variance = np.maximum(cv2.blur(small * small, (7, 7)) - mean * mean, 0)
         slope = variance / (variance + 0.004)
-        light *= self.enlarged(cv2.blur(slope, (7, 7)))
-        light += self.enlarged(cv2.blur(mean * (1 - slope), (7, 7)))
-        return light
+        offset = self.enlarged(cv2.blur(mean * (1 - slope), (7, 7)))
+        return cv2.accumulateProduct(light, self.enlarged(cv2.blur(slope, (7, 7))), offset)
 
     @cached_property
     def is_masked(self) -> bool:
@@ -184,7 +184,7 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def has_region(self) -> bool:
         """Whether the effect is meant for a part of the picture only."""
-        return bool(self.matte.min() <= 0.5)
+        return self.is_masked and bool(self.matte.min() <= 0.5)
 
     @cached_property
     def soft_matte(self) -> np.ndarray:
@@ -221,7 +221,15 @@ class Scene(Generic[SettingsT]):
         size = max(2, width // COARSE_STEP), max(2, height // COARSE_STEP)
         if values is self.matte and not self.is_masked:
             return np.ones(size[::-1], np.float32)
-        return shrink(values, size)
+        return self.shrunk(size).copy() if values is self.picture else shrink(values, size)
+
+    def shrunk(self, size: tuple[int, int]) -> np.ndarray:
+        """Return the picture at a smaller width and height. It must not be changed."""
+        return self._pyramid.shrunk(size)
+
+    @cached_property
+    def _pyramid(self) -> Pyramid:
+        return self.layers.pyramid if self.picture is self.filmed else Pyramid(self.picture)
 
     def coverage(self, *names: str) -> float:
         """Return the fraction of the frame that some parts cover together, such as ``"sky"`` or ``"person"``."""
@@ -232,7 +240,7 @@ class Scene(Generic[SettingsT]):
         for name in set(names) - self._coarse_parts.keys():
             share = self.layers.shares[PARTS.index(name)]
             self._coarse_parts[name] = self.coarse(np.asarray(share, np.float32))
-        return np.sum([self._coarse_parts[name] for name in names], 0)
+        return np.asarray(sum(self._coarse_parts[name] for name in names))
 
     @cached_property
     def ground(self) -> np.ndarray:
@@ -249,8 +257,9 @@ class Scene(Generic[SettingsT]):
         hidden = cv2.blur(front, around)
         sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
         filled = self.enlarged(sure)
-        filled *= 1 - layers.front
-        return cv2.max(layers.ground, filled)
+        for box in patches(filled, 0):
+            filled[box] *= 1 - layers.front[box]
+        return cv2.max(layers.ground, filled, filled)
 
     @cached_property
     def contact(self) -> np.ndarray:
@@ -364,12 +373,9 @@ class Scene(Generic[SettingsT]):
         if not period:
             return lattice(self.seed, name, 0)
         number, fraction = divmod(self.moment.time / period, 1)
-        before = lattice(self.seed, name, int(number)) - 0.5
-        after = lattice(self.seed, name, int(number) + 1) - 0.5
-        angle = fraction * np.pi / 2
-        return (
-            np.float32(0.5) + np.float32(np.cos(angle)) * before + np.float32(np.sin(angle)) * after
-        )
+        before, after = (lattice(self.seed, name, int(number) + later) for later in (0, 1))
+        kept, gained = math.cos(fraction * math.pi / 2), math.sin(fraction * math.pi / 2)
+        return cv2.addWeighted(before, kept, after, gained, 0.5 * (1 - kept - gained))
 
 
 def matte_of(region: np.ndarray, seed: int) -> np.ndarray:

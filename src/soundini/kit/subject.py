@@ -9,7 +9,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, blend, blur, grey, scale, smoothstep, strips
+from soundini.base.pixels import LUMA, add_scaled, blur, grey, patches, scale, smoothstep
 from soundini.kit.layout import GRID_ROWS, Shot
 from soundini.kit.scene import Scene
 from soundini.scene.layers import FOREGROUND, LIVING
@@ -26,12 +26,6 @@ POOL = (0.13, 0.5)  # its deviation in picture heights, and its fraction of the 
 INSIDE = 0.022  # deviation of the fade inside the outline, picture heights
 KEY = (0.88, 0.14)  # fraction of its own light that the subject keeps, and more on the lit side
 PORTRAIT = (0.15, 0.3)  # fraction of people at the picture's foot between which it is one
-CHOKE = 1.6  # units by which figures shrink in front of a new background
-
-
-def background(scene: Scene) -> np.ndarray:
-    """Return where a new background shows. The matte is choked, or a rim of the old one would stay."""
-    return smoothstep(blur(scene.layers.front, CHOKE * scene.unit), 1.0, 0.5)
 
 
 def portrait_share(shot: Shot) -> float:
@@ -74,15 +68,16 @@ def light_subject(
     outshines = blur(np.maximum(light / (own + 0.05), 1), AROUND * cells)
     pool *= 1 / outshines**2
     turned = np.tanh(-4 * AROUND * cells * side * cv2.Sobel(near, cv2.CV_32F, 1, 0, scale=1 / 8))
-    gain, pool, inside = map(scene.enlarged, (KEY[0] + KEY[1] * turned, pool, inside))
+    gain, alpha, inside = map(
+        scene.enlarged, (KEY[0] + KEY[1] * turned, amount * pool, amount * inside)
+    )
+    for box in patches(sky, 0):
+        alpha[box] *= 1 - sky[box]
+    cv2.accumulateProduct(inside, scene.subject, alpha)
     pale = color[:, None] * ((1 - PALE) * np.eye(3) + PALE * LUMA)
-    for rows in strips(picture):
-        alpha = amount * (pool[rows] * (1 - sky[rows]) + inside[rows] * scene.subject[rows])
-        left, _, wide, _ = cv2.boundingRect((alpha > 0.004).view(np.uint8))
-        if wide:
-            box = rows, slice(left, left + wide)
-            lit = scale(cv2.transform(scene.picture[box], pale), gain[box])
-            picture[box] = blend(picture[box], lit.clip(0, 1, out=lit), alpha[:, box[1]])
+    for box in patches(alpha, 0.004):
+        kept = scale(picture[box], 1 - alpha[box], out=picture[box])
+        add_scaled(kept, cv2.transform(scene.picture[box], pale), alpha[box] * gain[box])
 
 
 def _importance(scene: Scene, near: np.ndarray) -> np.ndarray:

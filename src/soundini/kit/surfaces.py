@@ -10,9 +10,9 @@ from soundini.base.pixels import (
     blur,
     grey,
     mirrored_rows,
+    patches,
     scale,
     smoothstep,
-    strips,
     tint,
 )
 from soundini.base.resize import shrink
@@ -38,12 +38,12 @@ ON_WALLS = 0.08  # that other things hold
 def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) -> None:
     """Wet the ground of a picture in place. It gets darker and mirrors what stands on it, most where it is smooth."""
     water = _water(scene)
-    ground = np.clip(scene.ground - water, 0, 1)
+    ground = np.clip(scene.ground - water, 0, 1) if np.ndim(water) else scene.ground
     size = scene.grid_size(2.5)
     level = shrink(ground, size)
     smooth = _smoothness(scene, level)
     if float(smooth.max()) < 0.05 and not rings:
-        picture[:] = scale(picture, scene.enlarged(1 - amount * WET_DARK * level))
+        scale(picture, scene.enlarged(1 - amount * WET_DARK * level), out=picture)
         return
     puddles, near = ground_noise(scene, "puddles", (0.75, 0.55), 5)
     puddle = smooth * smoothstep(cv2.resize(puddles, size) + 0.12 * amount, 0.48, 0.72)
@@ -54,16 +54,14 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
         mirror = scene.enlarged(scale(_mirror_image(shrink(picture, size), level), gloss))
     kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
     lost = scene.enlarged(1 - kept)
-    rippled = np.zeros_like(ground)
+    for box in patches(ground, 0.01):
+        scale(picture[box], 1 - ground[box] * lost[box], out=picture[box])
+        if mirror is not None:
+            add_scaled(picture[box], mirror[box], ground[box])
     if rings:
-        rippled = particles.rings(scene, amount)
-        rippled *= ground * scene.enlarged(0.3 * puddle) + 0.5 * water
-    for rows in strips(picture):
-        if float(scene.ground[rows].max()) > 0.01:
-            lit = 1 + rippled[rows]
-            picture[rows] = scale(picture[rows], lit * (1 - ground[rows] * lost[rows]))
-            if mirror is not None:
-                add_scaled(picture[rows], mirror[rows], lit * ground[rows])
+        pools = 0.3 * puddle * level + 0.5 * shrink(np.atleast_2d(np.float32(water)), size)
+        if float(pools.max()) > 0.01:
+            particles.ripple_rings(picture, scene, amount, scene.enlarged(pools))
 
 
 def _water(scene: Scene) -> np.ndarray | float:
@@ -75,7 +73,7 @@ def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
     """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
     size = ground.shape[::-1]
     green = cv2.extractChannel(scene.filmed, 1)
-    colors = shrink(scene.filmed, size)
+    colors = scene.layers.pyramid.shrunk(size)
     mean = cv2.blur(np.ascontiguousarray(colors[..., 1]), (3, 3))
     spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
     # Ignore people's edges.

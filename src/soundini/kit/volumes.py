@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, blur, smoothstep, strips, tint
+from soundini.base.pixels import add_scaled, blur, patches, smoothstep, strips, tint
 from soundini.base.resize import shrink
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
 from soundini.kit.scene import Scene
 from soundini.scene.layers import PARTS
 
+FOG_SPACING = 2  # units between the points at which it is computed
 SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed
 BELOW_SLOPES = (0.12, 0.05)  # picture heights of land above a place that make it haze, not sky
@@ -20,36 +23,62 @@ HEAD_SIZE = 2  # units for each pixel of their tile
 
 
 class Air:
-    """The air in front of a picture: the fraction of the picture that is kept, and light of one colour that is added."""
+    """The air in front of a picture: the fraction of the picture that is kept, and light of one colour that is added.
 
-    def __init__(self, size: tuple[int, int], color: np.ndarray) -> None:
+    Fields of any size are stretched over the picture. The air is only as fine as the finest of them.
+    """
+
+    def __init__(self, color: np.ndarray) -> None:
         self.color = color
-        self._kept = np.ones(size, np.float32)
-        self._added = np.zeros(size, np.float32)
+        self._kept = np.ones((1, 1), np.float32)
+        self._added = np.zeros((1, 1), np.float32)
 
     def brighten(self, factor: np.ndarray) -> None:
         """Multiply everything so far."""
+        (factor,) = self._fitted(factor)
         self._kept *= factor
         self._added *= factor
 
     def add(self, light: np.ndarray) -> None:
         """Add light without hiding anything."""
+        (light,) = self._fitted(light)
         self._added += light
 
     def cover(self, alpha: np.ndarray, light: np.ndarray | float) -> None:
         """Put something of a given brightness in front."""
-        light = np.broadcast_to(np.asarray(light, np.float32), alpha.shape)
-        for rows in strips(alpha):
-            self._kept[rows] *= 1 - alpha[rows]
-            self._added[rows] += (light[rows] - self._added[rows]) * alpha[rows]
+        alpha, light = self._fitted(alpha, light)
+        for box in patches(alpha, 0):
+            self._kept[box] *= 1 - alpha[box]
+            cv2.accumulateProduct(light[box] - self._added[box], alpha[box], self._added[box])
 
     def over(self, picture: np.ndarray) -> np.ndarray:
         """Return the picture seen through the air."""
-        seen = np.empty_like(picture)
+        seen = _stretched(tint(self._added, self.color), picture.shape)
+        kept = _stretched(self._kept, picture.shape)
         for rows in strips(picture):
-            light = tint(self._added[rows], self.color)
-            seen[rows] = add_scaled(light, picture[rows], self._kept[rows])
+            add_scaled(seen[rows], picture[rows], kept[rows])
         return seen
+
+    def _fitted(self, *fields: np.ndarray | float) -> list[np.ndarray]:
+        """Bring the air and some fields to one size."""
+        arrays = [np.atleast_2d(np.asarray(each, np.float32)) for each in fields]
+        size = np.max([each.shape for each in (self._kept, *arrays)], 0).tolist()
+        self._kept, self._added = (
+            np.require(_stretched(each, size), requirements="CW")
+            for each in (self._kept, self._added)
+        )
+        return [_stretched(each, size) for each in arrays]
+
+
+def _stretched(values: np.ndarray, shape: Sequence[int]) -> np.ndarray:
+    height, width = shape[:2]
+    if values.shape[:2] == (height, width):
+        return values
+    return (
+        np.broadcast_to(values, (height, width))
+        if values.size == 1
+        else cv2.resize(values, (width, height))
+    )
 
 
 def steady(amount: float) -> float:
@@ -77,32 +106,29 @@ def open_sky(scene: Scene) -> np.ndarray:
     weight = shrink(sky, size) * small**3 + 1e-6
     side = 2 * (min(size) // 6) + 1
     usual = cv2.blur(weight * small, (side, side)) / cv2.blur(weight, (side, side))
-    end = len(sky) - int(np.argmax(sky.max(1)[::-1] > 0))
-    blue = blue[:end] / scene.enlarged(np.maximum(usual, 0.02))[:end]
-    clear = np.zeros_like(sky)
-    np.multiply(sky[:end], smoothstep(blue, 0.47, 0.74), out=clear[:end])
-    return clear
+    usual = scene.enlarged(np.maximum(usual, 0.02))
+    for box in patches(sky, 0):
+        sky[box] *= smoothstep(blue[box] / usual[box], 0.47, 0.74)
+    return sky
 
 
 def fog(scene: Scene, sky: np.ndarray, density: float, gusts: float) -> np.ndarray:
-    """Return the opacity of fog in front of each thing: 0 close by, ``density`` at the horizon, and 0 in the sky."""
+    """Return a small field of the opacity of fog: 0 close by, ``density`` at the horizon, and 0 in the sky."""
     layers = scene.layers
+    size = scene.grid_size(FOG_SPACING)
     mountain = layers.shares[PARTS.index("mountain")].astype(np.float32)
+    sky, ground, front, mountain = (
+        shrink(each, size) for each in (sky, layers.ground, layers.front, mountain)
+    )
     clear = 1 - sky
-    air = clear - layers.ground
-    air -= layers.front
-    np.clip(air, 0, 1, out=air)
-    air *= scene.enlarged(0.35 + 0.4 * mountain)
-    air += sky
-    air += (1 - nearness(scene)[:, None]) ** 2 * layers.ground
-    air *= clear
+    air = np.clip(clear - ground - front, 0, 1) * (0.35 + 0.4 * mountain) + sky
+    air += (1 - cv2.resize(nearness(scene)[:, None], (1, size[1]))) ** 2 * ground
     if gusts:
         drifts = scene.noise(
             "drifts", (60 * scene.unit, 200 * scene.unit), scene.grid(12), speed=0.6
         )
-        air *= scene.enlarged(1 + gusts * (drifts - 0.5))
-    air *= density
-    return np.clip(air, 0, 1, out=air)
+        air *= cv2.resize(1 + gusts * (drifts - 0.5), size)
+    return np.clip(density * air * clear, 0, 1)
 
 
 def clouds(

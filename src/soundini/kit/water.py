@@ -7,16 +7,17 @@ Waves and reflections are wider than high, so they are computed at every second 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import (
+    blend,
     distance_inside,
     grey,
     lerp,
+    patches,
     read,
     smoothstep,
 )
@@ -24,7 +25,6 @@ from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, nearness, nearness_below
 from soundini.kit.layout import WHITE
 from soundini.kit.scene import Scene
-from soundini.kit.subject import background
 from soundini.scene.layers import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
@@ -162,17 +162,15 @@ def nearest_points(rows: np.ndarray) -> np.ndarray:
         ``[R, w]`` -> ``[R, w]``.
     """
     count, width = rows.shape
-    number = np.arange(count, dtype=np.int32)
-    pixel = np.ceil(rows).clip(0, count - 1).astype(np.int32)
-    columns = np.arange(width, dtype=np.int32)
-    point = np.zeros(rows.size, np.int32)
+    number = np.arange(count, dtype=np.float32)[:, None]
+    pixel = np.ceil(rows).clip(0, count - 1).astype(np.intp)
+    point = np.zeros(rows.shape, np.float32)
     # Of several points at one pixel, the last one is kept.
-    point[(pixel * width + columns).ravel()] = np.repeat(number, width)
-    index = np.maximum.accumulate(point.reshape(rows.shape), 0) * width + columns
-    row = rows.ravel()[index]
-    next_row = rows.ravel()[np.minimum(index + width, rows.size - 1)]
-    fraction = np.clip((number[:, None] - row) / np.maximum(next_row - row, 0.25), 0, 1)
-    return (index // width + fraction).astype(np.float32)
+    point.ravel()[(pixel * width + np.arange(width)).ravel()] = np.repeat(number, width)
+    point = np.maximum.accumulate(point, 0)
+    rows = rows.astype(np.float32, copy=False)
+    row, next_row = as_seen(rows, point), as_seen(rows, point + 1)
+    return point + np.clip((number - row) / (next_row - row).clip(0.25, np.inf), 0, 1)
 
 
 def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
@@ -183,12 +181,6 @@ def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
     """
     columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
     return read(field, seen, columns)
-
-
-def all_as_seen(fields: Sequence[np.ndarray], seen: np.ndarray) -> list[np.ndarray]:
-    """Do the same for several fields. OpenCV reads four in the time of one."""
-    groups = (cv2.merge(fields[first : first + 4]) for first in range(0, len(fields), 4))
-    return [field for group in groups for field in cv2.split(as_seen(group, seen))]
 
 
 def covered(
@@ -205,7 +197,7 @@ def covered(
     if basin.in_front:
         behind = np.clip(basin.level - basin.first - seen, 0, 1)
         if scene.layers.has_solid_figures:
-            people = 1 - background(scene)[basin.first :]
+            people = 1 - scene.layers.background[basin.first :]
         else:  # as in release 0.4
             people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
@@ -228,9 +220,16 @@ def covered(
     return cover
 
 
+def pour(picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:
+    """Cover rows of a picture with water in place. Its look is ``[r, w, 3]``."""
+    look = cv2.resize(look, cover.shape[::-1])
+    for box in patches(cover, 0):
+        picture[box] = blend(picture[box], look[box], cover[box])
+
+
 def daylight(scene: Scene) -> np.ndarray:
     """Return the colour of the daylight, ``[3]``: the sky's, or that of the picture's bright parts if no sky is seen."""
-    small = shrink(scene.picture, (64, 36))
+    small = scene.shrunk((64, 36))
     bright = grey(small)
     lit = bright >= np.quantile(bright, 0.8)
     usual = small[lit].mean(0)

@@ -8,7 +8,7 @@ from functools import cache, lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, lerp, read, scale, smoothstep, tint
+from soundini.base.pixels import blend, blur, lerp, patches, read, scale, smoothstep, tint
 from soundini.base.resize import shrink
 from soundini.kit.ground import FOCAL_LENGTH
 from soundini.kit.mirror import mirror_image, seen_in_waves
@@ -201,10 +201,11 @@ def own_light(scene: Scene, first: int, width: int) -> np.ndarray:
     return cv2.resize(own, (width, scene.size[0]))[first:]
 
 
-def wet_bank(picture: np.ndarray, wetness: np.ndarray) -> np.ndarray:
-    """Return ground that has got wet, and so darker. The wetness is in [0, 1], at any size."""
-    wetness = cv2.resize(wetness, picture.shape[1::-1])
-    return scale(picture, 1 - WET * wetness)
+def wet_bank(picture: np.ndarray, wetness: np.ndarray) -> None:
+    """Darken ground that has got wet, in place. The wetness is in [0, 1], at any size."""
+    lost = cv2.resize(WET * wetness, picture.shape[1::-1])
+    for box in patches(lost, 0):
+        scale(picture[box], 1 - lost[box], out=picture[box])
 
 
 def wash(scene: Scene, cover: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

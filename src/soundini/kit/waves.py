@@ -1,6 +1,6 @@
 """The surface of water: waves that travel like real ones, foam on them, and the light that they focus on what is below.
 
-Each is a square tile that repeats without seams, ``[TILE, TILE, ...]``. :func:`project_tile` repeats it over a level surface.
+Each is a square tile that repeats without seams, ``[..., TILE, TILE]``. :func:`project_tile` repeats it over a level surface.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blur, read, wrap
+from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 from soundini.kit.ground import Plane
 
@@ -52,26 +53,25 @@ def waves(seed: int, time: float, length: float = 12.0) -> np.ndarray:
         length: of the tile, metres. Longer waves are faster.
 
     Shape:
-        returns ``[TILE, TILE, 3]``: height with a deviation of about 1, slopes of about 0.7.
+        returns ``[3, TILE, TILE]``: height with a deviation of about 1, slopes of about 0.7.
     """
     there, back, speed, down, right = _spectrum(seed, length)
     # In double precision, so that the phase stays exact late in a video.
-    phase = np.remainder(speed.astype(np.float64) * time, 2 * np.pi).astype(np.float32)
+    phase = wrap(speed.astype(np.float64) * time, 2 * np.pi)
     turn = np.cos(phase) + 1j * np.sin(phase)
     spectrum = there * turn + back * turn.conj()
     fields = (np.fft.irfft2(factor * spectrum) for factor in (1, 1j * down, 1j * right))
     height, *slopes = (np.asarray(field, np.float32) for field in fields)
-    return cv2.merge([height / max(float(height.std()), 1e-6), *slopes])
+    return np.stack([height / max(float(height.std()), 1e-6), *slopes])
 
 
 def caustics(seed: int, time: float) -> np.ndarray:
     """Return the net of light below waves: ``[TILE, TILE]``, 1 on average."""
-    slopes = waves(seed, time, 6.0)[..., 1:]
-    slopes = _soft(np.ascontiguousarray(slopes), 4.0)
+    slopes = np.stack([_soft(each, 4.0) for each in waves(seed, time, 6.0)[1:]])
     rows = np.arange(TILE, dtype=np.float32)
     bend = LIGHT_BEND / float(slopes.std())
-    y = bend * slopes[..., 0] + rows[:, None]
-    x = bend * slopes[..., 1] + rows
+    y = bend * slopes[0] + rows[:, None]
+    x = bend * slopes[1] + rows
     top = np.floor(y)
     left = np.floor(x)
     y -= top
@@ -129,7 +129,7 @@ def project_tile(
         moved: how far it has moved, to the right and towards the camera.
 
     Shape:
-        ``tile``: ``[TILE, TILE, ...]``; returns ``[R, W, ...]``.
+        ``tile``: ``[..., TILE, TILE]``; returns ``[..., R, W]``.
     """
     away = (plane.away + float(moved[1])) * (TILE / length[0])
     right = (plane.across - np.float32(moved[0])) * np.float32(TILE / length[1])
@@ -137,25 +137,27 @@ def project_tile(
     columns_per_pixel = plane.step**0.5 * TILE / length[1] / plane.near
     level = np.maximum(np.log2(rows_per_pixel + 1e-6) / 2, np.log2(columns_per_pixel))
     level = np.clip(level, 0, MIP_LEVELS - 1)
-    seen = np.zeros((*right.shape, *tile.shape[2:]), np.float32)
-    for k in range(MIP_LEVELS):
-        # Sizes are mixed in a third of the rows alone, which saves a third of the work.
-        weight = np.clip(2 - 3 * np.abs(level - k), 0, 1).astype(np.float32)
+    fields = list(tile.reshape(-1, TILE, TILE))
+    seen = np.zeros((len(fields), *right.shape), np.float32)
+    # Sizes are mixed in a third of the rows alone, which saves a third of the work.
+    weights = np.clip(2 - 3 * np.abs(level - np.arange(MIP_LEVELS)[:, None]), 0, 1)
+    for k, weight in enumerate(weights.astype(np.float32)):
         rows = np.flatnonzero(weight)
         if not len(rows):
             continue
         part = slice(rows[0], rows[-1] + 1)
         high = TILE // 4**k
         wide = TILE // 2**k
-        small = cv2.resize(tile, (wide, high), interpolation=cv2.INTER_AREA) if k else tile
+        fields = [shrink(field, (wide, high)) for field in fields]
+        x = wrap(right[part] * np.float32(0.5**k), wide)
         if plane.middle is None:
-            y = np.broadcast_to(wrap(away[part] / 4**k, high)[:, None], right[part].shape)
+            y = np.broadcast_to(wrap(away[part] / 4**k, high)[:, None], x.shape).copy()
         else:
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
             y = wrap(y / np.float32(4**k), high)
-        # OpenCV is much slower where it has to look across a border.
-        small = cv2.copyMakeBorder(small, 0, 2, 0, 2, cv2.BORDER_WRAP)
-        values = read(small, y, wrap(right[part] * np.float32(0.5**k), wide))
-        values *= weight[part].reshape(-1, *[1] * (values.ndim - 1))
-        seen[part] += values
-    return seen
+        shares = np.broadcast_to(weight[part, None], x.shape).copy()
+        for field, total in zip(fields, seen, strict=True):
+            # OpenCV is much slower where it has to look across a border.
+            padded = cv2.copyMakeBorder(field, 0, 2, 0, 2, cv2.BORDER_WRAP)
+            cv2.accumulateProduct(read(padded, y, x), shares, total[part])
+    return seen.reshape(*tile.shape[:-2], *right.shape)

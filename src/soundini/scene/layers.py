@@ -6,8 +6,8 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
-from soundini.base.resize import fit_within, shrink
+from soundini.base.pixels import blur, patches, smoothstep
+from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
 
 PARTS = (
@@ -40,6 +40,9 @@ FOREGROUND_COLUMNS = 480
 
 BESIDE = (-25 / 540, -10 / 540)
 """Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
+
+CHOKE = 1.4 / 540
+"""Frame heights by which figures shrink in front of a new background."""
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -156,6 +159,22 @@ class Layers:
         return self.of(*FOREGROUND)
 
     @cached_property
+    def background(self) -> np.ndarray:
+        """Where a new background shows. The matte of the figures is choked, or a rim of the old one would stay."""
+        height, width = self.front.shape
+        small = shrink(self.front, (-(-width // self.step), -(-height // self.step)))
+        soft = cv2.resize(blur(small, CHOKE * len(small)), (width, height))
+        shown = np.ones_like(soft)
+        for box in patches(soft, 0.5):
+            shown[box] = smoothstep(soft[box], 1.0, 0.5)
+        return shown
+
+    @cached_property
+    def pyramid(self) -> Pyramid:
+        """The picture at all smaller sizes."""
+        return Pyramid(self.picture)
+
+    @cached_property
     def coverage(self) -> np.ndarray:
         """Fraction of the frame that each of :data:`PARTS` covers."""
         return self.shares.mean((1, 2), np.float32)
@@ -218,14 +237,18 @@ class Layers:
         left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
         if not wide:
             return hidden
-        near = smoothstep(self.foreground.bottom - row, *(height * np.array(BESIDE)).tolist())
-        near[0] = 0
         square = np.ones((5, 5), np.uint8)
         box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
         front = cv2.morphologyEx(front[box], cv2.MORPH_CLOSE, square)  # no gaps between stripes
-        around = blur(cv2.dilate(near.take(self.foreground.labels[box[0]]), square), 1)
-        around = cv2.resize(around, (width, len(around)))[:, box[1]]
-        hidden[box] = smoothstep(front, 0.5, 0.95) * around
+        for part in patches(front, 0.5):
+            hidden[box][part] = smoothstep(front[part], 0.5, 0.95)
+        if row <= 0:
+            return hidden
+        near = smoothstep(self.foreground.bottom - row, *(height * np.array(BESIDE)).tolist())
+        near[0] = 0
+        if (near[1:] < 1).any():
+            around = blur(cv2.dilate(near.take(self.foreground.labels[box[0]]), square), 1)
+            hidden[box] *= cv2.resize(around, (width, len(around)))[:, box[1]]
         return hidden
 
     @cached_property
@@ -236,7 +259,8 @@ class Layers:
 
     @cached_property
     def _small(self) -> np.ndarray:
-        return fit_within(self.picture, FIT_SIDE)
+        height, width = size_within(self.picture.shape, FIT_SIDE)
+        return self.pyramid.shrunk((width, height))
 
     @cached_property
     def _bins(self) -> np.ndarray:

@@ -162,8 +162,8 @@ def _running(
     rapids = cv2.resize(rapids, pattern.shape[::-1])
     rough = 0.3 + 0.7 * scene.amount
     ledges, boiling = _ledges(scene, plane, course, rapids)
-    lift = WAVE_HEIGHT * height * rough * (standing[..., 0] + 0.35 * running[..., 0] + rapids)
-    raised, down, right = cv2.split(rough * (standing + running))
+    lift = WAVE_HEIGHT * height * rough * (standing[0] + 0.35 * running[0] + rapids)
+    raised, down, right = rough * (standing + running)
     white = 0.3 * rapids + 0.2 * raised - 0.15 * down + 0.7 * scene.amount - 0.55
     return lift + ledges, cv2.merge((down, right, white + boiling, pattern))
 
@@ -204,7 +204,7 @@ def _add_falls(scene: Scene, surface: np.ndarray, seen: np.ndarray) -> None:
 @lru_cache(maxsize=8)
 def _bed(seed: int) -> np.ndarray:
     """Return a tile with the heights of a river's bed. The water is white where it is high."""
-    return waves(seed + 1, 0)[..., 0].copy()
+    return waves(seed + 1, 0)[0]
 
 
 def _shaded(

@@ -118,7 +118,7 @@ def _roll(
     height = scene.size[0]
     flood = FLOOD * height
     near = basin.near[:, None]
-    heights = np.ascontiguousarray(tile[..., 0])
+    heights = tile[0]
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
     deep, wide = UNEVEN
     broad = project_tile(
@@ -182,7 +182,7 @@ def _shaded(
     ripples = spread_evenly(tile, RIPPLES)
     pattern = spread_evenly(foam_texture(scene.seed), FOAM)
     # A face mirrors little, so that light from inside the wave is seen.
-    facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[..., 1]
+    facing = 0.06 + 0.2 * near + 0.2 * face - 0.16 * ripples[1]
     gloss = 0.03 + 0.8 * np.square(np.square(1 - np.clip(facing, 0, 1)))
     thin = np.clip(raised / 0.14, 0, 1) ** 1.5 * face.clip(0, 1)
     thin += 0.5 * np.exp(-4 * np.maximum(depth, 0))
@@ -192,8 +192,8 @@ def _shaded(
         look = scale(deep, 1 - thin)
         white = white + smoothstep(deep[..., 0], 0.55, 0.8)
     look += tint(thin, light * recolor(CLEAR, WATER, scene.settings.color, glows=False))
-    look = scale(look, (0.9 + 0.08 * np.clip(ripples[..., 0], -2, 2)) * (1 - gloss))
-    mirrored = reflection(scene, cover, ripples[..., 1:], light)
+    look = scale(look, (0.9 + 0.08 * np.clip(ripples[0], -2, 2)) * (1 - gloss))
+    mirrored = reflection(scene, cover, cv2.merge([*ripples[1:]]), light)
     look += scale(0.5 * mirrored, gloss) + tint(gloss, 0.55 * light)
     # The foam of a breaker stands upright and tumbles down.
     rows, columns = np.indices(depth.shape, np.float32)

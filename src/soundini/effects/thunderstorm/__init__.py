@@ -7,7 +7,8 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, grey, scale, strips
+from soundini.base.pixels import add_scaled, grey, patches, scale
+from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.effects.thunderstorm.bolts import draw_bolt
 from soundini.effects.thunderstorm.sky import storm_sky
@@ -33,7 +34,7 @@ from soundini.kit.lamps import facing_right
 from soundini.kit.layout import Spot
 from soundini.kit.light import BOLT_FADE, HIGHEST_FOOT, SMALL_SKY, flash_at, strike_column
 from soundini.kit.pointing import pointed
-from soundini.kit.subject import background, portrait_share
+from soundini.kit.subject import portrait_share
 from soundini.kit.volumes import steady
 
 AIR = (0.84, 0.93, 1.10)
@@ -123,11 +124,8 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     )
     canvas.bend_plants(GUST_BEND * float(np.clip(settings.wind / WIND, -2, 2)))
     wet = _sheen(scene, complex(sun, 0.4 * height), 0.15) - WET * scene.coarse_parts("ground")
-    canvas.air(AIR).brighten(
-        scene.enlarged(1 + amount * (wet - VIGNETTE * (1 - backlight) * (1 + wet)))
-    )
-    mist = scene.enlarged(amount * _mist(scene))
-    canvas.air(AIR).cover(mist, scene.enlarged(0.08 + 0.6 * scene.brightness * backlight))
+    canvas.air(AIR).brighten(1 + amount * (wet - VIGNETTE * (1 - backlight) * (1 + wet)))
+    canvas.air(AIR).cover(amount * _mist(scene), 0.08 + 0.6 * scene.brightness * backlight)
     own_sky = canvas.sky  # before low clouds are added to it
     through = _draw_sky(scene, canvas, sun)
     canvas.key_light(KEY, side=float(np.tanh(8 * (sun / width - 0.5))))
@@ -135,8 +133,10 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
     yield "light"
     struck = _around(scene, complex(foot.real, 0.4 * foot.imag), 0.3)
     if flash > 0:
-        light = SHINE * _flash_light(scene, foot) * (1 - canvas.sky)
-        light += WITHIN * through * scene.enlarged(0.1 + struck)
+        light = _flash_light(scene, foot)
+        within = scene.enlarged(WITHIN * through * cv2.resize(0.1 + struck, through.shape[::-1]))
+        for box in patches(canvas.sky, 0):
+            light[box] = lerp(light[box], within[box], canvas.sky[box])
         canvas.light(light, rgb(settings.color) * AIR, amount=flash)
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
@@ -192,11 +192,11 @@ def _low_clouds(scene: Scene, portrait: float) -> np.ndarray:
     # The mattes of small figures lose heads and arms, which clouds would swallow.
     near = blur(scene.coarse(scene.layers.front), SPARED * len(rows))
     low *= lerp(smoothstep(near, 0.4, 0), 1, portrait)
-    return scene.enlarged(low) * background(scene)
+    return scene.enlarged(low) * scene.layers.background
 
 
 def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
-    """Draw clouds, which become the canvas's sky. Return how much of a flash shines through them."""
+    """Draw clouds, which become the canvas's sky. Return a small field of how much of a flash shines through them."""
     sites = scene.sites or {}  # earlier releases stored fewer
     skyline = scene.size[0] * sites.get("skyline", scene.layout.horizon) + scene.moment.camera[1]
     if scene.layout.sky < SMALL_SKY:
@@ -204,20 +204,19 @@ def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
         skyline = scene.size[0] * LOW_CLOUDS[1]
         canvas.sky = np.maximum(canvas.sky, _low_clouds(scene, sites.get("portrait", 0.0)))
     sky = canvas.sky
-    through = np.zeros_like(sky)
     count = 1 + int(np.flatnonzero(sky.max(1) > 0.01).max(initial=-1))
-    if count:
-        colors, thin = storm_sky(scene, count, skyline, sun)
-        above = sky[:count]
+    if not count:
+        return np.zeros((1, 1), np.float32)
+    colors, thin = storm_sky(scene, count, skyline, sun)
+    around = scene.enlarged(1.5 * blur(shrink(sky, scene.grid_size(2)), min(0.6, 1.5 * scene.unit)))
+    picture = canvas.picture
+    for box in patches(around[:count], 0.002):
         # Edges in front of the old, bright sky are dark in front of this one.
-        edges = np.minimum(1.5 * (1 - above) * blur(above, 1.5 * scene.unit), 0.55)
-        picture = canvas.picture
-        for part in strips(above):
-            cover = min(1, 1.3 * canvas.amount) * above[part]
-            kept = (1 - edges[part] * min(1, 3 * canvas.amount)) * (1 - cover)
-            picture[part] = add_scaled(scale(colors[part], cover), picture[part], kept)
-        through[:count] = above * cv2.resize(thin, above.shape[::-1])
-    return through
+        edges = ((1 - sky[box]) * around[box]).clip(0, 0.55)
+        cover = min(1, 1.3 * canvas.amount) * sky[box]
+        kept = (1 - edges * min(1, 3 * canvas.amount)) * (1 - cover)
+        add_scaled(scale(picture[box], kept, out=picture[box]), colors[box], cover)
+    return np.pad(thin, ((0, round(len(thin) * (len(sky) / count - 1))), (0, 0)), "edge")
 
 
 def _flash_light(scene: Scene, foot: complex) -> np.ndarray:
@@ -228,7 +227,7 @@ def _flash_light(scene: Scene, foot: complex) -> np.ndarray:
     light = (0.25 + _around(scene, foot, 0.6)) * (1 + 0.8 * facing) + _sheen(scene, foot, 0.04)
     own = grey(scene.filmed)
     own *= own
-    own *= scene.enlarged(light / (0.15 + 0.35 * scene.brightness))
+    own *= scene.enlarged(SHINE * light / (0.15 + 0.35 * scene.brightness))
     return own
 
 

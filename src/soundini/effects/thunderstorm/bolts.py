@@ -10,6 +10,7 @@ import numpy as np
 from soundini.base.pixels import blur
 from soundini.base.seeds import Draws
 from soundini.kit.exposure import bloom
+from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.scene import Scene
 
 WIDTH = 1.9  # of the main channel, units
@@ -35,7 +36,7 @@ def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) ->
     canvas = np.zeros(scene.size, np.uint8)
     for light, line in lines:
         points = top + (foot - top) * line
-        corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
+        corners = fixed_point(points)
         pieces = range(0, len(points) - 1, 16)
         for first in pieces:
             # Branches die out, and the main channel reaches the ground.
@@ -43,7 +44,9 @@ def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) ->
             width = size * WIDTH * scene.unit * strength
             level = 255 * min(1.0, 0.2 + 0.75 * width)
             piece = [corners[first : first + 17]]
-            cv2.polylines(canvas, piece, False, level, max(1, round(width)), cv2.LINE_AA, 3)
+            cv2.polylines(
+                canvas, piece, False, level, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS
+            )
     left, _, wide, _ = cv2.boundingRect(canvas)
     bolt = np.zeros(scene.size, np.float32)
     if not wide:

@@ -77,7 +77,7 @@ def storm_sky(
         y, x = wrap(y, TILE), wrap(x, TILE)
         relief, wisps = (read(heads()[each], y, x, tiled=True) for each in (0, 2))
         depth = up - base + (95 * heaps + 6 * relief + 3.5 * wisps) * (size / span)
-        lining = np.exp(np.maximum(depth, 0) * (-1 / LINING))
+        lining = cv2.exp(depth.clip(0, 10) * (-1 / LINING))
         billows = blur(relief + 0.5 * wisps, 0.8) + 5 * heaps
         under = np.tanh(-0.45 * cv2.Sobel(billows, cv2.CV_32F, 0, 1) * (size / unit))
         form = 1 + 0.2 * under - 0.1 * billows

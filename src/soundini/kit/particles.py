@@ -134,9 +134,11 @@ def _tile(
     kernel = np.exp(-(aside**2 + beyond**2) / (2 * max(width, 0.4) ** 2))
     kernel *= min(1.0, width / 0.4)
     kernel *= 1 - 0.5 * np.clip(np.abs(along) / max(0.5 * length, 1), 0, 1)
+    left, top, wide, high = cv2.boundingRect((kernel >= 1e-3 * kernel.max()).view(np.uint8))
+    kernel = kernel[top : top + high, left : left + wide]
     padded = np.pad(field, reach, mode="wrap")
     drawn = cv2.filter2D(padded, -1, kernel[::-1, ::-1].astype(np.float32))
-    return np.round(255 * np.clip(drawn[reach:-reach, reach:-reach], 0, 1)).astype(np.uint8)
+    return cv2.convertScaleAbs(drawn[reach:-reach, reach:-reach], alpha=255)
 
 
 def scatter(

@@ -89,6 +89,33 @@ def test_the_sea_rises_high_behind_a_portrait():
     assert change[50:150, 150:250].max() < 0.01
 
 
+@pytest.mark.parametrize("place", ["room", "sky"])
+def test_behind_a_portrait_no_wave_covers_the_chin_and_the_horizon_stays(place):
+    scene = with_person("room", np.s_[30:, 120:280])
+    if place == "sky":
+        shares = scene.layers.shares
+        shares[:, :100, :120] = shares[:, :100, 280:] = 0
+        shares[PARTS.index("sky"), :100, :120] = shares[PARTS.index("sky"), :100, 280:] = 1
+    horizons = []
+    for amount in (0.4, 1.0):
+        light = drawn("sea", replace(scene, amount=amount))
+        change = np.abs(light - scene.picture.clip(0, 1).mean(-1))
+        assert change[-40:, 140:260].max() < 0.01
+        assert (change[:40, :100].max() < 0.01) == (place == "sky")
+        edges = np.abs(np.diff(change if place == "sky" else light, axis=0))
+        horizons.append(np.argmax(edges[:, :100].mean(1) > 0.02))
+    assert horizons == pytest.approx([0.36 * SIZE[0]] * 2, abs=8)
+
+
+def test_a_new_background_covers_a_speck_and_spares_a_smaller_person():
+    shares = np.zeros((len(PARTS), *SIZE), np.float32)
+    for box in (np.s_[30:, 150:280], np.s_[120:, 320:350], np.s_[50:62, 50:62]):
+        shares[PARTS.index("person"), *box] = 1
+    layers = Layers(shares, np.dstack([shares.sum(0)] * 3))
+    assert layers.front[56, 56] == layers.background[56, 56] == 1
+    assert layers.background[170, 335] < 0.01
+
+
 def test_the_sea_brings_its_sky_into_a_portrait():
     scene = sample_scene("room")
     before, after = (

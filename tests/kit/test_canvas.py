@@ -6,7 +6,7 @@ from itertools import count
 import numpy as np
 import pytest
 
-from soundini.kit import Factor, Moment, Particles, Settings, effect
+from soundini.kit import Canvas, Factor, Moment, Particles, Settings, effect
 from soundini.kit.testing import check_effect, sample_scene
 
 STREET = sample_scene()
@@ -101,3 +101,18 @@ CALLS = count()
 def test_the_contract_finds_what_is_wrong(draw, declared, complaint):
     with pytest.raises(AssertionError, match=complaint):
         check_effect(replace(effect("wrong", **declared)(draw), description="Be wrong."))
+
+
+def test_the_air_stretches_fields_of_any_size():
+    scene = sample_scene("street")
+    rng = np.random.default_rng(0)
+    fields = [rng.random(size, np.float32) for size in ((9, 16), scene.size, (5, 1), (3, 4))]
+    gain, alpha, light, glow = fields
+    canvas = Canvas(scene)
+    air = canvas.air("white")
+    air.brighten(gain)
+    air.cover(alpha, light)
+    air.add(glow)
+    gain, alpha, light, glow = (scene.enlarged(each)[..., None] for each in fields)
+    expected = scene.picture * gain * (1 - alpha) + alpha * light + glow
+    assert np.allclose(canvas.picture, expected, atol=1e-5)

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.media.color import ColorConverter, ColorTags
+from soundini.media.color import ColorConverter, ColorTags, planes_of
 from soundini.media.video import Video
 from soundini.media.video_info import kept_format
 from soundini.media.writer import VideoWriter
@@ -227,3 +227,28 @@ def test_a_change_needs_no_copy_of_the_picture_in_floats():
     _, peak = tracemalloc.get_traced_memory()
     tracemalloc.stop()
     assert peak < 4 * before.size / 2
+
+
+@pytest.mark.parametrize("column", [0, 7, 15])
+@pytest.mark.parametrize(
+    ("pixels", "down", "across"), [("yuv420p", 2, 2), ("yuv422p", 1, 2), ("yuv444p", 1, 1)]
+)
+def test_one_changed_pixel_changes_its_own_samples_alone(pixels, down, across, column):
+    converter = ColorConverter(ColorTags(), 16, 16)
+    before = np.full((16, 16, 3), 100, np.uint8)
+    after = before.copy()
+    after[5, column, 2] = 200
+    old = planes_of(converter.to_yuv(before, pixels), pixels)
+    new = planes_of(converter.changed(old, before, after, pixels), pixels)
+    assert np.argwhere(old[0] != new[0]).tolist() == [[5, column]]
+    assert np.argwhere(old[1] != new[1]).tolist() == [[5 // down, column // across]]
+
+
+@pytest.mark.parametrize("side", [64, 45])
+@pytest.mark.parametrize("tags", [ColorTags(), ColorTags(1, 1), ColorTags(2, 1), ColorTags(2, 5)])
+def test_a_smaller_picture_has_the_colours_of_the_frame(tags, side):
+    converter = ColorConverter(tags, 128, 96)
+    color = (230, 40, 20)
+    frame = converter.to_yuv(np.full((96, 128, 3), color, np.uint8), "yuv420p")
+    frame.color_range, frame.colorspace = tags.range, tags.space
+    assert np.abs(converter.to_rgb(frame, side) - np.array(color)).max() <= 3

@@ -1,7 +1,10 @@
 """The scene parser on pictures of any size and along a clip."""
 
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from importlib import resources
+from itertools import islice
+from operator import length_hint
 
 import cv2
 import numpy as np
@@ -10,7 +13,7 @@ from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
 from soundini.scene.layers import PARTS, Layers
-from soundini.scene.mattes import matte_source
+from soundini.scene.mattes import READ_AHEAD, matte_source
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser, load_parser
 
 
@@ -114,11 +117,22 @@ def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatc
     def carry(keyframe, frame):
         trust = np.zeros(frame.light.shape, np.float32)
         trust[next(thirds) :: 3] = 1
-        return keyframe.shares, trust
+        return keyframe.shares.result(), trust
 
     monkeypatch.setattr("soundini.scene.mattes._carry", carry)
     _, between, _ = parse_along(map(meadow, (100, 120, 140)))
     assert np.array_equal(between, matte_source().parts(meadow(120)))
+
+
+def test_mattes_read_few_frames_ahead_and_leave_no_thread_when_they_are_given_up():
+    threads = set(threading.enumerate())
+    pictures = iter([meadow(100)] * 100)
+    mattes = matte_source().follow(pictures)
+    ahead = [100 - length_hint(pictures) - done for done, _ in enumerate(islice(mattes, 20))]
+    mattes.close()
+    assert ahead[0] == 1
+    assert max(ahead) == READ_AHEAD
+    assert set(threading.enumerate()) <= threads
 
 
 def test_a_spotted_animal_has_no_rim_of_grass():

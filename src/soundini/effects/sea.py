@@ -21,7 +21,7 @@ from soundini.kit import (
     Scene,
     Settings,
     Size,
-    blend,
+    blur,
     effect,
     lerp,
     recolor,
@@ -31,6 +31,7 @@ from soundini.kit import (
 from soundini.kit.ground import FOCAL_LENGTH, Plane
 from soundini.kit.layout import Shot
 from soundini.kit.light import SMALL_SKY
+from soundini.kit.mirror import without_figures
 from soundini.kit.subject import portrait_share
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
@@ -45,6 +46,7 @@ from soundini.kit.water_light import (
     wet_bank,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
+from soundini.scene.layers import unknown
 
 WATER = "#29b0f0"  # its natural colour
 DEEP = (0.07, 0.25, 0.29)  # deep water, relative to daylight
@@ -52,8 +54,8 @@ CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crest
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
 BEHIND = 0.64  # fraction of a portrait that it fills behind people
 SKY = ((0.36, 0.56, 0.8), (0.8, 0.88, 0.94))  # behind a portrait: high up, and at the horizon
-DEFOCUS = 1.4  # blur of the far sea behind it, units
-OPENS = (0.08, 0.3)  # amounts between which that sky appears
+DEFOCUS = 2.0  # units between the points of that backdrop, which is out of focus
+OPENS = (0.02, 0.25)  # amounts between which that backdrop appears
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
@@ -104,17 +106,56 @@ def _place(shot: Shot) -> list[float]:
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
-    height = scene.size[0]
     portrait = 0 if scene.has_region else scene.sites
-    basin = water.find_basin(scene, EYE_LEVEL, float(lerp(water.IN_FRONT, BEHIND, portrait)))
-    first = basin.first
-    count = height - first
-    if count < 4:
-        return
-    is_backdrop = basin.in_front and portrait > 0.5
-    if is_backdrop and scene.layout.sky < SMALL_SKY:
-        scene = replace(scene, picture=_under_open_sky(scene, first + basin.end))
-        canvas.picture = scene.picture
+    front = float(lerp(water.IN_FRONT, BEHIND, portrait))
+    basin = water.find_basin(scene, EYE_LEVEL, front)
+    if basin.in_front and portrait > 0.5:
+        _behind_portrait(scene, canvas, front)
+    elif scene.size[0] - basin.first >= 4:
+        look, cover, depth = _surf(scene, basin)
+        if basin.own:
+            cover *= min(1.0, 2 * scene.amount)
+        picture = canvas.picture[basin.first :]
+        if not basin.in_front:
+            damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+            wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
+        water.pour(picture, look, cover)
+
+
+def _behind_portrait(scene: Scene, canvas: Canvas, fraction: float) -> None:
+    """Make the sea a backdrop. Its horizon stays, and no wave comes before people, whose chin may be at the picture's foot."""
+    has_sky = scene.layout.sky >= SMALL_SKY
+    size = scene.grid_size(DEFOCUS)
+    small = (
+        without_figures(scene, scene.shrunk(size))
+        if has_sky
+        else cv2.resize(_open_sky(scene, 1 - fraction), size)
+    )
+    alpha = np.full(small.shape[:2], not has_sky, np.float32)
+    moved, camera = (
+        tuple(each * size[1] / scene.size[0] for each in pair)
+        for pair in (scene.moment.moved, scene.moment.camera)
+    )
+    empty = replace(
+        scene,
+        picture=small,
+        layers=unknown(small),
+        matte=np.ones_like(alpha),
+        shot_layout=scene.layout,
+        moment=replace(scene.moment, moved=moved, camera=camera),
+    )
+    basin = water.find_basin(replace(empty, amount=1), EYE_LEVEL, fraction)
+    look, cover, _ = _surf(empty, basin)
+    water.pour(small[basin.first :], look, cover)
+    alpha[basin.first :] = np.maximum(alpha[basin.first :], cover)
+    canvas.amount = float(smoothstep(scene.amount, *OPENS))
+    canvas.paint(scene.enlarged(alpha) * scene.layers.background, blur(small, 0.5))
+
+
+def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Return the sea's picture ``[r, w, 3]``, its alpha ``[r, W]``, and its depth relative to the flood's ``[r, w]``."""
+    height = scene.size[0]
+    count = height - basin.first
     still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
@@ -136,40 +177,18 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     # Ripples that lay on a wave's face as on the plane would be drawn out.
     plane = plane.seen_at(lerp(rows[:count], seen, 0.35))
     surface = _surface(scene, basin, plane, tile, light, fields, boiling, cover)
-    look = shaded(scene, basin, surface, cover, light, roughness=1)
-    if is_backdrop:
-        _defocus(scene, look)
-        _defocus(scene, cover)
-    if basin.own:
-        cover *= min(1.0, 2 * scene.amount)
-    picture = canvas.picture[first:]
-    if not basin.in_front:
-        damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
-        wet_bank(picture, damp * scene.ground[first:, :: plane.step])
-    water.pour(picture, look, cover)
+    return shaded(scene, basin, surface, cover, light, roughness=1), cover, depth
 
 
-def _defocus(scene: Scene, rows: np.ndarray) -> None:
-    """Blur the far rows of water in place, like the background of a portrait."""
-    far = smoothstep(np.arange(len(rows)) / len(rows), 0.8, 0.3)
-    part = rows[: np.count_nonzero(far)]
-    sigma = DEFOCUS * scene.unit
-    soft = cv2.GaussianBlur(
-        part, (2 * round(2.5 * sigma) + 1,) * 2, sigma * rows.shape[1] / scene.size[1], sigmaY=sigma
-    )
-    part[:] = blend(part, soft, np.broadcast_to(far[: len(part), None], part.shape[:2]))
-
-
-def _under_open_sky(scene: Scene, horizon: float) -> np.ndarray:
-    """Return the picture with a sky behind its figures. A sea that ends at a blurred wall looks pasted on."""
+def _open_sky(scene: Scene, horizon: float) -> np.ndarray:
+    """Return a small sky that ends at a row, in picture heights. A sea that ends at a blurred wall looks pasted on."""
     rows, columns = scene.grid(4)
-    above = np.maximum(horizon - rows, 0) / scene.size[0]
+    above = np.maximum(horizon - rows / scene.size[0], 0)
     at = rows, columns - 6 * scene.unit * scene.moment.time
     clouds = scene.noise("clouds", (45 * scene.unit, 210 * scene.unit), at, period=20)
     pale = lerp(np.exp(-above / 0.18), 1.15, 0.8 * smoothstep(clouds, 0.45, 0.95))
     zenith, haze = np.multiply(SKY, min(1.0, 0.1 + scene.brightness))
-    sky = scene.enlarged(tint(1 - pale, zenith) + tint(pale, haze))
-    return blend(scene.picture, sky, smoothstep(scene.amount, *OPENS) * scene.layers.background)
+    return tint(1 - pale, zenith) + tint(pale, haze)
 
 
 def _bay(scene: Scene, basin: Basin) -> np.ndarray:

@@ -64,7 +64,7 @@ class Air:
         arrays = [np.atleast_2d(np.asarray(each, np.float32)) for each in fields]
         size = np.max([each.shape for each in (self._kept, *arrays)], 0).tolist()
         self._kept, self._added = (
-            np.require(_stretched(each, size), requirements="CW")
+            np.require(_stretched(each, size), requirements=["C", "W"])
             for each in (self._kept, self._added)
         )
         return [_stretched(each, size) for each in arrays]

@@ -156,8 +156,8 @@ def project_tile(
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
             y = wrap(y / np.float32(4**k), high)
         shares = np.broadcast_to(weight[part, None], x.shape).copy()
-        for field, total in zip(fields, seen, strict=True):
+        for number, field in enumerate(fields):
             # OpenCV is much slower where it has to look across a border.
             padded = cv2.copyMakeBorder(field, 0, 2, 0, 2, cv2.BORDER_WRAP)
-            cv2.accumulateProduct(read(padded, y, x), shares, total[part])
+            cv2.accumulateProduct(read(padded, y, x), shares, seen[number, part])
     return seen.reshape(*tile.shape[:-2], *right.shape)

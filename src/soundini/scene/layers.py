@@ -44,6 +44,9 @@ BESIDE = (-25 / 540, -10 / 540)
 CHOKE = 1.4 / 540
 """Frame heights by which figures shrink in front of a new background."""
 
+SPECK = (0.015, 0.04)
+"""Area of a piece, relative to the largest figure, between which it comes to stay in front of a new background."""
+
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
 
@@ -163,7 +166,7 @@ class Layers:
         """Where a new background shows. The matte of the figures is choked, or a rim of the old one would stay."""
         height, width = self.front.shape
         small = shrink(self.front, (-(-width // self.step), -(-height // self.step)))
-        soft = cv2.resize(blur(small, CHOKE * len(small)), (width, height))
+        soft = cv2.resize(blur(_without_specks(small), CHOKE * len(small)), (width, height))
         shown = np.ones_like(soft)
         for box in patches(soft, 0.5):
             shown[box] = smoothstep(soft[box], 1.0, 0.5)
@@ -330,6 +333,12 @@ def _without_holes(figures: np.ndarray) -> np.ndarray:
     """Fill holes in large figures by multiplying their share. A true gap, as between arm and body, is 0 and stays open."""
     inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
     return figures * (1 + 2 * inside)
+
+
+def _without_specks(figures: np.ndarray) -> np.ndarray:
+    labels = cv2.connectedComponents((figures > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
+    areas = np.bincount(labels.ravel())
+    return figures * smoothstep(areas / areas[1:].max(initial=1), *SPECK).take(labels)
 
 
 def _surroundings(part: np.ndarray) -> tuple[slice, slice]:

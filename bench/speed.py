@@ -2,7 +2,8 @@
 
     python bench/speed.py [--only fire rain] [--frames 96] [--clip clip.mp4] [--output build/bench.md]
 
-Processor time is compared with what x264 takes for the same frames in the same run, because machines differ.
+Processor time is compared with what x264 takes for the same frames at the same time, because machines differ,
+and the speed of a shared one varies within seconds.
 """
 
 from __future__ import annotations
@@ -11,7 +12,10 @@ import argparse
 import os
 import sys
 import tempfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
+from functools import partial
 from itertools import cycle, islice
 from pathlib import Path
 from statistics import fmean
@@ -79,23 +83,38 @@ def time_command(command: str, clip: Path, effect: str, seconds: float) -> tuple
     return usage, float(note.read_text()) / usage.cpu_seconds
 
 
+def beside_x264(
+    run: Callable[[], tuple[Usage, float]], clip: Path, *options: str
+) -> tuple[Usage, float, float]:
+    """Encode a clip again and again while a command runs, and add the mean time of that to the command's figures."""
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(run)
+        references = [time_x264(clip, *options)]
+        while not running.done():
+            references.append(time_x264(clip, *options))
+    return *running.result(), fmean(references)
+
+
 def report(source: Path | None, effects: list[str], count: int, folder: Path) -> str:
     clip, longer, upright = (folder / f"{name}.mp4" for name in ("clip", "longer", "upright"))
     write_resized(source or demo_clip(), clip, count)
     rows, ratios, references = [], [], []
     for effect in effects:
-        # The speed of a shared machine varies, so each edit has its own reference.
-        references.append(time_x264(clip) / count)
-        usage, serial = time_command("edit", clip, effect, count / FRAME_RATE)
-        ratios.append(usage.cpu_seconds / count / references[-1])
+        edit = partial(time_command, "edit", clip, effect, count / FRAME_RATE)
+        usage, serial, reference = beside_x264(edit, clip)
+        references.append(reference / count)
+        ratios.append(usage.cpu_seconds / reference)
         rows.append(f"| {effect} | {ratios[-1]:.1f} | {serial:.0%} | {usage.peak_gb:.2f} |")
         print(rows[-1], file=sys.stderr, flush=True)
     write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
-    previews = [time_command("preview", longer, e, PREVIEWED_SECONDS)[0] for e in effects[::4]]
-    preview = fmean(usage.cpu_seconds for usage in previews) / fmean(references)
+    previews = (
+        partial(time_command, "preview", longer, e, PREVIEWED_SECONDS) for e in effects[::2]
+    )
+    timed = (beside_x264(each, clip) for each in previews)
+    preview = fmean(count * usage.cpu_seconds / reference for usage, _, reference in timed)
     write_case(UPRIGHT, shot_of(source), upright)
-    transcode = time_x264(upright, "mbtree=0")  # as soundini encodes
-    rain, _ = time_command("edit", upright, "rain", UPRIGHT.seconds)
+    edit = partial(time_command, "edit", upright, "rain", UPRIGHT.seconds)
+    rain, _, transcode = beside_x264(edit, upright, "mbtree=0")  # as soundini encodes
     table = "\n".join(rows)
     return f"""## Beside x264
 
@@ -108,8 +127,8 @@ A preview of {PREVIEWED_SECONDS} seconds takes as long as x264 takes for {previe
 Rain on {UPRIGHT.seconds:g} seconds of upright 1080p takes {rain.cpu_seconds / transcode:.1f} times a transcode
 with the same encoder settings.
 
-*By `python bench/speed.py`, on {machine()}: the processor time of `soundini edit` as a whole process, on
-{count} frames of {SIZE[0]}x{SIZE[1]}. One thread of x264 decodes and encodes them just before each edit,
+*By `python bench/speed.py --only {" ".join(effects)}`, on {machine()}: the processor time of `soundini edit` as a whole process, on
+{count} frames of {SIZE[0]}x{SIZE[1]}. One thread of x264 decodes and encodes them while each edit runs,
 in {1000 * fmean(references):.0f} ms a frame.*
 """
 

@@ -127,7 +127,7 @@ A preview of {PREVIEWED_SECONDS} seconds takes as long as x264 takes for {previe
 Rain on {UPRIGHT.seconds:g} seconds of upright 1080p takes {rain.cpu_seconds / transcode:.1f} times a transcode
 with the same encoder settings.
 
-*By `python bench/speed.py --only {" ".join(effects)}`, on {machine()}: the processor time of `soundini edit` as a whole process, on
+*By `python bench/speed.py --only {" ".join(effects)}`, on {machine()}: the processor time of all of `soundini edit`, on
 {count} frames of {SIZE[0]}x{SIZE[1]}. One thread of x264 decodes and encodes them while each edit runs,
 in {1000 * fmean(references):.0f} ms a frame.*
 """

@@ -86,7 +86,7 @@ def time_command(command: str, clip: Path, effect: str, seconds: float) -> tuple
 def beside_x264(
     run: Callable[[], tuple[Usage, float]], clip: Path, *options: str
 ) -> tuple[Usage, float, float]:
-    """Encode a clip again and again while a command runs, and add the mean time of that to the command's figures."""
+    """Run a command while x264 encodes a clip in a loop. Return its result, followed by x264's mean processor time."""
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(run)
         references = [time_x264(clip, *options)]

@@ -22,7 +22,7 @@ def strips(picture: np.ndarray) -> Iterator[slice]:
 
 
 def patches(field: np.ndarray, least: float) -> Iterator[tuple[slice, slice]]:
-    """Yield the box in each strip of a field outside of which it does not exceed a value."""
+    """Yield the bounding box of the values above ``least`` in each strip of a field."""
     for rows in strips(field):
         left, top, wide, high = cv2.boundingRect((field[rows] > least).view(np.uint8))
         if wide:

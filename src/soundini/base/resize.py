@@ -31,13 +31,13 @@ def fit_within(image: np.ndarray, side: int) -> np.ndarray:
 
 
 class Pyramid:
-    """An image that keeps its halvings, so that it is read only once for all smaller sizes."""
+    """Shrink one image to several sizes, and reuse the halved copies that are made on the way."""
 
     def __init__(self, image: np.ndarray) -> None:
         self.image = image
 
     def shrunk(self, size: tuple[int, int]) -> np.ndarray:
-        """Return what :func:`shrink` does. It must not be changed."""
+        """Resize as :func:`shrink` does. The result may be shared, so do not change it."""
         if self.image.shape[1] >= 2 * size[0] and len(self.image) >= 2 * size[1]:
             return self._half.shrunk(size)
         return shrink(self.image, size)

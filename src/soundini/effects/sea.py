@@ -153,7 +153,7 @@ def _behind_portrait(scene: Scene, canvas: Canvas, fraction: float) -> None:
 
 
 def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """Return the sea's picture ``[r, w, 3]``, its alpha ``[r, W]``, and its depth relative to the flood's ``[r, w]``."""
+    """Render the water, and return its colours, its alpha, and its depth as a fraction of :data:`FLOOD`."""
     height = scene.size[0]
     count = height - basin.first
     still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)

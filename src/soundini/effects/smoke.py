@@ -175,7 +175,7 @@ def _plume(
     thick *= FROM_THING if scene.thing else 1.1 + 1.2 * source
     alpha = scene.enlarged(canvas.amount * (1 - np.exp(-settings.density * thick)))
     alpha *= visible
-    canvas.air(color).cover(alpha, scene.enlarged(light**1.6))
+    canvas.air(color).cover(alpha, light**1.6)
 
 
 def _billows(

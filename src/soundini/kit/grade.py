@@ -28,10 +28,10 @@ def graded(
         _grey_water(scene, faded, fade, gain / max(float(gain.mean()), 1e-3))
     usual = max(0.05, float(grey(scene.picture[::8, ::8]).mean()))
     if power:
-        factors = (np.linspace(0, 1, 256).clip(0.04) / usual) ** power
+        factors = ((np.linspace(0, 1, 256).clip(0.04) / usual) ** power).astype(np.float32)
         levels = cv2.convertScaleAbs(scene.base_light, alpha=255)
         for rows in strips(faded):
-            scale(faded[rows], cv2.LUT(levels[rows], factors.astype(np.float32)), out=faded[rows])
+            scale(faded[rows], cv2.LUT(levels[rows], factors), out=faded[rows])
     return _keep_lamps(scene, picture, faded, usual)
 
 

@@ -241,7 +241,7 @@ def debris(scene: Scene, row: float, column: float, size: float, count: int) -> 
 
 
 def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:
-    """Draw rings around fallen drops into a picture in place, with the contrast that a field gives."""
+    """Draw the rings of raindrops in place. ``pools`` is their contrast at each pixel, 0 on dry ground."""
     height, width = scene.size
     horizon = min(scene.layers.horizon, 0.9 * height)
     field = np.zeros((height, width), np.uint8)

@@ -14,8 +14,8 @@ from soundini.kit.ground import nearness
 from soundini.kit.scene import Scene
 from soundini.scene.layers import PARTS
 
-FOG_SPACING = 2  # units between the points at which it is computed
-SMOKE_RISE = 0.25  # its speed, relative to the effect's movement
+FOG_SPACING = 2  # units between the points at which fog is computed
+SMOKE_RISE = 0.25  # speed of smoke, relative to the effect's movement
 SMOKE_SPACING = 4  # units between the points at which its billows are computed
 BELOW_SLOPES = (0.12, 0.05)  # picture heights of land above a place that make it haze, not sky
 SURE_SKY = (0.62, 0.8)  # mean probability of a sky between which it comes to count
@@ -72,13 +72,9 @@ class Air:
 
 def _stretched(values: np.ndarray, shape: Sequence[int]) -> np.ndarray:
     height, width = shape[:2]
-    if values.shape[:2] == (height, width):
-        return values
-    return (
-        np.broadcast_to(values, (height, width))
-        if values.size == 1
-        else cv2.resize(values, (width, height))
-    )
+    if values.size == 1:
+        return np.broadcast_to(values, (height, width))
+    return shrink(values, (width, height))
 
 
 def steady(amount: float) -> float:

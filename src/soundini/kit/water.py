@@ -221,7 +221,7 @@ def covered(
 
 
 def pour(picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:
-    """Cover rows of a picture with water in place. Its look is ``[r, w, 3]``."""
+    """Composite water over a picture in place. Its colours, ``look``, are enlarged to its alpha, ``cover``."""
     look = cv2.resize(look, cover.shape[::-1])
     for box in patches(cover, 0):
         picture[box] = blend(picture[box], look[box], cover[box])

@@ -42,10 +42,10 @@ BESIDE = (-25 / 540, -10 / 540)
 """Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
 
 CHOKE = 1.4 / 540
-"""Frame heights by which figures shrink in front of a new background."""
+"""Width of the rim that is cut off the matte of figures for a new background, frame heights."""
 
 SPECK = (0.015, 0.04)
-"""Area of a piece, relative to the largest figure, between which it comes to stay in front of a new background."""
+"""Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -174,7 +174,7 @@ class Layers:
 
     @cached_property
     def pyramid(self) -> Pyramid:
-        """The picture at all smaller sizes."""
+        """Smaller copies of the picture, which all effects of a frame share."""
         return Pyramid(self.picture)
 
     @cached_property
@@ -245,7 +245,7 @@ class Layers:
         front = cv2.morphologyEx(front[box], cv2.MORPH_CLOSE, square)  # no gaps between stripes
         for part in patches(front, 0.5):
             hidden[box][part] = smoothstep(front[part], 0.5, 0.95)
-        if row <= 0:
+        if row <= 0:  # every figure is nearer
             return hidden
         near = smoothstep(self.foreground.bottom - row, *(height * np.array(BESIDE)).tolist())
         near[0] = 0

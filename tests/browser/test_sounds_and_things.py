@@ -92,6 +92,20 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     assert visitor.trouble == []
 
 
+def test_sounds_that_arrive_before_their_video_are_all_kept(visit, media, tmp_path):
+    second = tmp_path / "second.wav"
+    second.write_bytes(media[1].read_bytes())
+    visitor, held = visit(), []
+    visitor.page.route("**/files?kind=video*", lambda route: held.append(route))
+    visitor.drop(*media, second)
+    visitor.until(f"{DRAFT}?.sound?.label === 'second.wav'")
+    held[0].continue_()
+    visitor.frame(0)
+    visitor.page.locator(".pill-name").get_by_text("second.wav").wait_for()
+    assert visitor.page.evaluate(f"{DRAFT}.others.map(row => row.sound.label)") == ["fire.wav"]
+    assert visitor.trouble == []
+
+
 def test_what_is_dropped_and_not_used_is_named(visit, media, tmp_path):
     second = tmp_path / "second.wav"
     second.write_bytes(media[1].read_bytes())

@@ -17,7 +17,7 @@ const requestOf = (row) => {
   return JSON.stringify({ video, sound, preset, times, during, settings: plain, ...partBounds(...barOf(row)) });
 };
 // Return the server's answer for a row, or null. It leaves out the points of the curve, which the page bends itself.
-export const answerFor = (row) => (row.sound && answers.get(requestOf(row))) || null;
+export const answerFor = (row) => (draft.video && row.sound && answers.get(requestOf(row))) || null;
 // Return the analysis of a row, or until then the last one of its sound. It begins `since` seconds after the row's origin.
 export const heardOf = (row) => {
   const answer = answerFor(row);

@@ -83,10 +83,14 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def check_demo(environment: Environment) -> None:
-    """Do the main job, with the models that the package brings."""
-    assert "demo.mp4" in environment.run("soundini", "demo", "-o", "demo")
-    assert (environment.folder / "demo" / "demo.mp4").stat().st_size > 10_000
+def write_inputs(folder: Path) -> None:
+    make.write_video(folder / "in.mp4", [make.field()] * 12, fps=12)
+    make.write_sound(folder / "x.wav", crackle(1.0).samples, 44_100)
+
+
+def is_edited(path: Path) -> bool:
+    with Video(path) as video:
+        return any(make.psnr(frame.rgb, make.field()) < 35 for frame in video.frames())
 
 
 @pytest.mark.long
@@ -101,7 +105,9 @@ def test_soundini_leaves_an_older_transformers_as_it_is(tmp_path: Path, wheel: P
     (environment.folder / "installed.txt").write_text(installed, "utf-8")
     environment.install(wheel, "--constraint", "installed.txt")
     assert environment.run("python", "-c", show) == before
-    check_demo(environment)
+    write_inputs(environment.folder)
+    environment.run("soundini", "edit", "in.mp4", "--sound", "x.wav", "-o", "out.mp4")
+    assert is_edited(environment.folder / "out.mp4")
 
 
 @pytest.mark.long
@@ -110,7 +116,8 @@ def test_soundini_installs_from_git(tmp_path: Path) -> None:
     environment = Environment(tmp_path / "git")
     environment.borrow_packages()
     environment.install(f"git+{ROOT.as_uri()}")
-    check_demo(environment)
+    assert "demo.mp4" in environment.run("soundini", "demo", "-o", "demo")
+    assert (environment.folder / "demo" / "demo.mp4").stat().st_size > 10_000
 
 
 def test_the_light_requirements_are_those_of_the_package_and_the_web_app_without_torch() -> None:
@@ -129,8 +136,7 @@ def light(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Environment:
     tested = ("--constraint", ROOT / "constraints.txt")
     environment.install("-r", LIGHT, *tested)
     environment.install("--no-deps", wheel, "scikit-video", *tested)
-    make.write_video(environment.folder / "in.mp4", [make.field()] * 12, fps=12)
-    make.write_sound(environment.folder / "x.wav", crackle(1.0).samples, 44_100)
+    write_inputs(environment.folder)
     return environment
 
 
@@ -151,8 +157,7 @@ def test_the_light_installation_has_no_torch_and_takes_under_500_mb(light: Envir
 )
 def test_the_light_installation_draws(light: Environment, command: str, output: str) -> None:
     light.run("soundini", *command.split(), "-o", output)
-    with Video(light.folder / output) as video:
-        assert any(make.psnr(frame.rgb, make.field()) < 35 for frame in video.frames())
+    assert is_edited(light.folder / output)
 
 
 @pytest.mark.long

@@ -181,7 +181,7 @@ def axe(request):
 
 @pytest.fixture
 def visit(browser, server):
-    """Open the page as a new visitor; in the end nothing may have gone wrong in the browser."""
+    """Open the page as a new visitor; an exception that its scripts do not catch fails the test."""
     from web_visitor import Visitor
 
     visitors = []
@@ -193,3 +193,4 @@ def visit(browser, server):
     yield call
     for visitor in visitors:
         visitor.context.close()
+    assert [error for visitor in visitors for error in visitor.uncaught] == []

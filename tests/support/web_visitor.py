@@ -52,6 +52,7 @@ class Visitor:
         self.has_touch = options.get("has_touch", False)
         self.address = address
         self.trouble: list[str] = []
+        self.uncaught: list[str] = []
         self.clicks = 0
         self.page = self.tab()
 
@@ -60,7 +61,7 @@ class Visitor:
         page = self.context.new_page()
         page.set_default_timeout(60_000)
         page.on("console", self._said)
-        page.on("pageerror", lambda error: self.trouble.append(str(error)))
+        page.on("pageerror", lambda error: self.uncaught.append(error.stack or str(error)))
         page.on("request", self._asked)
         page.on("dialog", self._alerted)
         page.on(

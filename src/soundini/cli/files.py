@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import json
+import zlib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -38,8 +39,8 @@ def check_picture(path: Path, inputs: Iterable[Path] = (), *, force: bool = Fals
     return path
 
 
-PNG_LEVEL = 2
-"""Compression of previews, from 0 to 9. The usual 6 takes five times as long and saves a tenth."""
+PNG_STRATEGY = zlib.Z_RLE
+"""Compression of previews. On footage it is as quick as the lowest level, and a fifth smaller."""
 
 
 def write_png(path: Path, rgb: np.ndarray) -> None:
@@ -50,7 +51,7 @@ def write_png(path: Path, rgb: np.ndarray) -> None:
     about = PngInfo()
     about.add_text("Software", "soundini")
     png = io.BytesIO()
-    Image.fromarray(rgb).save(png, format="PNG", pnginfo=about, compress_level=PNG_LEVEL)
+    Image.fromarray(rgb).save(png, format="PNG", pnginfo=about, compress_type=PNG_STRATEGY)
     write_whole(path, png.getvalue())
 
 

@@ -143,19 +143,8 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     seen = rows + lift * plane.near[:, None]
     raised, down, right, white, lace, rapids = (water.as_seen(field, seen) for field in fields)
 
-    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
-    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
-    stains = scene.noise("stains", (20 * scene.unit, 70 * scene.unit))
-    stains = cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
-    if basin.in_front:
-        depth += DAMP * (stains - 0.5)
-    hollows = HOLLOWS / np.sqrt(plane.near[:, None]) * (cv2.blur(bed, (9, 9)) - bed)
-    depth += hollows + LAPPING * raised
+    depth, damp = _shore(scene, basin, plane, depth, raised)
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 2.5))
-    damp = 0.5 * smoothstep(depth + DAMP * stains, 3, 6) + 0.5 * smoothstep(depth, -10, 4)
-    damp += _far_bank(scene, depth, plane.near) * (0.3 + stains)
-    soaks = 1 - scene.layers.front - scene.layers.sky if basin.in_front else scene.ground
-    damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount) * soaks[first:, :: scene.layers.step]
 
     light = Daylight.of(scene)
     settings = scene.settings
@@ -175,6 +164,26 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     look = shaded(scene, basin, surface, cover, light, ROUGHNESS)
     wet_bank(canvas.picture[first:], damp)
     water.pour(canvas.picture[first:], look, opacity * cover)
+
+
+def _shore(
+    scene: Scene, basin: water.Basin, plane: Plane, depth: np.ndarray, raised: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Roughen the water's edge. Return the new depth, and how damp the banks are, both ``[r, w]``."""
+    first = basin.first
+    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
+    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
+    stains = scene.noise("stains", (20 * scene.unit, 70 * scene.unit))
+    stains = cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
+    if basin.in_front:
+        depth = depth + DAMP * (stains - 0.5)
+    hollows = HOLLOWS / np.sqrt(plane.near[:, None]) * (cv2.blur(bed, (9, 9)) - bed)
+    depth = depth + (hollows + LAPPING * raised)
+    damp = 0.5 * smoothstep(depth + DAMP * stains, 3, 6) + 0.5 * smoothstep(depth, -10, 4)
+    damp += _far_bank(scene, depth, plane.near) * (0.3 + stains)
+    soaks = 1 - scene.layers.front - scene.layers.sky if basin.in_front else scene.ground
+    damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount) * soaks[first:, :: scene.layers.step]
+    return depth, damp
 
 
 def _far_bank(scene: Scene, depth: np.ndarray, near: np.ndarray) -> np.ndarray:

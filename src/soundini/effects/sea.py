@@ -262,19 +262,29 @@ def _roll(
     # Waves run up the shore and back.
     depth += 0.08 * amount * flood * (1 + np.sin(2 * np.pi * behind) + 1.5 * broad)
 
-    breaks = resolved * smoothstep(
-        broad + 0.3 * chop + near, 0.6 - 2.1 * amount, 2.0 - 2.1 * amount
-    )
-    # The harder a wave breaks, the farther white water comes down its face.
-    tumbling = smoothstep(rising + breaks * (0.55 + 0.07 * chop), 0.88, 1.35)
-    tumbling += breaks * smoothstep(behind, 0.06, 0)
-    white = breaks * smoothstep(behind, 1.1, -0.2) * (0.85 + 0.1 * chop)
-    white += 0.3 * amount * np.maximum(chop - 1.3, 0) - 0.12 * (1 - breaks)
+    breaks = smoothstep(broad + 0.3 * chop + near, 0.6 - 2.1 * amount, 2.0 - 2.1 * amount)
+    white, tumbling = _white_water(resolved * breaks, behind, rising, chop, amount)
     steep = 0.04 + high * rising * (0.965 - 0.55 * rising)
     depth, thin, steep, white, tumbling = (
         cv2.resize(each, down.shape[::-1]) for each in (depth, high * face, steep, white, tumbling)
     )
     return depth, [thin, WIND_SEA[1] * down + steep, WIND_SEA[1] * right, white, tumbling]
+
+
+def _white_water(
+    breaks: np.ndarray, behind: np.ndarray, rising: np.ndarray, chop: np.ndarray, amount: float
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the foam that waves leave behind, and what tumbles down their faces: farther, the harder they break.
+
+    Args:
+        behind: distance behind a crest, in wavelengths.
+        rising: 0 at the foot of a face, and 1 at its crest.
+    """
+    tumbling = smoothstep(rising + breaks * (0.55 + 0.07 * chop), 0.88, 1.35)
+    tumbling += breaks * smoothstep(behind, 0.06, 0)
+    white = breaks * smoothstep(behind, 1.1, -0.2) * (0.85 + 0.1 * chop)
+    white += 0.3 * amount * np.maximum(chop - 1.3, 0) - 0.12 * (1 - breaks)
+    return white, tumbling
 
 
 def _with_spray(

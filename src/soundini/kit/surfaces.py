@@ -37,8 +37,7 @@ ON_WALLS = 0.08  # that other things hold
 
 def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) -> None:
     """Wet the ground of a picture in place. It gets darker and mirrors what stands on it, most where it is smooth."""
-    water = _water(scene)
-    ground = np.clip(scene.ground - water, 0, 1) if np.ndim(water) else scene.ground
+    ground = _land(scene)
     size = scene.grid_size(2.5)
     level = shrink(ground, size)
     smooth = _smoothness(scene, level)
@@ -59,14 +58,22 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
         if mirror is not None:
             add_scaled(picture[box], mirror[box], ground[box])
     if rings:
-        pools = 0.3 * puddle * level + 0.5 * shrink(np.atleast_2d(np.float32(water)), size)
+        pools = 0.3 * puddle * level
+        if _has_water(scene):
+            pools += 0.5 * shrink(scene.layers.of("water"), size)
         if float(pools.max()) > 0.01:
             particles.ripple_rings(picture, scene, amount, scene.enlarged(pools))
 
 
-def _water(scene: Scene) -> np.ndarray | float:
-    """Return where open water is, ``[H, W]``, or 0 if there is hardly any."""
-    return scene.layers.of("water") if scene.coverage("water") > 0.01 else 0.0
+def _has_water(scene: Scene) -> bool:
+    return scene.coverage("water") > 0.01
+
+
+def _land(scene: Scene) -> np.ndarray:
+    """Return the ground without open water, ``[H, W]``. It may be shared, so do not change it."""
+    if not _has_water(scene):
+        return scene.ground
+    return np.clip(scene.ground - scene.layers.of("water"), 0, 1)
 
 
 def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
@@ -110,7 +117,7 @@ def settled(
     base = scene.base_light
     light = grey(scene.picture)
     fine = blur(light, 0.8 * unit) - scene.enlarged(blur(scene.coarse(light), 0.6 * unit))
-    ground = np.clip(scene.ground - _water(scene), 0, 1)
+    ground = _land(scene)
     mounds, near = ground_noise(scene, "mounds", (0.525, 0.4), 2.5)
     growing = layers.shares[[PARTS.index("plants"), PARTS.index("mountain")]].sum(0)
     solid = 1 - sky

@@ -52,7 +52,7 @@ def what_burns(shot: Shot) -> list[dict[str, Any]]:
     portrait = shot.coverage(*LIVING) > PORTRAIT
     bases = ("ground",) if portrait else ("ground", "plants", "mountain")
     outdoors = shot.coverage(*bases) >= OUTDOORS
-    chosen = _choose_sites(shot) if outdoors and vehicle is None else []
+    chosen = _choose_sites(shot, portrait=portrait) if outdoors and vehicle is None else []
     if vehicle is None and shot.coverage("water") > OUTDOORS:
         chosen = chosen or _choose_sites(shot, afloat=True)
         # Dark water can be taken for a bank. The wood drifts there.
@@ -92,15 +92,18 @@ def _followed_vehicle(shot: Shot) -> tuple[float, float] | None:
     return (float(rows.mean()) + 0.5) / GRID_ROWS, (float(columns.mean()) + 0.5) / GRID_ROWS
 
 
-def _choose_sites(shot: Shot, *, afloat: bool = False) -> list[tuple[int, FireSite]]:
+def _choose_sites(
+    shot: Shot, *, afloat: bool = False, portrait: bool = False
+) -> list[tuple[int, FireSite]]:
     """Choose the sites that burn: the best one, and others for the frames in which it is out of sight.
 
     Each comes with the frame in which it is there.
 
     Args:
         afloat: whether wood burns that drifts on water. Otherwise fires keep away from it.
+        portrait: whether only the ground burns.
     """
-    sites = [_Ratings.of(view, afloat=afloat) for view in shot.views]
+    sites = [_Ratings.of(view, afloat=afloat, portrait=portrait) for view in shot.views]
     shifts = shot.shifts
     first = -shifts.max(0)
     size = np.array(sites[0].worth.shape) - shifts.min(0) - first
@@ -141,8 +144,10 @@ class _Ratings:
     heights: np.ndarray
 
     @classmethod
-    def of(cls, view: View, *, afloat: bool) -> _Ratings:
+    def of(cls, view: View, *, afloat: bool, portrait: bool) -> _Ratings:
         fuel = FUEL["driftwood"] * view.parts("water") if afloat else _fuel_in(view)
+        if portrait:
+            fuel *= view.parts("ground")
         horizon = view.horizon
         rows = (np.arange(GRID_ROWS, dtype=np.float32)[:, None] + 0.5) / GRID_ROWS
         columns = (np.arange(fuel.shape[1], dtype=np.float32) + 0.5) / GRID_ROWS

@@ -11,6 +11,7 @@ from soundini.kit import Moment
 from soundini.kit.action import beside_people, busiest
 from soundini.kit.layout import Shot, View
 from soundini.kit.testing import sample_scene
+from soundini.scene.layers import Layers
 
 STREET = sample_scene()
 ROOM = sample_scene("room")
@@ -74,6 +75,31 @@ def test_the_ground_cracks_and_in_a_room_the_walls():
     assert max(street[SKY].max(), street[PERSON].max()) < 0.01
     assert room.max() > 0.08
     assert room[60:, 160:240].max() < 0.01
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_wall_shows_bricks_on_both_sides_of_a_portrait(seed):
+    picture = np.full_like(ROOM.picture, 0.7)
+    picture[40:, 140:260] = 0.3
+    room = replace(ROOM, picture=picture, layers=Layers(ROOM.layers.shares, picture), seed=seed)
+    broken = drawn("quake", room, shake=0, dust=0)
+    bricks = broken[..., 0] > 1.5 * broken[..., 2]
+    assert 0.01 < bricks[:, :140].mean() < 0.3
+    assert 0.01 < bricks[:, 260:].mean() < 0.3
+
+
+def test_a_broken_wall_stays_with_the_scene():
+    still, panned = (
+        change("quake", ROOM, Moment(1.0, camera=(right, 0.0)), shake=0, dust=0)
+        for right in (0.0, 20.0)
+    )
+    assert np.corrcoef(still[:, 275:345].ravel(), panned[:, 295:365].ravel())[0, 1] > 0.9
+
+
+def test_dust_and_rubble_fill_a_room_and_spare_the_face():
+    dust = change("quake", ROOM, shake=0, cracks=0)
+    assert dust[:, 280:].mean() > 0.04
+    assert dust[60:140, 160:240].mean() < 0.015
 
 
 def test_sparks_bounce_only_where_there_is_ground():

@@ -10,16 +10,18 @@ from soundini.scene.objects.followed import _with_exact
 SIZE = 90, 160
 GREY = np.full((*SIZE, 3), 0.5, np.float32)
 DANCER = np.s_[20:85, 70:90]
+PORTRAIT = np.s_[10:, 50:110]
 
 
-def layers_of(*parsed):
-    """Return the layers of a frame in which the parser sees people in some boxes, and the dancer is followed."""
+def layers_of(*parsed, followed=DANCER, hole=np.s_[:0]):
+    """Return the layers of a frame in which the parser sees people in some boxes, and one box is followed."""
     parts = np.zeros((len(PARTS), *SIZE), np.float32)
     for box in parsed:
         parts[PARTS.index("person")][box] = 1
     parts[PARTS.index("ground")] = 1 - parts.sum(0)
     alpha = np.zeros(SIZE, np.float32)
-    alpha[DANCER] = 1
+    alpha[followed] = 1
+    alpha[hole] = 0
     mattes = _with_exact(parts, [alpha], FigureTracker())
     assert mattes.parts.sum(0) == pytest.approx(1, abs=1e-3)
     return Layers(mattes.parts, GREY, figures=mattes.figures), alpha
@@ -36,3 +38,18 @@ def test_a_crowd_behind_a_figure_keeps_its_own_depth():
     assert hidden[35, 80] > 0.99
     assert hidden[35, 30] == hidden[35, 130] == 0
     assert layers.hiding(40)[35, 30] > 0.99
+
+
+def test_a_bit_of_wall_beside_a_portrait_goes_and_other_people_stay():
+    wall, friend, passer_by = np.s_[70:, 35:50], np.s_[20:, 110:150], np.s_[20:50, 5:15]
+    layers, _ = layers_of(PORTRAIT, wall, friend, passer_by, followed=PORTRAIT)
+    assert layers.front[wall].max() < 0.01
+    assert min(layers.front[friend].mean(), layers.front[passer_by].mean()) > 0.9
+
+
+def test_a_hole_in_a_portrait_closes_unless_the_parser_sees_it_too():
+    hole = np.s_[40:42, 70:90]
+    whole, _ = layers_of(PORTRAIT, followed=PORTRAIT, hole=hole)
+    parted, _ = layers_of(np.s_[10:40, 50:110], np.s_[42:, 50:110], followed=PORTRAIT, hole=hole)
+    assert whole.front[hole].min() > 0.99
+    assert parted.front[hole].max() < 0.01

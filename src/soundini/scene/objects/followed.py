@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.generators import map_events
+from soundini.base.pixels import smoothstep
 from soundini.base.resize import fit_within, shrink
 from soundini.errors import MaskError
 from soundini.events import MaskMade
@@ -36,6 +37,10 @@ MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
 RIM = np.ones((3, 3), np.uint8)
 """What the parser sees around an exact figure is its rim if this does not fit in, in the cells of its output."""
+CLOSE_UP = (0.2, 0.3)
+"""Fractions of the picture that exact figures cover, between which it becomes a close-up."""
+SCRAP = (0.25, 0.15)
+"""Areas relative to theirs, between which a piece beside them turns from another figure into a bit of the background."""
 
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
@@ -171,13 +176,17 @@ def _with_exact(
 ) -> Mattes:
     """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is only their rim."""
     size = parts.shape[2], parts.shape[1]
+    front = parts[_IS_FIGURE].sum(0)
+    close_up = float(smoothstep(sum(float(alpha.mean()) for alpha in alphas), *CLOSE_UP))
+    if close_up:
+        alphas = [np.maximum(alpha, close_up * _core(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
     exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
     covered = np.max([np.zeros(size[::-1], np.float32), *(small for *_, small in exact)], 0)
-    front = parts[_IS_FIGURE].sum(0)
     rest = np.maximum(front - covered, 0)
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
+    rest *= 1 - close_up * _scraps(rest, covered, is_near)
     # The scenery gets what the figures give up, in the proportions that it has nearby.
     scenery = np.stack([cv2.blur(share, (9, 9)) for share in parts[~_IS_FIGURE]]) + 1e-6
     scenery = parts[~_IS_FIGURE] + np.maximum(front - rest, 0) * scenery / scenery.sum(0)
@@ -190,3 +199,19 @@ def _with_exact(
         shares[PARTS.index(kind)] += small
         figures.append(Figure(number, alpha, lowest_row(alpha), exact_part=kind))
     return Mattes(shares.clip(0, 1), (*figures, *(tracker.figures(rest) if tracker else ())))
+
+
+def _core(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:
+    """Return the inside of a figure, without the holes at glasses and buttons. A gap that the parser sees too stays open."""
+    small = shrink(alpha, (front.shape[1], front.shape[0]))
+    closed = cv2.morphologyEx(small, cv2.MORPH_CLOSE, RIM, iterations=4)
+    sure = smoothstep(closed * np.maximum(front, small), 0.6, 0.85)
+    return cv2.resize(cv2.erode(sure, RIM), (alpha.shape[1], alpha.shape[0]))
+
+
+def _scraps(rest: np.ndarray, covered: np.ndarray, is_near: np.ndarray) -> np.ndarray:
+    """Return where the parser has added bits of the background to the exact figures, in [0, 1]."""
+    labels = cv2.connectedComponents((rest > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
+    areas = np.bincount(labels.ravel()) / (float(covered.sum()) + 1)
+    touches = np.bincount(labels.ravel(), is_near.ravel()) > 0
+    return (smoothstep(areas, *SCRAP) * touches)[labels]

@@ -7,7 +7,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read
+from soundini.base.pixels import read, wrap
 
 TILE = 512
 HEADS = (46, 21, 10, 5)  # distances between heads of each size, pixels
@@ -17,6 +17,12 @@ WOBBLE = 1.0  # deviation by which they are bent out of shape, pixels
 def heads_at(rows: np.ndarray, columns: np.ndarray) -> np.ndarray:
     """Return :func:`heads` at whole rows ``[R]`` and columns ``[W]``: ``[5, R, W]``."""
     return heads().take(rows % TILE, 1).take(columns % TILE, 2)
+
+
+def read_heads(rows: np.ndarray, columns: np.ndarray, *fields: int) -> list[np.ndarray]:
+    """Interpolate some fields of :func:`heads` at any rows and columns."""
+    rows, columns = wrap(rows, TILE), wrap(columns, TILE)
+    return [read(heads()[each], rows, columns, tiled=True) for each in fields]
 
 
 @cache

@@ -16,7 +16,6 @@ from soundini.effects.quake.debris import (
     streams,
 )
 from soundini.kit import Canvas, Factor, Particles, Scene, Settings, blur, effect, smoothstep
-from soundini.kit import lerp as lerp
 from soundini.kit.action import eager
 from soundini.kit.fragments import ambient
 from soundini.kit.volumes import steady
@@ -76,10 +75,11 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
 def _raise_dust(
     scene: Scene[QuakeSettings], canvas: Canvas, roof: float, horizon: float | None
 ) -> None:
-    """Dim the light with dust, which rises from the horizon, or else from below the picture.
+    """Draw dust and falling stones, and darken the picture around its subject.
 
     Args:
         roof: how much falls from above, from 0 to 1.
+        horizon: row from which the dust rises, picture heights. None stands for the bottom of a picture without ground.
     """
     dust = scene.settings.dust
     color = ambient(scene) * DUST
@@ -101,7 +101,7 @@ def _raise_dust(
 
 
 def _surroundings(scene: Scene) -> np.ndarray:
-    """Return a coarse field that is low around figures, and in the picture's middle, where a subject is that is no figure."""
+    """Return a coarse weight for the dust, which spares figures and the middle of the picture."""
     figures = blur(scene.coarse(scene.layers.front), 4 * scene.unit)
     rows, columns = (np.hanning(side).astype(np.float32) for side in figures.shape)
     middle = 0 if scene.has_region else np.sqrt(np.outer(rows, columns))

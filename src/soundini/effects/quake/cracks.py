@@ -81,6 +81,17 @@ def _cracks(seed: int) -> tuple[Crack, ...]:
     return tuple(cracks)
 
 
+@lru_cache(maxsize=4)
+def _joined_cracks(seed: int) -> tuple[Crack, np.ndarray, np.ndarray]:
+    """Return all cracks of a tile as one, the direction in which each point opens, and the index at which each crack ends."""
+    cracks = _cracks(seed)
+    joined = Crack(*map(np.concatenate, zip(*(vars(c).values() for c in cracks), strict=True)))
+    # Both sides have the same kinks, as if they had been pulled apart.
+    ways = [np.full(len(c.points), c.points[-1] - c.points[0]) for c in cracks]
+    across = 1j * np.exp(1j * np.angle(np.concatenate(ways)))
+    return joined, across, np.cumsum([len(crack.points) for crack in cracks])
+
+
 def _gaps(
     scene: Scene,
     opening: float,
@@ -90,16 +101,9 @@ def _gaps(
 ) -> np.ndarray:
     """Return where the cracks of some tiles are open, ``[H, W]`` in [0, 1]."""
     outlines = []
-    cracks = _cracks(scene.seed)
-    points, widths, opens = (
-        np.concatenate(each) for each in zip(*(vars(c).values() for c in cracks), strict=True)
-    )
-    ends = np.cumsum([len(crack.points) for crack in cracks])
-    # Both sides have the same kinks, as if they had been pulled apart.
-    ways = [np.full(len(c.points), c.points[-1] - c.points[0]) for c in cracks]
-    across = 1j * np.exp(1j * np.angle(np.concatenate(ways)))
-    gap = width * widths * np.clip((opening - opens) / 0.4, 0, 1)
-    sides = points + np.outer((1, -1), across * gap)
+    joined, across, ends = _joined_cracks(scene.seed)
+    gap = width * joined.widths * np.clip((opening - joined.opens) / 0.4, 0, 1)
+    sides = joined.points + np.outer((1, -1), across * gap)
     height, wide = scene.size
     for tile in tiles:
         seen = project(sides + tile)
@@ -107,6 +111,8 @@ def _gaps(
             np.abs(seen[0].imag - height / 2) < height
         )
         shown = inside & (gap > 0)
+        if not shown.any():
+            continue
         corners = fixed_point(np.where(inside, seen, 0))
         for start, end in zip((0, *ends), ends, strict=False):
             if len(chosen := start + np.flatnonzero(shown[start:end])) > 1:
@@ -186,7 +192,7 @@ def _wall_gaps(
 
 
 def _bricks(scene: Scene) -> np.ndarray:
-    """Return a small picture of a brick wall that stays with the scene."""
+    """Return a brick texture at a low resolution, tracked to the camera."""
     grid = rows, columns = scene.grid(2)
     right, down = scene.moment.camera
     high, wide = (scene.unit * each for each in BRICK)

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from soundini.base.pixels import blur, read, smoothstep, wrap
-from soundini.kit.cauliflower import TILE, heads
+from soundini.base.pixels import blur, smoothstep
+from soundini.kit.cauliflower import TILE, read_heads
 from soundini.kit.fragments import ambient, draw_fragments, thing_unit, wrapped
 from soundini.kit.scene import Scene
 
@@ -22,7 +22,7 @@ CORNERS = 7
 
 @dataclass(frozen=True)
 class Rubble:
-    """Stones at one distance. Lengths are units.
+    """Describe a layer of falling stones. Lengths are pixels of a frame that is 540 pixels high.
 
     Args:
         number: in a square picture.
@@ -67,15 +67,19 @@ def streams(scene: Scene) -> np.ndarray:
 
 
 def billows(scene: Scene, foot: float, high: float) -> tuple[np.ndarray, np.ndarray]:
-    """Return opacity and brightness of the dust that rises from a row, as small fields. Lengths are picture heights."""
+    """Return the opacity and the brightness of a cloud of dust, at a low resolution.
+
+    Args:
+        foot: row on which it stands, picture heights.
+        high: how far it rises, picture heights.
+    """
     unit = scene.unit
     grid = rows, columns = scene.grid(SPACING)
     right, down = scene.moment.camera
     puffs = scene.noise("puffs", (110 * unit, 130 * unit), grid, speed=-0.05, period=2) - 0.5
     y = (rows - down + 0.08 * scene.moment.moved[1]) / (HEAD * unit) + 20 * puffs
     x = (columns - right) / (HEAD * unit) + scene.seed % TILE
-    y, x = wrap(y, TILE), wrap(x, TILE)
-    relief, lit, wisps = (read(each, y, x, tiled=True) for each in heads()[:3])
+    relief, lit, wisps = read_heads(y, x, 0, 1, 2)
     above = (foot - rows[:, :1] / scene.size[0]) / high
     away = np.maximum(above, -3 * above)  # the ground in front stays clear
     alpha = 0.8 * smoothstep(away + puffs - 0.08 * (relief + wisps), 1.1, 0.15)
@@ -97,19 +101,26 @@ def drop_rubble(
     wanted = rubble.number * share * max(1, width / height)
     numbers = np.arange(np.ceil(wanted), dtype=int)
     random = scene.draws("rubble", rubble.number).rng.random((len(numbers), 5 + CORNERS))
-    aside, start, pace, size, spin = random.T[:5]
-    span = height + 2 * MARGIN * scene.unit
-    moved = rubble.speed * (0.8 + 0.4 * pace) * scene.moment.moved[1] + scene.moment.camera[1]
-    falls, way = np.divmod(start + moved / span, 1)
-    rows = span * way * (1 + way) / 2 - MARGIN * scene.unit  # they gather speed
-    columns = _spouts(scene).take(numbers + falls.astype(int), mode="wrap")
-    columns += rubble.spread * unit * (2 * aside - 1) * (0.25 + way)
+    pace, size, spin = random.T[2:5]
+    rows, columns = _positions(scene, rubble, *random.T[:3])
     radii = rubble.radius * unit * np.minimum(wanted - numbers, 1) * (0.15 + 0.85 * size**3)
     facets, light = _facets(random[:, 5:], 50 * spin + 10 * (spin - 0.5) * scene.moment.time)
     outlines = (columns + 1j * rows)[:, None, None] + radii[:, None, None] * facets
     colors = (light * (0.6 + 0.6 * pace[:, None]))[..., None] * (ambient(scene) * STONE)
     flying = rows < height * (foot + size * (1.2 - foot))
     draw_fragments(picture, outlines[flying], colors[flying], unit * rubble.smear, seen)
+
+
+def _positions(
+    scene: Scene, rubble: Rubble, aside: np.ndarray, start: np.ndarray, pace: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the row and column of each stone, given its random numbers. After each fall it starts from the next spout."""
+    span = scene.size[0] + 2 * MARGIN * scene.unit
+    moved = rubble.speed * (0.8 + 0.4 * pace) * scene.moment.moved[1] + scene.moment.camera[1]
+    falls, way = np.divmod(start + moved / span, 1)
+    rows = span * way * (1 + way) / 2 - MARGIN * scene.unit  # they gather speed
+    spouts = _spouts(scene).take(np.arange(len(start)) + falls.astype(int), mode="wrap")
+    return rows, spouts + rubble.spread * thing_unit(scene) * (2 * aside - 1) * (0.25 + way)
 
 
 def _facets(shapes: np.ndarray, turns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, read, smoothstep, wrap
-from soundini.kit.cauliflower import TILE, heads
+from soundini.base.pixels import blur, smoothstep
+from soundini.kit.cauliflower import TILE, read_heads
 from soundini.kit.scene import Scene
 
 SPACING = 3  # units between the points at which it is computed
@@ -74,8 +74,7 @@ def storm_sky(
         heaps = noise(f"bank{number}", (110 * size, 260 * size), 0, drifted) - 0.5
         y = (1.5 * (rows - down) + 70 * size * heaps) / (HEAD * size) + 170 * number
         x = (columns - drifted - right) / (HEAD * size) + scene.seed % TILE
-        y, x = wrap(y, TILE), wrap(x, TILE)
-        relief, wisps = (read(heads()[each], y, x, tiled=True) for each in (0, 2))
+        relief, wisps = read_heads(y, x, 0, 2)
         depth = up - base + (95 * heaps + 6 * relief + 3.5 * wisps) * (size / span)
         lining = cv2.exp(depth.clip(0, 10) * (-1 / LINING))
         billows = blur(relief + 0.5 * wisps, 0.8) + 5 * heaps

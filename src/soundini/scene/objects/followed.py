@@ -40,7 +40,7 @@ RIM = np.ones((3, 3), np.uint8)
 CLOSE_UP = (0.2, 0.3)
 """Fractions of the picture that exact figures cover, between which it becomes a close-up."""
 SCRAP = (0.25, 0.15)
-"""Areas relative to theirs, between which a piece beside them turns from another figure into a bit of the background."""
+"""Areas of a piece that touches them, relative to theirs: above the first it is kept, and below the second it is dropped."""
 
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
@@ -174,7 +174,7 @@ class FollowedMattes:
 def _with_exact(
     parts: np.ndarray, alphas: Sequence[np.ndarray], tracker: FigureTracker | None
 ) -> Mattes:
-    """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is only their rim."""
+    """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim or a scrap."""
     size = parts.shape[2], parts.shape[1]
     front = parts[_IS_FIGURE].sum(0)
     close_up = float(smoothstep(sum(float(alpha.mean()) for alpha in alphas), *CLOSE_UP))
@@ -186,7 +186,8 @@ def _with_exact(
     rest = np.maximum(front - covered, 0)
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
-    rest *= 1 - close_up * _scraps(rest, covered, is_near)
+    if close_up:
+        rest *= 1 - close_up * _scraps(rest, covered, is_near)
     # The scenery gets what the figures give up, in the proportions that it has nearby.
     scenery = np.stack([cv2.blur(share, (9, 9)) for share in parts[~_IS_FIGURE]]) + 1e-6
     scenery = parts[~_IS_FIGURE] + np.maximum(front - rest, 0) * scenery / scenery.sum(0)

@@ -21,6 +21,7 @@ from soundini.paper.diffusion.denoiser import seen_channels
 from soundini.scene.layers import Layers
 from soundini.scene.parser import load_parser
 from soundini_lab.data import IMAGE_CLASS
+from soundini_lab.holes import with_hole
 from soundini_lab.photographs import LabelledImages
 from soundini_lab.recipes import PriorRecipe
 
@@ -118,6 +119,23 @@ PLAIN = {
 }
 """Labels of the photographs into which effects are drawn, and their shares."""
 
+ANYTHING = {
+    "generic": 0.27,
+    "sea": 0.16,
+    "fire": 0.12,
+    "storm": 0.09,
+    "underwater": 0.07,
+    "waterfall": 0.06,
+    "explosion": 0.04,
+    "forest": 0.04,
+    "sunrise": 0.04,
+    "clouds": 0.03,
+    "snow": 0.03,
+    "ice": 0.03,
+    "smoke": 0.02,
+}
+"""Labels of the photographs that the prior learns without a sound, and their shares."""
+
 _MIN_AMOUNT = 0.1
 
 _MEAN_AGE = 0.25
@@ -201,6 +219,8 @@ class CompositeCrops:
     """Share of composites with a second effect, as for a sound that changes."""
     noise: float = 0.01
     """Standard deviation of the noise that is added to conditions."""
+    holes: float = 0.0
+    """Share of crops that are photographs with a hole in their source, or without a source. They have the empty condition."""
 
     def __post_init__(self) -> None:
         if not self.photographs.has(*PLAIN):
@@ -252,6 +272,8 @@ class CompositeCrops:
         return CompositeBatch.of([self._draw(size, rng) for _ in range(count)])
 
     def _draw(self, size: int, rng: np.random.Generator) -> Composite:
+        if self.holes and rng.random() < self.holes:
+            return self._with_hole(size, rng)
         names = list(self.effects)
         weights = np.array(list(self.effects.values()))
         effect = names[rng.choice(len(names), p=weights / weights.sum())]
@@ -266,6 +288,13 @@ class CompositeCrops:
         if amount and effect != NO_EFFECT and rng.random() < self.two:
             composite = self._add_effect(composite, names[rng.integers(len(names))], amount, rng)
         return replace(composite, withheld=withheld)
+
+    def _with_hole(self, size: int, rng: np.random.Generator) -> Composite:
+        picture = self.photographs.view(ANYTHING, size, rng)
+        region = draw_region(size, rng)
+        source = with_hole(picture, self.photographs.view(PLAIN, size, rng), region, rng)
+        empty = self._condition(NO_EFFECT, 0.0, rng)
+        return Composite(picture, source, region, empty, NO_EFFECT, rng.random() < self.withheld)
 
     def _photograph(self, effect: str, size: int, rng: np.random.Generator) -> Composite:
         """Choose a photograph of the effect itself, which has no source."""

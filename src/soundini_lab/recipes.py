@@ -71,6 +71,8 @@ class PriorRecipe(CropRecipe):
     """Weight of pixels that the effect changes. The weight of other pixels is 1."""
     effects: dict[str, float] = Field(default_factory=dict)
     """Relative frequency of each class of effects. Empty for :data:`soundini_lab.composites.EFFECT_SHARES`."""
+    holes: Share = 0.0
+    """Share of the crops that are photographs with a hole to fill, and no sound. ``paper-small`` relies on these."""
     size: int | None = None
     """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
     min_crop: int = 0

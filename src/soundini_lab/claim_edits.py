@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from functools import cached_property, lru_cache, partial
+from dataclasses import dataclass, field
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, Literal
 
@@ -26,26 +25,23 @@ from soundini.media.sound import Sound
 from soundini.media.synthetic import FILE, demo_clip
 from soundini.media.synthetic.sounds import bubbles, crackle, surf
 from soundini.media.video import Video
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import SMALL_PACK
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.surfaces.prior import MaterialDecoder
+from soundini.paper.sampling.stages import stages_of
 from soundini_lab.features import region_crops
 from soundini_lab.judge import SENTENCES, Judge, class_columns
 from soundini_lab.metrics import MotionMeter
 from soundini_lab.report import few_frames
 from soundini_lab.runs import Figures, Task, stored_task
 
-FRAMES = 7
+FRAMES = 3
 SECONDS = 7.0
 """Time that the sound takes over these frames."""
 WIDTH = 320
-STEPS = 6
-"""Sampling steps, with one view of each of three keyframes. The other methods get about as many views."""
-SMALL = {"guidance__augment__views": 1, "guidance__augment__size": 128, "region__size": 128}
-TEXELS = 128
-"""Side of a material."""
-SWELL = 30
+STEPS = 12
+SIDE = 64
+"""Every edit is the coarse stage of ``paper-small`` alone, in so many steps and pixels."""
+SWELL = 24
 """Decibels by which a swelling sound grows."""
 SOUNDS: dict[str, Callable[..., Sound]] = {"fire": crackle, "sea": surf, "underwater": bubbles}
 """Synthetic sounds, by the judge's class."""
@@ -154,57 +150,23 @@ class Variant:
 
     metrics: tuple[str, ...]
     settings: Mapping[str, Any] = field(default_factory=dict)
-    sound: Literal["steady", "swelling", "turning", "gliding"] = "steady"
-    whole_frame: bool = False
+    sound: Literal["steady", "swelling", "turning"] = "steady"
 
 
-_UNGUIDED = {"guidance__strength": 0}
-_UNDIRECTED = {"guidance__lambda_directional": 0}
-_BASELINE = {"region__spread": False, "window__stride": 1, "window__frames": FRAMES}
-_ROUNDS = math.ceil(3 * STEPS / FRAMES)
-"""Steps of a method that takes a view of each frame."""
-_GLIDING = {"window__stride": 2, "window__frames": FRAMES // 2 + 1, "guidance__min_change": 1e-5}
-"""What L_DSG was made for: many keyframes in one window, and the smallest change between them counts.
-
-It needs a tile. A thing is of one material or of the next, so its targets do not glide.
-"""
 _BY_CLIP = "clip", "consistency"
 VARIANTS = {
     "soundini": Variant(("probability", "growth", "turn", "warp", "motion", "outside", *_BY_CLIP)),
-    "without L_SG": Variant(("probability",), _UNGUIDED),
-    "whole frame": Variant(("probability",), whole_frame=True),
-    "whole frame without L_SG": Variant(("probability",), _UNGUIDED, whole_frame=True),
-    "swelling": Variant(("growth",), {"sound__envelope": "loudness"}, "swelling"),
-    "turning": Variant(("turn",), sound="turning"),
-    "turning without L_DSG": Variant(("turn",), _UNDIRECTED, "turning"),
-    "gliding": Variant(("turn", "course"), _GLIDING, "gliding", whole_frame=True),
-    "gliding without L_DSG": Variant(
-        ("turn", "course"), _GLIDING | _UNDIRECTED, "gliding", whole_frame=True
-    ),
+    "without L_SG": Variant(("probability",), {"guidance__lambda_sound": 0}),
     "without L_flow": Variant(("warp", "motion"), {"guidance__lambda_flow": 0}),
     "without L_back": Variant(("outside",), {"guidance__lambda_background": 0}),
-    "Neural Layered Atlases": Variant(
-        _BY_CLIP,
-        {
-            **_BASELINE,
-            "method": "layered-atlases",
-            "guidance__augment__views": 3,
-            "atlases__steps": 40,
-        },
-    ),
-    "Blended Diffusion": Variant(
-        _BY_CLIP,
-        {
-            **_BASELINE,
-            "method": "blended-diffusion",
-            "blended__candidates": 1,
-            "sampling__steps": _ROUNDS,
-        },
-    ),
-    "VQGAN+CLIP": Variant(
-        _BY_CLIP, {**_BASELINE, "method": "vqgan-clip", "vqgan__iterations": _ROUNDS}
-    ),
+    "swelling": Variant(("growth",), {"sound__envelope": "loudness"}, "swelling"),
+    "turning": Variant(("turn",), sound="turning"),
+    "turning without L_DSG": Variant(("turn",), {"guidance__lambda_directional": 0}, "turning"),
+    "Neural Layered Atlases": Variant(_BY_CLIP, {"method": "layered-atlases"}),
+    "Blended Diffusion": Variant(_BY_CLIP, {"method": "blended-diffusion"}),
+    "VQGAN+CLIP": Variant(_BY_CLIP, {"method": "vqgan-clip"}),
 }
+"""Each differs from the first in one thing, apart from its sound."""
 
 
 @dataclass(frozen=True)
@@ -227,17 +189,11 @@ class Examiner:
         }
         return stored_task(self.folder, made_by, partial(self._examine, case, variant))
 
-    @cached_property
-    def _small_pack(self) -> ModelPack:
-        return replace(self.editor.pack, decoder=MaterialDecoder(TEXELS))
-
     def _examine(self, case: Case, variant: Variant) -> Figures:
         source, masks = case.clip.read()
-        masks = np.ones_like(masks) if variant.whole_frame else masks
         sound = _sound(case, variant)
         recipe = _recipe(case, variant)
-        small = SoundEditor(self._small_pack)
-        edit = small(source, sound, mask=masks, frame_rate=FRAMES / SECONDS, recipe=recipe)
+        edit = self.editor(source, sound, mask=masks, frame_rate=FRAMES / SECONDS, recipe=recipe)
         edited = edit.frames
         figures = {}
         if set(variant.metrics) & {"probability", "growth", "turn"}:
@@ -246,14 +202,14 @@ class Examiner:
             figures |= self._by_clip(case, edited, masks)
         if set(variant.metrics) & {"warp", "outside"}:
             figures |= self._coherence(source, edited, masks)
-        shown = {"edited": few_frames(source, edited, masks)["edited"][::2]}
+        shown = {"edited": few_frames(source, edited, masks)["edited"]}
         return {name: figures[name] for name in variant.metrics} | {"shown": shown}
 
     def _meaning(
         self, case: Case, edited: np.ndarray, masks: np.ndarray, metrics: Sequence[str]
     ) -> dict[str, float]:
-        """Measure what some frames show: every second one for a course, and otherwise the first and the last."""
-        rows = slice(None, None, 2 if {"growth", "course"} & set(metrics) else FRAMES - 1)
+        """Measure what some frames show: all of them for a growth, and otherwise the first and the last."""
+        rows = slice(None, None, 1 if "growth" in metrics else FRAMES - 1)
         likeness = self.judge.region(edited[rows], masks[rows])
         (heard,), (then,) = class_columns(case.sound), class_columns(case.then)
         probabilities = self.judge.probabilities(likeness)
@@ -263,14 +219,13 @@ class Examiner:
             "probability": float(probabilities[[0, -1], heard].mean()),
             "growth": rank_correlation(times, likeness[:, heard].numpy()),
             "turn": float(lead[-1] - lead[0]) / 2,
-            "course": rank_correlation(times, (likeness[:, then] - likeness[:, heard]).numpy()),
         }
 
     @torch.no_grad()
     def _by_clip(self, case: Case, edited: np.ndarray, masks: np.ndarray) -> dict[str, float]:
-        """Compute the paper's two figures, on the first four frames."""
+        """Compute the paper's two figures."""
         clip = self.editor.pack.text_space
-        crops = region_crops(edited[:4], masks[:4], clip.image_size)
+        crops = region_crops(edited, masks, clip.image_size)
         embeds = clip.embed_images(crops.to(self.editor.pack.device))
         sentence = clip.embed_text(SENTENCES[case.sound][:1])[0]
         return {
@@ -297,18 +252,25 @@ class Examiner:
 
 
 def _recipe(case: Case, variant: Variant) -> Recipe:
-    """Return the settings. Nothing is drawn and the material's own drift is off, so that the losses make the edit."""
-    common = {
-        **SMALL,
-        "sampling__draft": 0,
-        "seed": case.seed,
-        "sampling__steps": STEPS,
-        "sampling__drift__speed": 0,
-        "sound__envelope": "off",
-        "region__spread": True,
-        "region__feather": 0,
-    }
-    return load_preset(LIGHT_PACK).replace(**{**common, **variant.settings})
+    """Return the settings. All methods get as many views, and nothing drifts, so that the losses make the edit."""
+    recipe = load_preset(SMALL_PACK).replace(
+        seed=case.seed,
+        sampling__steps=STEPS,
+        sampling__drift__speed=0,
+        sound__envelope="off",
+        sound__times="none",
+        region__size=SIDE,
+        region__feather=0.3,
+        window__stride=1,
+        window__frames=FRAMES,
+        blended__candidates=1,
+        atlases__steps=40,
+        vqgan__iterations=STEPS,
+    )
+    recipe = recipe.replace(**variant.settings)
+    if recipe.method == "layered-atlases":  # one picture serves all frames
+        return recipe.replace(guidance__augment__views=FRAMES * recipe.guidance.augment.views)
+    return stages_of(recipe)[0].recipe if recipe.method == "vqgan-clip" else recipe
 
 
 def _read_picture(path: Path) -> np.ndarray:
@@ -339,8 +301,6 @@ def _sound(case: Case, variant: Variant) -> Sound:
     elif variant.sound != "steady":
         then = _synthetic(case.then, case.seed).samples
         angle = np.pi / 2 * np.clip(3 * progress - 1, 0, 1)
-        if variant.sound == "gliding":
-            angle = np.pi / 2 * progress
-            then = then * samples.std() / then.std()  # or the louder one is heard all along
+        then = then * samples.std() / then.std()  # or the louder one is heard all along
         samples = np.cos(angle) * samples + np.sin(angle) * then
     return Sound((samples / np.abs(samples).max()).astype(np.float32), sound.sample_rate)

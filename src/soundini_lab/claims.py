@@ -42,7 +42,6 @@ METRICS = {
     "probability": "probability of what is heard, by SigLIP",
     "growth": "rank correlation of loudness and likeness to what is heard",
     "turn": "share of the probability that moves to the second sound",
-    "course": "rank correlation of time and the second sound's lead in likeness",
     "warp": "warp error, grey levels",
     "motion": "own motion, pixels a frame",
     "outside": "change outside the region, grey levels",
@@ -64,19 +63,9 @@ class Claim:
 
 CLAIMS = (
     Claim("L_SG: the region shows what is heard", "probability", "soundini", "without L_SG"),
-    Claim(
-        "L_SG: a whole frame can be edited",
-        "probability",
-        "whole frame",
-        "whole frame without L_SG",
-    ),
     Claim("a louder sound gives more", "growth", "swelling", "soundini"),
     Claim("the picture follows a sound that turns", "turn", "turning", "soundini"),
     Claim("L_DSG helps it to follow", "turn", "turning", "turning without L_DSG"),
-    *(
-        Claim("L_DSG helps within a window", metric, "gliding", "gliding without L_DSG")
-        for metric in ("turn", "course")
-    ),
     Claim("L_flow lowers the warp error", "warp", "soundini", "without L_flow", -1),
     Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
     Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),

@@ -10,6 +10,7 @@ import paper_factory
 import small_judge
 from soundini import SoundEditor
 from soundini.cli import main
+from soundini.config.presets import differing
 from soundini_lab import claim_edits, claims
 from soundini_lab.claim_edits import CASES, VARIANTS, Examiner, davis_cases
 
@@ -42,27 +43,38 @@ def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
     monkeypatch.setattr(claim_edits, "STEPS", 2)
     monkeypatch.setattr(claim_edits, "WIDTH", 128)
     examiner = Examiner(
-        SoundEditor.from_pretrained("paper-cpu"), small_judge.small_judge(), tmp_path
+        SoundEditor.from_pretrained("paper-small"), small_judge.small_judge(), tmp_path
     )
     first = examiner.task(CASES[0], "soundini").finish()
-    assert first.keys() >= claims.METRICS.keys() - {"course"}
+    assert first.keys() >= claims.METRICS.keys()
     assert first["outside"] > 0
     monkeypatch.setattr(SoundEditor, "__call__", None)
     assert examiner.task(CASES[0], "soundini").finish() == first
 
 
-def test_neither_end_of_a_gliding_sound_drowns_the_other():
+def test_neither_end_of_a_turning_sound_drowns_the_other():
     for case in {frozenset((c.sound, c.then)): c for c in CASES}.values():
-        samples = claim_edits._sound(case, VARIANTS["gliding"]).samples[0]
+        samples = claim_edits._sound(case, VARIANTS["turning"]).samples[0]
         first, last = (half.std() for half in np.array_split(samples, 2))
         assert 0.5 < first / last < 2
+
+
+def test_one_loss_is_turned_off_at_a_time():
+    full = claim_edits._recipe(CASES[0], VARIANTS["soundini"])
+    changed = [
+        differing(claim_edits._recipe(CASES[0], variant), full)
+        for name, variant in VARIANTS.items()
+        if "without" in name
+    ]
+    losses = ("sound", "flow", "background", "directional")
+    assert changed == [{f"guidance.lambda_{loss}": 0} for loss in losses]
 
 
 @pytest.fixture
 def davis(tmp_path):
     """Two clips whose object moves to the right, and one without masks."""
     for clip in ("a", "b", "unmasked"):
-        for number, frame in enumerate(make.moving_frames(14)):
+        for number, frame in enumerate(make.moving_frames(6)):
             mask = Image.new("P", (96, 64))
             mask.putpalette([0, 0, 0, 0, 0, 128])
             mask.paste(1, (number, 16, number + 32, 48))
@@ -79,8 +91,8 @@ def test_clips_of_davis_come_with_the_mask_of_each_frame(davis):
     first, second = davis_cases(davis)
     assert first.sound != second.sound
     frames, masks = first.clip.read()
-    assert frames.shape == (7, 213, 320, 3)
-    assert masks[:, 100].argmax(1).tolist() == [0, 7, 13, 20, 27, 33, 40]
+    assert frames.shape == (3, 213, 320, 3)
+    assert masks[:, 100].argmax(1).tolist() == [0, 7, 13]
     assert masks.max() == 1
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"

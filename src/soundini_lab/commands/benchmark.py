@@ -32,7 +32,7 @@ class Benchmark:
 
     suite: Positional[Annotated[str, arg(metavar="SUITE.yaml|builtin|paper")]]
     """The suite: what to compare, and on which clips. ``builtin`` needs no files. ``paper`` checks the paper's claims with
-    paper-cpu, and writes claims.md and claims.png."""
+    paper-small, and writes claims.md and claims.png."""
     run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")] = Path("benchmark")
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
@@ -104,14 +104,14 @@ class Benchmark:
         from soundini.base.files import make_folder_of
         from soundini.cli.files import check_picture
         from soundini.editing.editor import SoundEditor
-        from soundini.models.store import LIGHT_PACK
+        from soundini.models.store import SMALL_PACK
         from soundini_lab import claims
         from soundini_lab.claim_edits import CASES, VARIANTS, Examiner, davis_cases
         from soundini_lab.judge import Judge
         from soundini_lab.runs import run_tasks
 
         cases = CASES if self.data is None else davis_cases(self.data)
-        editor = SoundEditor.from_pretrained(LIGHT_PACK)
+        editor = SoundEditor.from_pretrained(SMALL_PACK)
         page = self.run_folder / "claims.md"
         make_folder_of(page)
         picture = check_picture(self.run_folder / "claims.png", force=self.force)

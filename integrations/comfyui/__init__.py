@@ -25,7 +25,7 @@ _AUDIO = "The sound; loud is strong, silence is nothing. A chosen effect needs n
 _BY_SOUND = "as heard"
 _EFFECT = "The effect to draw. By default the sound chooses it."
 _OBJECT = "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
-_MODELS = "Or paper-cpu, or a folder."
+_MODELS = "Or paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
@@ -223,7 +223,7 @@ def _gradients() -> Iterator[None]:
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    recipe = preset_for(models, preset) if models == "paper-cpu" else load_preset(preset)
+    recipe = preset_for(models, preset) if models in ("paper-small", "paper-cpu") else load_preset(preset)
     recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
     return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
 

@@ -26,6 +26,8 @@ with pytest.raises(RuntimeError, match="two devices"):
     there + torch.ones(2)
 with pytest.raises(TypeError, match="cannot become an array"):
     there.numpy()
+with pytest.raises(RuntimeError, match="sizes that divide"):
+    torch.nn.functional.adaptive_avg_pool2d(torch.ones(1, 1, 5, 5).to("gpu"), 3)
 """
 
 
@@ -45,10 +47,13 @@ def test_it_refuses_what_a_gpu_refuses():
     run_python("-c", MISTAKES)
 
 
-@pytest.mark.parametrize("models", ["embedded", "paper-cpu"])
-def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, home, models):
-    asked = ["edit", video, "--sound", sound, "--box", "24,12,40,40"]
-    if models == "paper-cpu":
+@pytest.mark.parametrize(
+    ("models", "way"),
+    [("embedded", "box"), ("paper-cpu", "box"), ("paper-cpu", "object"), ("paper-small", "box")],
+)
+def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, home, models, way):
+    asked = ["edit", video, "--sound", sound, f"--{way}", "24,12,40,40"]
+    if models != "embedded":
         paper_factory.import_tiny_clip(home)
         asked += ["--set", "region.spread=true"]
     else:
@@ -56,6 +61,9 @@ def test_a_whole_edit_is_that_of_the_cpu(run, video, sound, tmp_path, home, mode
     asked += ["--models", models, "--stride", "3"]
     for setting in ("sampling.steps=2", "region.size=32", "compute.dtype=float32", "output.crf=0"):
         asked += ["--set", setting]
+    if models == "paper-small":
+        asked[asked.index("sampling.steps=2")] = "sampling.steps=6"
+        asked += ["--set", "sampling.coarse=16"]
     run_python(imitated_gpu.__file__, *asked, "--device", "gpu", "-o", tmp_path / "gpu.mp4")
     assert run(*asked, "--device", "cpu", "-o", tmp_path / "cpu.mp4")[0] == 0
     on_gpu, on_cpu = frames_of(tmp_path / "gpu.mp4"), frames_of(tmp_path / "cpu.mp4")

@@ -1,4 +1,4 @@
-"""A GPU for machines without one: its tensors hold real data, and refuse what CUDA refuses.
+"""A GPU for machines without one: its tensors hold real data, and refuse what CUDA or Apple's GPU refuses.
 
 Run any command of soundini on it with ``python tests/support/imitated_gpu.py edit ... --device gpu``. It changes torch for
 good, so tests start it as a process. Code that asks for ``cuda`` by name does not run on it.
@@ -74,6 +74,10 @@ def _compute(func, args, kwargs):
     name = func.overloadpacket.__name__
     if is_there and name not in _BETWEEN_DEVICES:
         _refuse_cpu(name, (args[0], args[2:]) if name in _INDEXING else (args, kwargs))
+    if name == "_adaptive_avg_pool2d":
+        sides = zip(args[0].shape[-2:], args[1], strict=True)
+        if any(max(pair) % min(pair) for pair in sides):
+            raise RuntimeError("adaptive pooling needs sizes that divide")
     if kwargs.get("generator") is not None:
         raise RuntimeError(f"{name} gets a generator of the CPU for the GPU")
     plain_args, plain_kwargs = tree_map_only(GpuTensor, lambda t: t.on_cpu, (args, kwargs))

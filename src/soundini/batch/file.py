@@ -86,8 +86,8 @@ class RowSettings(SoundSettings):
     also: OneOrMany[str | dict[str, Any]] = ()
     """More sounds of the same edit, each in its place, such as {sound: rain.wav, region: ground}."""
     models: str = "embedded"
-    """The model pack: embedded, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder. If neither this nor a
-    recipe file is named, paper-cpu samples sounds that no effect draws."""
+    """The model pack: embedded, paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond, debug, or a folder. If neither
+    this nor a recipe file is named, paper-cpu samples sounds that no effect draws."""
     start: str | None = None
     """First frame of the part to edit (48), or time (2.0s, 1:10)."""
     end: str | None = None

@@ -1,7 +1,6 @@
 """``soundini demo``."""
 
 from dataclasses import dataclass
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated
 
@@ -12,9 +11,8 @@ from soundini.cli.options import Force, option, print_warning, shown
 from soundini.errors import MediaError, SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
-CYCLIST = "0.56,0.0,0.21,0.88"
-CYCLIST_FRAMES = {"start": "114", "end": "136"}
-"""A box around a man in another shot of the demo's clip."""
+BICYCLE = "0.25,0.05,0.5,0.9"
+"""A box around what burns in the demo's clip."""
 
 
 @dataclass(frozen=True)
@@ -34,14 +32,14 @@ class Demo:
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack."""
     sampled: bool = False
-    """Then also turn a cyclist into the sound, by guided diffusion. This downloads missing networks (up to 761 MB)."""
+    """Then also edit it by the paper's guided diffusion. This downloads CLIP (605 MB) if it is missing."""
     force: Force = False
     """Replace files that soundini did not write."""
 
     def run(self) -> int:
         """Make the sound, edit the clip, and print where the result is."""
         from soundini.media.synthetic import END, FILE, PACKAGE, START, demo_clip
-        from soundini.models.store import LIGHT_PACK
+        from soundini.models.store import SMALL_PACK
 
         own = self.video is not None
         video = self.video or demo_clip()
@@ -76,11 +74,11 @@ class Demo:
         if self.sampled and _has_clip():
             changes = {
                 "output": self.output / "demo-sampled.mp4",
-                "recipe": preset_for(LIGHT_PACK, self.preset),
-                "models": LIGHT_PACK,
+                "recipe": preset_for(SMALL_PACK, self.preset),
+                "models": SMALL_PACK,
             }
             if not own and self.box is None:
-                changes |= {"mask": MaskRequest(object=CYCLIST), **CYCLIST_FRAMES}
+                changes["mask"] = MaskRequest(box=BICYCLE)
             second = EditRequest(**{**dict(request), **changes})
             sampled = do_edit(second, force=self.force)
             self._before_after([request, second], strip)
@@ -115,14 +113,14 @@ class Demo:
 def _has_clip() -> bool:
     """Download CLIP if it is missing. Without a network, say so and return False."""
     from soundini.cli.fetching import fetch
-    from soundini.models.store import LIGHT_PACK, OBJECTS
+    from soundini.models.store import SMALL_PACK
     from soundini.paper.joint.paper import import_open_clip
 
-    print("\nNow the paper's method: guided diffusion with CLIP, in about a minute.")
-    print("If a network is missing, it is downloaded first. Ctrl-C stops.", flush=True)
+    print("\nNow the paper's method: guided diffusion with CLIP, in a minute or two.")
+    print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)
     try:
         import_open_clip()
-        fetch([LIGHT_PACK, OBJECTS] if find_spec("transformers") else [LIGHT_PACK], yes=True)
+        fetch([SMALL_PACK], yes=True)
     except SoundiniError as error:
         print_warning(f"the sampled edit is left out: {shown(error.message)}")
         return False

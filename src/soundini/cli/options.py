@@ -92,7 +92,7 @@ def option(metavar: str, *aliases: str) -> Any:
     return arg(metavar=metavar, aliases=aliases, help_behavior_hint="")
 
 
-_PACKS = "embedded|paper-cpu|paper-256|paper-512|paper-512-uncond|debug|FOLDER"
+_PACKS = "embedded|paper-small|paper-cpu|paper-256|paper-512|paper-512-uncond|debug|FOLDER"
 Models = Annotated[str, arg(metavar=_PACKS)]
 """``--models`` of commands that take all packs."""
 Force = FlagCreatePairsOff[bool]
@@ -152,7 +152,8 @@ class RecipeOptions:
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the strength of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
-    """fast, quality, noise, paper, paper-cpu, paper-256, paper-512, paper-512-uncond; by default that of MODELS, or fast."""
+    """fast, quality, noise, paper, paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond; by default that of MODELS, or
+    fast."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option(_PACKS)] = None

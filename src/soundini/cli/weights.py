@@ -37,7 +37,7 @@ class Fetch:
     """Download and import checkpoints, after showing their purpose, licence and size."""
 
     names: _Names
-    """Names from ``weights list``, or a pack: paper-cpu, paper-256, paper-512, paper-512-uncond."""
+    """Names from ``weights list``, or a pack: paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond."""
     yes: FlagCreatePairsOff[bool] = False
     """Download without asking."""
     offline: FlagCreatePairsOff[bool] = False

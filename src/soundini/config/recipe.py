@@ -59,7 +59,7 @@ class DriftConfig(Section):
     """Motion of the effects themselves: right and down, in region heights per second."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on all velocities. With 0 nothing travels, but effects still flicker. ``paper-cpu`` uses only this one."""
+    """Factor on all velocities. With 0 nothing travels, but effects still flicker. Packs with CLIP use only this one."""
     fire: Velocity = (0.0, -0.9)
     """Flames, which rise."""
     explosion: Velocity = (0.0, -0.25)
@@ -95,7 +95,10 @@ class SamplingConfig(Section):
     draft: Share = 0.25
     """``embedded`` models: the effect is drawn first, and sampling starts from that picture at this noise level. 1 keeps almost
     nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``: the paper's method.
-    At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm first."""
+    At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm, and does not sample it."""
+    coarse: int = Field(default=0, ge=0, le=2048)
+    """Longer side in pixels at which frames are first sampled. They then grow to ``region.size`` in stages, which share the
+    steps. With 0 there is one stage, as in the paper."""
     eta: Share = 0.0
     """DDIM only: share of fresh noise at each step."""
     clip: bool = True
@@ -116,9 +119,9 @@ class SamplingConfig(Section):
     """``embedded`` models: weight of the sound as a condition of the prior. It was 1 in training. With 0, only the guidance
     knows the sound."""
     see: bool = True
-    """``embedded`` models: show the source and the mask to the prior. In the paper, the prior only sees the noisy frames."""
+    """``embedded`` and ``paper-small``: show the source and the mask to the prior. In the paper, it only sees noisy frames."""
     drift: DriftConfig = DriftConfig()
-    """``embedded`` and ``paper-cpu``: motion of the effects themselves."""
+    """``embedded``, ``paper-small`` and ``paper-cpu``: motion of the effects themselves."""
 
 
 class AugmentSettings(Section):
@@ -147,9 +150,10 @@ class GuidanceConfig(Section):
     """Guidance of the sampler by the sound, with the loss L = sum of lambda times term."""
 
     strength: float = Field(default=0.003, ge=0, le=2)
-    """Guidance per step of sampling, under the ``normalised`` rule. For a stronger effect, raise ``effect.amount``."""
-    rule: Literal["normalised", "paper"] = "normalised"
-    """``paper`` moves the mean by variance times gradient, and the lambdas set the strength."""
+    """Guidance per step of sampling, unless the rule is ``paper``. For a stronger effect, raise ``effect.amount``."""
+    rule: Literal["normalised", "tapered", "paper"] = "normalised"
+    """``paper`` moves the mean by variance times gradient, and the lambdas set the strength. ``normalised`` moves it by
+    ``strength``, and ``tapered`` by less in the noisiest steps."""
     gradient: Literal["exact", "fast", "secondary"] = "fast"
     """``exact`` computes the gradient through the network, as in the paper. ``fast`` treats the network's output as constant, at
     half the cost. ``secondary`` (``paper-256``) computes it through a small network instead."""
@@ -410,6 +414,9 @@ class WindowConfig(Section):
     """Sample every Nth frame and the last one; the frames between interpolate the change along the flow."""
     fade: int = Field(default=6, ge=0, le=64)
     """Frames after the overlap over which the remaining difference of two windows fades out."""
+    chained: bool = False
+    """Frames that CLIP guides: windows stay within a shot, have a keyframe at each hit, and go on from the last keyframe of the
+    window before, in place of ``overlap`` and ``fade``. The target follows the loudness, and words replace the sound's."""
 
     @model_validator(mode="after")
     def _overlap_fits(self) -> WindowConfig:

@@ -41,6 +41,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "sound.passages", "all"),
     (3, "effect.figures", "parsed"),
     (3, "effect.tones", "auto"),
+    (3, "sampling.coarse", 0),
+    (3, "window.chained", False),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

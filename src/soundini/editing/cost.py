@@ -17,7 +17,7 @@ from soundini.drawing.stream import DRAWING_SECONDS, Frame
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.errors import ConfigError, Option
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LAPTOP_PACKS
 from soundini.scene.mattes import KEYFRAME_STEP, READ_AHEAD
 
 _MIB = 2**20
@@ -65,7 +65,7 @@ def estimate(edit: FileEdit) -> Cost:
 def rough_seconds(edit: FileEdit) -> float:
     """Tell the time of an edit at little cost, or return 0 where a step of sampling may take long."""
     if edit.steps:
-        return estimate(edit).seconds if edit.pack.name == LIGHT_PACK else 0.0
+        return estimate(edit).seconds if edit.pack.name in LAPTOP_PACKS else 0.0
     frames = sum(one.edited_frames for one in edit.passes)
     return DRAWING_SECONDS * frames * edit.info.width * edit.info.height / 1e6 / thread_count()
 

@@ -125,8 +125,10 @@ def choose_method(
         from soundini.paper.sampling.methods import refines
 
         models = with_prior(pack)
-        is_graded = models.decoder is not None and not is_object and _is_picture(recipe, track)
-        return "refined" if is_graded or refines(models, recipe) else "sampled"
+        is_tiled = models.decoder is not None and not is_object and not has_terms
+        if is_tiled and _is_picture(recipe, track):
+            return "drawn"
+        return "refined" if refines(models, recipe) else "sampled"
     if not is_asked and all_effects().keys().isdisjoint(track.meant.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
@@ -136,7 +138,7 @@ def choose_method(
 
 
 def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
-    """Return whether the light prior is to start from a drawing, because the sound is mostly one of :data:`PICTURES`."""
+    """Return whether the light pack draws a sound, because it is mostly one of :data:`PICTURES`."""
     is_own = recipe.method in ("auto", "soundini") and recipe.sound.passages == "all"
     if not (is_own and recipe.sampling.draft) or recipe.guidance.words:
         return False

@@ -23,6 +23,7 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.models.pack import Pack
+from soundini.models.store import LAPTOP_PACKS
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.film import like_the_film
 from soundini.paper.sampling.store import Progress
@@ -222,7 +223,7 @@ def plan_pass(
     if method == "sampled" and pack.reads_texts:  # CLIP makes the picture, and no effect does
         nothing = Classes((), track.meant.shares[:, :0])
         cues = write_cues(footage, nothing, driving, recipe)
-        if track.table and with_prior(pack).decoder and not recipe.guidance.words:
+        if track.table and pack.name in LAPTOP_PACKS and not recipe.guidance.words:
             cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
     else:
         cues = write_cues(footage, track.meant, driving, recipe)

@@ -100,7 +100,7 @@ def find_pack(name: str | Path) -> Path:
     folder = embedded_folder() if str(name) == EMBEDDED else Path(name)
     if not folder.is_dir():
         raise ModelError(
-            "there is no model pack {name!r}; use embedded, debug, paper-cpu, paper-256, paper-512, "
+            "there is no model pack {name!r}; use embedded, debug, paper-small, paper-cpu, paper-256, paper-512, "
             "paper-512-uncond, or the path of a pack's folder",
             name=str(name),
         )

@@ -71,7 +71,7 @@ clip_vit_b32:
   purpose: image and text towers of the joint space (OpenAI CLIP)
   licence: MIT
   numbers: 151277313
-  packs: [paper-256, paper-512, paper-512-uncond, paper-cpu]
+  packs: [paper-256, paper-512, paper-512-uncond, paper-small, paper-cpu]
   sources:
     - file: open_clip_model.safetensors
       bytes: 605143284

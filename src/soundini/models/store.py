@@ -16,7 +16,13 @@ from soundini.errors import ModelError
 LIGHT_PACK = "paper-cpu"
 """The pack of the paper whose prior needs no weights."""
 
-PACKS = ("paper-256", "paper-512", "paper-512-uncond", LIGHT_PACK)
+SMALL_PACK = "paper-small"
+"""The pack of the paper whose prior is the embedded U-Net."""
+
+LAPTOP_PACKS = (SMALL_PACK, LIGHT_PACK)
+"""Packs of the paper that need no download but CLIP."""
+
+PACKS = ("paper-256", "paper-512", "paper-512-uncond", *LAPTOP_PACKS)
 """Names of the packs of the paper."""
 
 SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audio")

@@ -53,17 +53,48 @@ def mask_to_model(
     Shape:
         ``masks``: ``[T, H, W]``; returns ``[T, 1, h, w]``.
     """
-    resized: list[torch.Tensor] = []
+    crops: list[torch.Tensor] = []
     previous: np.ndarray | None = None
     for mask in masks:
         if mask is previous:  # many frames often share one mask
-            resized.append(resized[-1])
+            crops.append(crops[-1])
             continue
         previous = mask
         crop = torch.from_numpy(_crop(mask, box, edge=False)).float()[None, None]
-        crop = F.interpolate(crop, size=size, mode="bilinear", align_corners=False, antialias=True)
-        resized.append(crop.clamp(0, 1))
-    return torch.cat(resized).to(device)
+        crops.append(resized(crop, size).clamp(0, 1))
+    return torch.cat(crops).to(device)
+
+
+def resized(pictures: torch.Tensor, size: tuple[int, int]) -> torch.Tensor:
+    """Resize ``[T, C, H, W]`` bilinearly, with antialiasing."""
+    if not len(pictures):
+        return pictures.new_zeros(0, pictures.shape[1], *size)
+    return F.interpolate(pictures, size, mode="bilinear", antialias=True)
+
+
+def pooled(pictures: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
+    """Average ``[T, C, H, W]`` down to a size. Apple's GPU cannot where that does not divide theirs, so the CPU does."""
+    there = pictures if pictures.is_cuda else pictures.cpu()
+    return F.adaptive_avg_pool2d(there, size).to(pictures.device)
+
+
+def blurred(pictures: torch.Tensor, sigma: float) -> torch.Tensor:
+    """Blur ``[T, C, H, W]`` with a Gaussian of any width, which ends at the border."""
+
+    def weights(length: int) -> torch.Tensor:
+        places = torch.arange(length, device=pictures.device, dtype=pictures.dtype)
+        # the limit keeps out denormal numbers, which are slow
+        return (-0.5 * ((places - places[:, None]) / sigma).square()).clamp_min(-20).softmax(1)
+
+    return weights(pictures.shape[-2]) @ pictures @ weights(pictures.shape[-1]).T
+
+
+def flow_between_boxes(box: Box, other: Box, size: tuple[int, int]) -> torch.Tensor:
+    """Return the flow from one crop of a frame to another, both resized to ``size``: ``[1, 2, h, w]``."""
+    rows, columns = (torch.arange(length) + 0.5 for length in size)
+    right = (columns * box.width + (box.x - other.x) * size[1]) / other.width - columns
+    down = (rows * box.height + (box.y - other.y) * size[0]) / other.height - rows
+    return torch.stack(torch.meshgrid(right, down, indexing="xy"))[None]
 
 
 def _crop(frame: np.ndarray, box: Box, *, edge: bool = True) -> np.ndarray:

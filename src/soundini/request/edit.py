@@ -17,17 +17,18 @@ from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
 from soundini.models.config import EMBEDDED, preset_changes
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
 
 OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
 
 
-_LIGHT_PRESETS = {
-    "fast": {},
-    "quality": {"sampling.steps": 64, "guidance.augment.views": 4, "output.x264_preset": "medium"},
+_QUALITY = {
+    LIGHT_PACK: {"sampling.steps": 64, "guidance.augment.views": 4},
+    SMALL_PACK: {"sampling.steps": 64, "guidance.augment.views": 8, "region.size": 384},
 }
+"""What ``quality`` changes in the own preset of a pack for laptops."""
 
 
 SELF = "self"
@@ -266,10 +267,11 @@ def drawing_preset(recipe: Recipe) -> str | None:
 def preset_for(models: str | Path, name: str) -> Recipe:
     """Load a preset with the changes that a model pack makes to it.
 
-    The general presets are made for U-Nets. With the light prior, ``fast`` is its own preset, and ``quality`` takes more views.
+    With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views.
     """
-    if str(models) == LIGHT_PACK and name in _LIGHT_PRESETS:
-        return with_values(load_preset(LIGHT_PACK), _LIGHT_PRESETS[name])
+    if (pack := str(models)) in _QUALITY and name in ("fast", "quality"):
+        better = {**_QUALITY[pack], "output.x264_preset": "medium"}
+        return with_values(load_preset(pack), better if name == "quality" else {})
     preset = load_preset(name)
     method = "soundini" if preset.method == "auto" and str(models) != EMBEDDED else preset.method
     return with_values(preset, {"method": method, **preset_changes(models, name)})

@@ -16,7 +16,7 @@ from soundini.cli import main
 from soundini.config.recipe import RegionConfig, WindowConfig
 from soundini.drawing.stream import Frame
 from soundini.editing import files
-from soundini.events import MasksReady, StepDone
+from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
@@ -344,16 +344,14 @@ def fire():
     return crackle(2.0)
 
 
-def test_a_fire_is_drawn_and_then_graded_inside_its_mask(pack, fire):
+def test_a_fire_is_drawn_and_takes_no_step(pack, fire):
     source = still(2)
-    recipe = RECIPE.replace(guidance__text="", sampling__steps=8)
-    graded, unguided, drawn = (
-        SoundEditor(pack)(source, fire, mask=MASK, recipe=recipe.replace(**change)).frames
-        for change in ({}, {"guidance__strength": 0}, {"method": "drawn"})
-    )
-    assert difference(unguided, drawn).mean() < 0.2 * difference(drawn, source).mean()
-    assert difference(graded, drawn).mean() > 2 * difference(unguided, drawn).mean()
-    np.testing.assert_array_equal(graded[:, ~INSIDE], source[:, ~INSIDE])
+    editor, recipe = SoundEditor(pack), RECIPE.replace(guidance__text="")
+    events = list(editor.stream(source, fire, mask=MASK, recipe=recipe))
+    drawn = editor(source, fire, mask=MASK, recipe=recipe.replace(method="drawn")).frames
+    assert not any(isinstance(event, StepDone) for event in events)
+    np.testing.assert_array_equal([e.rgb for e in events if isinstance(e, FrameDone)], drawn)
+    assert difference(drawn, source)[:, INSIDE].mean() > 1
 
 
 def test_older_recipes_words_and_other_sounds_get_a_tile(pack, monkeypatch, fire):

@@ -7,7 +7,8 @@ import torch
 from torch import Tensor
 
 from soundini.paper.flow.protocol import EstimatesNeighbours, FlowEstimator
-from soundini.paper.flow.warp import occlusion, warp
+from soundini.paper.flow.warp import occlusion, resize_flow, warp
+from soundini.paper.geometry import resized
 
 _BATCH_SIZE = 4
 """Pairs of frames."""
@@ -54,6 +55,14 @@ class FlowPairs:
     ) -> "FlowPairs":
         return FlowPairs(*(field.to(device=device, dtype=dtype) for field in self._fields()))
 
+    def resized(self, size: tuple[int, int]) -> "FlowPairs":
+        return FlowPairs(
+            resize_flow(self.flow_fwd, size),
+            resize_flow(self.flow_bwd, size),
+            resized(self.visible_fwd, size),
+            resized(self.visible_bwd, size),
+        )
+
     def directions(self) -> tuple[tuple[Tensor, Tensor, slice, slice], ...]:
         """Return (flow, visibility, source, target) for both directions."""
         earlier = slice(None, -1)
@@ -97,13 +106,6 @@ def _estimate(source: Tensor, target: Tensor, estimator: FlowEstimator) -> Tenso
     return torch.cat([estimator(a, b) for a, b in batches])
 
 
-_HIDDEN_WEIGHT = 1e-3
-"""Weight of a keyframe's value at occluded points.
-
-It only matters for points that are occluded in both keyframes, for which the nearer keyframe counts more.
-"""
-
-
 def smooth_along(x: Tensor, pairs: FlowPairs, rounds: int = 1) -> Tensor:
     """Average every frame with its warped neighbours.
 
@@ -144,57 +146,8 @@ def settle(
     return on_scene + smooth_along(change - on_scene, effect, rounds)
 
 
-def carry_between(
-    known: Tensor, cover: Tensor, keyframes: Sequence[int], frames: Tensor, flow: FlowEstimator
-) -> Tensor:
-    """Interpolate values between keyframes, along the flow.
-
-    For frame i between keyframes a and b, f_k is the flow from i to keyframe k, and w_a = (b - i) / (b - a), w_b = 1 - w_a:
-
-        out_i(p) = sum_k w_k v_k(p) known_k(p + f_k(p)) / sum_k w_k v_k(p),   k in {a, b}
-
-    v_k(p) is 1 if the point p of frame i is visible in keyframe k and ``cover`` includes it. A point that is occluded in one
-    keyframe is taken from the other, and a point that is occluded in both is a mixture. After the last keyframe, only that one is
-    used.
-
-    f_k is estimated directly between frame i and the keyframe. Chaining the flows of neighbours accumulates errors and was less
-    accurate at every distance from 2 to 8 frames.
-
-    Args:
-        known: values at the keyframes.
-        cover: weight of these values, in [0, 1].
-        keyframes: indices of the keyframes, ascending from 0.
-
-    Shape:
-        ``known``: ``[K, C, H, W]``; ``cover``: ``[K, 1, H, W]``; ``frames``: ``[T, 3, H, W]``; returns ``[T, C, H, W]``, with
-        ``known`` at the keyframes.
-    """
-    out = known.new_empty(len(frames), *known.shape[1:])
-    out[list(keyframes)] = known
-    ends = [*keyframes[1:], len(frames)]
-    for number, (start, end) in enumerate(zip(keyframes, ends, strict=True)):
-        for i in range(start + 1, end):
-            between = number + 1 < len(keyframes)
-            near = [start, i, end] if between else [start, i]
-            pairs = estimate_pairs(frames[near], flow)
-            paths = [(number, pairs.flow_bwd[:1], pairs.visible_bwd[:1], end - i)]
-            if between:
-                paths.append((number + 1, pairs.flow_fwd[1:], pairs.visible_fwd[1:], i - start))
-            total = torch.zeros_like(known[:1])
-            weight = torch.zeros_like(cover[:1])
-            for keyframe, path, visible, closeness in paths:
-                side = slice(keyframe, keyframe + 1)
-                contribution = closeness * (visible * warp(cover[side], path) + _HIDDEN_WEIGHT)
-                total += contribution * warp(known[side], path)
-                weight += contribution
-            out[i] = (total / weight)[0]
-    return out
-
-
 def carry_smoothly(known: Tensor, keyframes: Sequence[int], pairs: FlowPairs) -> Tensor:
     """Interpolate smooth values between keyframes, from frame to frame along the flow.
-
-    Small errors of the flow do not show in them, so this can do without the flows that :func:`carry_between` estimates.
 
     Args:
         keyframes: indices of the keyframes, ascending from 0.

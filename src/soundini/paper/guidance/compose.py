@@ -16,7 +16,7 @@ from soundini.paper.diffusion.transfer import send
 from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
 
 GradientMode = Literal["exact", "fast", "secondary"]
-Rule = Literal["normalised", "paper"]
+Rule = Literal["normalised", "tapered", "paper"]
 
 
 @dataclass(frozen=True)
@@ -70,10 +70,12 @@ class GuidedDenoiser:
         ``paper``: shift = -grad L, so an ancestral sampler's mean moves by variance · grad (Dhariwal & Nichol 2021).
         ``normalised``: shift = -s / sqrt(1 - abar) · g / rms(g), so eps moves by ``strength`` standard deviations. This does
         not depend on the model, the resolution, or a common factor of the weights.
+        ``tapered``: the same times sqrt(abar), so that the noisiest steps leave no harsh contrast. The image encoder sees the
+        predicted clean frames alone.
 
     Args:
         terms: guidance terms. Those with weight 0 are not computed.
-        strength: for the ``normalised`` rule, the size of the shift, 0 to 1. One number, or one for each frame.
+        strength: the size of the shift, unless the rule is ``paper``. One number, or one for each frame.
         guide_from: highest timestep with guidance.
         guide_until: lowest timestep with guidance. Below it, the denoiser removes the remaining noise alone.
         clamp: limit for |g| / rms(g) of a pixel.
@@ -211,7 +213,7 @@ class GuidedDenoiser:
         carried = texture = None
         if self.decode is None:
             fraction = math.sqrt(1.0 - self.denoiser.schedule.abar(t))
-            x_in = fraction * xstart + (1 - fraction) * x
+            x_in = xstart if self.rule == "tapered" else fraction * xstart + (1 - fraction) * x
         else:  # no noisy frames belong to a noisy latent
             xstart, x_in, carried, texture = self.decode(xstart, generator)
             x = xstart
@@ -241,7 +243,10 @@ class GuidedDenoiser:
         unit = (gradient / (mean_square.sqrt() + 1e-12)).clamp(-self.clamp, self.clamp)
         strength = torch.as_tensor(self.strength, dtype=unit.dtype, device=unit.device)
         scale = strength.view(-1, 1, 1, 1) if strength.ndim else strength
-        return -scale / math.sqrt(1.0 - self.denoiser.schedule.abar(t)) * unit
+        abar = self.denoiser.schedule.abar(t)
+        if self.rule == "tapered":
+            scale = scale * math.sqrt(abar)
+        return -scale / math.sqrt(1.0 - abar) * unit
 
 
 def total_loss(

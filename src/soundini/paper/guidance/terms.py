@@ -82,6 +82,7 @@ class AugmentConfig:
         local: cut the views by :func:`local_views` instead of :func:`affine_views`.
         size: side of a view in pixels, or 0 for the image encoder's own.
         noise: standard deviation of the noise that is added to a view.
+        shared: give all frames the same local views of their regions, so that L_DSG compares like with like.
     """
 
     views: int = 4
@@ -92,6 +93,7 @@ class AugmentConfig:
     local: bool = False
     size: int = 0
     noise: float = 0.0
+    shared: bool = False
 
 
 def affine_views(
@@ -161,7 +163,7 @@ def local_views(
 ) -> Tensor:
     """Crop random views around points of each frame's region, some of them mirrored.
 
-    Unlike :func:`affine_views`, they show the surroundings too, and each frame has its own. Their scale is a fraction of the
+    Unlike :func:`affine_views`, they show the surroundings too, and each frame may have its own. Their scale is a fraction of the
     root of the region's area.
 
     Args:
@@ -172,6 +174,9 @@ def local_views(
     """
     count, _, height, width = images.shape
     draw = torch.rand(3, count, config.views, generator=generator)
+    largest = int(mask.sum((1, 2, 3)).argmax())
+    if config.shared:
+        draw = draw[:, [largest] * count]
     scale = config.min_scale * (config.max_scale / config.min_scale) ** draw[0]
     side = (scale * mask.sum((1, 2, 3)).sqrt()[:, None]).clamp(max=min(height, width))
     angle = (2 * draw[1] - 1) * math.radians(config.rotation)
@@ -181,6 +186,9 @@ def local_views(
     cell = torch.multinomial(depth, config.views, replacement=True, generator=generator)
     cells = torch.stack([cell % _CELLS, cell // _CELLS], -1)
     centre = 2 * (cells + torch.rand(cells.shape, generator=generator)) / _CELLS - 1
+    if config.shared:
+        centroids = _centroids(depth)
+        centre = centre[largest] + (centroids - centroids[largest])[:, None]
     span = side[..., None] / torch.tensor([width, height])
     centre = centre.clamp(span - 1, 1 - span)
     turn = torch.stack([mirror * angle.cos(), -angle.sin(), mirror * angle.sin(), angle.cos()], -1)
@@ -197,6 +205,12 @@ def local_views(
     views = views.unflatten(2, (config.views, size)).permute(2, 0, 1, 3, 4).flatten(0, 1)
     smooth = F.avg_pool2d(F.pad(views, (0, 1, 0, 1), mode="replicate"), 2, 1)
     return (smooth + (views - smooth).detach()).unflatten(0, (config.views, count))
+
+
+def _centroids(weights: Tensor) -> Tensor:
+    """Return the x and y in [-1, 1] of the centre of weights on the grid of cells: ``[T, cells]`` -> ``[T, 2]``."""
+    places = (2 * torch.arange(_CELLS) + 1) / _CELLS - 1
+    return F.normalize(weights, p=1, dim=1) @ torch.cartesian_prod(places, places).flip(1)
 
 
 class RegionEmbeddings:

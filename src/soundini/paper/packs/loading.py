@@ -1,6 +1,7 @@
 """Load a model pack by name: the embedded one, one of the paper's, or a folder."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -13,9 +14,11 @@ from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder, read_config
 from soundini.models.pack import VQGAN_FOLDER, find_pack, joint_folder
 from soundini.models.store import (
+    LAPTOP_PACKS,
     LIGHT_PACK,
     OWN_SOUND_ENCODER,
     PACKS,
+    SMALL_PACK,
     converted_file,
     models_folder,
     ready_weights,
@@ -32,7 +35,7 @@ from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.debug import debug_pack
-from soundini.paper.packs.pack import Encoders, ModelPack, check_sound_encoder
+from soundini.paper.packs.pack import PRIOR_FILES, Encoders, ModelPack, check_sound_encoder
 from soundini.paper.state_files import loading
 from soundini.paper.surfaces.prior import MaterialDecoder, light_denoiser
 from soundini.paper.weights.importing import UNETS, paper_weights
@@ -177,7 +180,8 @@ def load_pack(
     Without RAFT weights, DIS computes the flow. Without LPIPS weights, the ImageNet network compares backgrounds.
 
     Args:
-        name: ``embedded``, ``debug``, ``paper-cpu``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, or a folder.
+        name: ``embedded``, ``debug``, ``paper-small``, ``paper-cpu``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, or
+            a folder.
         dtype: arithmetic of the denoiser: None for float32, otherwise the type for autocast. On a GPU, the weights of the
             paper's packs are stored in this type.
         flow: ``auto``, ``dis`` or ``raft``.
@@ -193,6 +197,12 @@ def load_pack(
     if str(name) == LIGHT_PACK:
         denoiser = light_denoiser().to(device)
         return ModelPack(**vars(encoders), denoiser=denoiser, decoder=MaterialDecoder())
+    if str(name) == SMALL_PACK:
+        folder = embedded_folder()
+        denoiser = load_denoiser(folder, read_config(folder), dtype, device)
+        prior = {key: folder / key for key in PRIOR_FILES}
+        encoders = replace(encoders, weights=encoders.weight_files() | prior)
+        return ModelPack(**vars(encoders), denoiser=denoiser)
     if encoders.folder is None:
         unet = models_folder() / UNETS[encoders.name]
         small = converted_file("secondary")
@@ -250,7 +260,7 @@ def _paper_encoders(
         sound_encoder = joint.sound_name
     if flow == "raft":
         ready_weights("raft_large")  # raises an error that says how to get them
-    elif name == LIGHT_PACK:
+    elif name in LAPTOP_PACKS:
         flow = "dis"
     return Encoders(
         name,

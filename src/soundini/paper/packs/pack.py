@@ -14,8 +14,8 @@ from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder
 from soundini.models.pack import CLIP, Pack, joint_folder
-from soundini.models.store import OWN_SOUND_ENCODER, converted_file
-from soundini.paper.diffusion.denoiser import UNetDenoiser
+from soundini.models.store import OWN_SOUND_ENCODER, SMALL_PACK, converted_file
+from soundini.paper.diffusion.denoiser import CONDITION_FILE, UNetDenoiser
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.embedded import EmbeddedJointSpace
@@ -26,6 +26,9 @@ from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.paper.state_files import read_state
 from soundini.paper.surfaces.looks import Looks
 from soundini.paper.surfaces.prior import MaterialDecoder
+
+PRIOR_FILES = ("unet/diffusion_pytorch_model.safetensors", CONDITION_FILE)
+"""The weights of the embedded prior, in its folder."""
 
 
 @dataclass(frozen=True)
@@ -76,7 +79,8 @@ class Encoders(Pack):
         return super().weight_files() if self.weights is None else dict(self.weights)
 
     def is_shipped(self, name: str) -> bool:
-        return name == OWN_SOUND_ENCODER or super().is_shipped(name)
+        is_prior = self.name == SMALL_PACK and name in PRIOR_FILES
+        return is_prior or name == OWN_SOUND_ENCODER or super().is_shipped(name)
 
 
 @dataclass(frozen=True)
@@ -125,6 +129,11 @@ class ModelPack(Encoders):
     @property
     def has_prior(self) -> bool:
         return True
+
+    @property
+    def prior_hears(self) -> bool:
+        """Whether the prior takes the embeddings of the joint space as its condition."""
+        return self.denoiser.condition is not None and self.name != SMALL_PACK
 
     @property
     def device(self) -> torch.device:

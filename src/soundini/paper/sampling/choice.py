@@ -6,7 +6,9 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.course import MaterialCourse, embed_materials
+from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.painting import MaterialSampler
 from soundini.paper.sampling.sampler import Sampler
@@ -48,10 +50,22 @@ def plan_sampling(
         "frame_size": frame_size,
         "terms": terms,
     }
-    if not paints(pack):
+    is_chained = recipe.window.chained and pack.reads_texts
+    if not paints(pack) and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
     materials = embed_materials(track, pack, recipe.guidance.words)
+    spills = spills or is_thing or recipe.region.spread
+    if not paints(pack):
+        speed = recipe.sampling.drift.speed
+        dynamics = Dynamics.of(cues, driver or track.aligned, materials, speed)
+        chain = ChainSampler(
+            embeds=pack.looks.swung(pack.looks.targets(materials.embeds), dynamics.intensity),
+            dynamics=dynamics,
+            is_outlined=spills or not recipe.region.feather,
+            **common,
+        )
+        return chain.planned(recipe, bounds)
     if recipe.method not in ("auto", "soundini"):
         embeds = pack.looks.targets(materials.embeds)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
@@ -59,7 +73,7 @@ def plan_sampling(
     sampler = MaterialSampler(
         embeds=pack.looks.targets(course.materials.embeds),
         course=course,
-        spills=spills or is_thing or recipe.region.spread,
+        spills=spills,
         is_thing=is_thing,
         **common,
     )

@@ -6,7 +6,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
-import numpy as np
 import torch
 
 from soundini.base.memory import FREE_FRACTION, free_bytes
@@ -19,8 +18,9 @@ from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.footprint import footprint
 from soundini.paper.sampling.methods import METHODS
 from soundini.paper.sampling.painting import MaterialSampler
-from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.plan import Window, place_keyframes
 from soundini.paper.sampling.sampler import Sampler
+from soundini.paper.sampling.stages import mean_step_cost, stages_of
 from soundini.paper.sampling.store import Progress
 
 _TIMED_FRAMES = 4
@@ -48,6 +48,11 @@ def forecast(pack: ModelPack, recipe: Recipe, frames: int) -> tuple[ComputeConfi
         return chosen.compute, _time_views(pack, recipe) * steps
     seconds, timed_side = time_network(pack.denoiser)
     window = recipe.window
+    if window.chained:
+        areas = sum(stage.recipe.sampling.steps * stage.scale**2 for stage in stages_of(recipe))
+        views = steps * _time_views(pack, recipe) / window.frames
+        keyframe = seconds * (side / timed_side) ** 2 * areas + views
+        return chosen.compute, keyframe * len(place_keyframes(frames, window.stride))
     overlapped = frames * window.frames / (window.frames - window.overlap)
     scale = _GUIDANCE * (side / timed_side) ** 2
     return chosen.compute, seconds * scale * steps * overlapped
@@ -130,6 +135,8 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     step, fit_step = _time_steps(sampler, count, read)
     fits = setting(sampler.recipe, method.fit_steps) if method.fit_steps else 0
     seconds = sampler.evaluations * step / method.pictures(count)
+    size = sampler.windows[0].size
+    seconds *= mean_step_cost(sampler.recipe, size, sampler.pack.joint.image_size)
     seconds += fits * len(sampler.sampled_windows) * fit_step
     if isinstance(sampler, MaterialSampler):
         frames = sum(map(len, filter(sampler.is_edited, sampler.windows)))
@@ -149,9 +156,8 @@ def _time_steps(
     steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
     shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"
     quick = replace(
-        few,
+        few.at_full_strength(),
         recipe=override(sampler.recipe, [shorter]),
-        cues=replace(few.cues, strength=np.ones_like(few.cues.strength)),
         windows=[Window(0, 0, len(timed), window.box, window.size, keyframes)],
     )
     events = quick.run(iter(read(timed)), Progress(None, quick.steps))

@@ -12,15 +12,16 @@ import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
-from soundini.config.recipe import Recipe
 from soundini.drawing.draw import FADE_IN, opacity
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.kit.compose import FULL_MASK
 from soundini.paper.flow.pairs import FlowPairs, carry_smoothly, estimate_pairs, settle
+from soundini.paper.flow.paths import region_motion
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.sampling.coherence import warp_sums
+from soundini.paper.sampling.inbetween import Keyframes, inbetween
 from soundini.paper.sampling.methods import edit_window
 from soundini.paper.sampling.motion import EffectMotion
 from soundini.paper.sampling.paste import add_smooth_change, paste_change
@@ -30,7 +31,6 @@ from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 from soundini.paper.sampling.window import (
     WindowInputs,
     at_keyframes,
-    carry_change,
     effect_pairs,
     heard_keyframes,
     starts_at_drawing,
@@ -128,8 +128,10 @@ class _WindowEditor:
         change = x.clamp(-1, 1) - keyframes.source
         if self.sampler.starts_at_drawing:  # a small change, of which only the smooth part is used
             change = carry_smoothly(change, window.sampled, inputs.own_pairs())
-        else:
-            change = carry_change(change, keyframes, inputs, window, pack.flow)
+        elif len(window.sampled) < len(window):
+            keys = Keyframes(window.sampled, x.clamp(-1, 1), keyframes.mask)
+            motion = region_motion(inputs.own_pairs(), inputs.source, inputs.mask)
+            change = inbetween(keys, inputs.source, motion, pack.flow) - inputs.source
         effect = effect_pairs(inputs, pack.denoiser.unshuffle)
         if recipe.guidance.lambda_flow:
             change = settle(change, inputs.own_pairs(), effect, recipe.guidance.settle)
@@ -160,7 +162,7 @@ class _WindowEditor:
         resized = partial(to_model, box=self._box, size=window.size, device=device)
         source = resized([frame.source for frame in frames])
         masks = mask_to_model([f.mask for f in frames], self._box, window.size, device=device)
-        if sampler.recipe.region.spread:  # the box is then the whole frame
+        if sampler.starts_at_drawing and sampler.recipe.region.spread:  # as the drawing has
             masks = masks.amax((1, 2, 3), keepdim=True).sign().expand_as(masks)
         scene = source
         anchor = None
@@ -204,14 +206,9 @@ class _WindowEditor:
         pasted = []
         for frame, added, shown in zip(frames, change, self._visibility().tolist(), strict=True):
             seen = to_model([frame.source], self._box, window.size)[0]
-            weight = np.float32(shown) * _reach(frame.mask, recipe)
+            weight = np.float32(shown) * frame.mask
             pasted.append(paste_change(frame.source, seen + added, seen, weight, self._box))
         return pasted
-
-
-def _reach(mask: np.ndarray, recipe: Recipe) -> np.ndarray:
-    """Return the mask, or the whole frame if effects may spread beyond it."""
-    return np.ones_like(mask) if recipe.region.spread and mask.any() else mask
 
 
 def _earlier_change(
@@ -226,7 +223,7 @@ def _earlier_change(
 
 
 def _carried_on(before: Tensor, change: Tensor, pairs: FlowPairs) -> Tensor:
-    """Return the change of the frame before a window in its first frame. What was hidden before takes the window's."""
+    """Warp the previous frame's change into a window's first frame. Newly uncovered pixels keep the window's own."""
     seen = pairs.visible_bwd[:1]
     return seen * warp(before, pairs.flow_bwd[:1]) + (1 - seen) * change
 

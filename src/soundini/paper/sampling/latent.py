@@ -10,13 +10,13 @@ from typing import NamedTuple, Protocol
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.geometry import pooled
 from soundini.paper.guidance.compose import Decoded, GuidedDenoiser
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.window import (
@@ -187,7 +187,7 @@ class LatentWindow:
         swatches, pictures = decoder.swatches(targets.device)
         joint = self.pack.joint
         side = min(config.augment.size or joint.image_size, joint.image_size)
-        embeds = joint.embed_images(F.adaptive_avg_pool2d(pictures, side))
+        embeds = joint.embed_images(pooled(pictures, side))
         likeness = targets @ (embeds - embeds.mean(0)).T
         own = torch.softmax(SWATCH_SHARPNESS * likeness, -1)
         firsts = [self.shared.index(row) for row in dict.fromkeys(self.shared)]

@@ -30,6 +30,7 @@ from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.latent import sample_frames
 from soundini.paper.sampling.window import (
     WindowInputs,
+    count_steps,
     guidance_terms,
     sample_window,
     sampling_plan,
@@ -94,7 +95,7 @@ def _sample(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> Iterator[S
 
 
 def _sampled(recipe: Recipe, pack: ModelPack) -> int:
-    return len(sampling_plan(recipe, pack))
+    return len(sampling_plan(recipe, pack)) if paints(pack) else count_steps(recipe, pack)
 
 
 def _best_of_candidates(
@@ -182,6 +183,7 @@ def optimise_window(
             mask=inputs.mask[here],
             sound_embeds=inputs.sound_embeds[here],
             strength=inputs.strength[here],
+            focus=None if inputs.focus is None else inputs.focus[here],
         )
         return guidance_terms(pack, part, recipe)
 

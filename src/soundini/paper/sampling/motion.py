@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.base.seeds import stable_seed
@@ -30,25 +29,23 @@ CANVAS_SIZE = 3
 def carry_noise(noise: Tensor, fresh: Tensor, pairs: FlowPairs) -> Tensor:
     """Carry the first frame's noise along the flow, and fill what comes into view from ``fresh``, independent noise.
 
-    Noise moves to the nearest pixel, because interpolation would lower its variance.
+    Noise moves to the nearest pixel, because interpolation would lower its variance. Where the flow stretches the picture, a
+    value is used only once: a prior takes repeated ones for streaks.
 
     Shape:
         ``noise``, ``fresh``: ``[T, 3, H, W]``; returns the same.
     """
     height, width = noise.shape[-2:]
-    rows = torch.arange(height, device=noise.device, dtype=noise.dtype)
-    columns = torch.arange(width, device=noise.device, dtype=noise.dtype)
     carried = [noise[:1]]
     for i in range(len(noise) - 1):
-        flow = pairs.flow_bwd[i : i + 1]
-        x = 2 * (columns[None, None, :] + flow[:, 0]) / max(width - 1, 1) - 1
-        y = 2 * (rows[None, :, None] + flow[:, 1]) / max(height - 1, 1) - 1
-        grid = torch.stack([x, y], -1)
-        moved = F.grid_sample(
-            carried[-1], grid, mode="nearest", padding_mode="border", align_corners=True
-        )
-        seen = pairs.visible_bwd[i : i + 1] > 0.5
-        carried.append(torch.where(seen, moved, fresh[i + 1 : i + 2]))
+        right, down = pairs.flow_bwd[i].round().long().cpu().numpy()
+        rows, columns = np.mgrid[:height, :width]
+        origins = np.ravel_multi_index((rows + down, columns + right), (height, width), "clip")
+        (visible,) = np.nonzero(pairs.visible_bwd[i].flatten().cpu().numpy() > 0.5)
+        used, first = np.unique(origins.ravel()[visible], return_index=True)
+        moved = fresh[i + 1 : i + 2].flatten(2).clone()
+        moved[..., visible[first]] = carried[-1].flatten(2)[..., used]
+        carried.append(moved.unflatten(2, (height, width)))
     return torch.cat(carried)
 
 

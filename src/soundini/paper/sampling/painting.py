@@ -1,4 +1,4 @@
-"""Sample a material once for each kind of sound, and paint all frames with it: as a tile, a shader or a grade."""
+"""Sample a material once for each kind of sound, and paint all frames with it: as a tile or a shader."""
 
 from __future__ import annotations
 
@@ -21,24 +21,22 @@ from soundini.masks.parts import BACKGROUND
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
 from soundini.paper.sampling.course import MaterialCourse, embed_materials
-from soundini.paper.sampling.grading import Grader
 from soundini.paper.sampling.latent import SAME_TARGET, Sampled
 from soundini.paper.sampling.plan import Window, plan_windows, within_shots
 from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
+from soundini.paper.sampling.stages import MAX_VIEWS
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
 from soundini.paper.sampling.tiling import Tiler
 from soundini.paper.surfaces.body import outlines_thing
 from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
-MAX_VIEWS = 64
-"""Limit of ``guidance.augment.views``. A window with fewer keyframes takes more views of each."""
 LEAST_CHOSEN = 0.035
 """Smallest share of the video that a part must fill to be chosen for an edit."""
 LITTLE_GROUND = 0.2
 """Share of ground and water below which a subject is chosen instead."""
 
-Brush = Tiler | Coater | Grader
+Brush = Tiler | Coater
 
 
 def suited_region(
@@ -95,8 +93,7 @@ class MaterialSampler(Sampler):
         return self.course.stuffs[list(materials.looks).index(name)] if self.is_thing else name
 
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
-        cuts = (np.flatnonzero(np.diff(self.cues.shots)) + 1).tolist()
-        spans = within_shots([0, *cuts, len(bounds)], self.recipe.window)
+        spans = within_shots(self.shot_borders, self.recipe.window)
         whole_frame = self.recipe.region.replace(spread=True)
         return plan_windows(spans, bounds, self.frame_size, whole_frame, self.pack.denoiser.stride)
 
@@ -195,8 +192,6 @@ class Painter:
 
         # The parser loses a figure in some frames, such as a rider against the sky.
         is_thing = sampler.is_thing or any(map(shows_thing, batch.shown_keyframes))
-        if sampler.cues.effects and not is_thing:
-            return Grader(sampler, sampler.course)
         return (Coater if is_thing else Tiler)(sampler, sampler.course, spills=sampler.spills)
 
     def _sample(

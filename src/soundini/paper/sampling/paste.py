@@ -18,6 +18,8 @@ FULL_SLOPE = 0.4
 """Slope of an edit on its source from which detail is kept in full."""
 FLAT_VARIANCE = 0.003
 """Variance of the source, over its three channels on [-1, 1], below which a place counts as flat."""
+SHARPENING = 0.6
+"""Amount of the unsharp mask that makes up for interpolating and enlarging."""
 STRIP_COLUMNS = 256
 
 
@@ -48,6 +50,13 @@ def detail_gain(edited: torch.Tensor, source: torch.Tensor) -> torch.Tensor:
     slope = slope.clamp(0, 1)
     kept = (slope / FULL_SLOPE).clamp(0, 1)
     return slope * kept * kept * (3 - 2 * kept)
+
+
+def sharpened(edited: torch.Tensor, source: torch.Tensor) -> torch.Tensor:
+    """Sharpen the light of an edit, ``[3, h, w]``, where it has replaced its source."""
+    light = edited.mean(0, keepdim=True)
+    replaced = 1 - detail_gain(edited[None], source[None])[0]
+    return edited + SHARPENING * replaced * (light - _local_mean(light, 3))
 
 
 def _local_mean(pictures: torch.Tensor, side: int) -> torch.Tensor:

@@ -42,6 +42,12 @@ class Window:
         """The same, counted from the start of the edited part."""
         return [self.start + i for i in self.sampled]
 
+    @property
+    def served(self) -> list[range]:
+        """For each keyframe, the frames between its neighbours, which use its change."""
+        borders = [-1, *self.sampled, len(self)]
+        return [range(a + 1, b) for a, b in zip(borders, borders[2:], strict=False)]
+
     def place_of(self, frame: int) -> tuple[int, float]:
         """Return the number of the last keyframe up to a frame, counted from ``start``, and how far it is towards the next."""
         keyframes = self.sampled
@@ -127,6 +133,19 @@ def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]
         places = [first + round(i * length / count) for i in range(count + 1)]
         for i in range(0, count, gaps):
             yield places[i], places[i + gaps] + 1, sorted(set(places[i : i + gaps + 1]))
+
+
+def at_hits(borders: Sequence[int], hits: Sequence[int], config: WindowConfig) -> Iterator[Span]:
+    """Yield windows like :func:`within_shots`, with a keyframe at each hit and as few as possible between."""
+    gaps = max(1, config.frames - 1)
+    for first, stop in pairwise(borders):
+        places = [first]
+        for a, b in pairwise(sorted({first, stop - 1, *(i for i in hits if first < i < stop)})):
+            count = -(-(b - a) // config.stride)
+            places += [a + round(i * (b - a) / count) for i in range(1, count + 1)]
+        for i in range(0, max(1, len(places) - 1), gaps):
+            keyframes = places[i : i + gaps + 1]
+            yield keyframes[0], keyframes[-1] + 1, keyframes
 
 
 def _span(keyframes: Sequence[int], first: int, stop: int, overlap: int) -> tuple[int, int]:

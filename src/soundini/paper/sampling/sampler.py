@@ -114,6 +114,15 @@ class Sampler(ABC):
             windows=[Window(i, i, i + 1, box, size) for i, box in enumerate(boxes)],
         )
 
+    def at_full_strength(self) -> Self:
+        """Return the sampling of the same frames by a sound that is always loud."""
+        return replace(self, cues=replace(self.cues, strength=np.ones_like(self.cues.strength)))
+
+    @property
+    def shot_borders(self) -> list[int]:
+        """The first frame of each shot, and the number of frames."""
+        return [0, *(np.flatnonzero(np.diff(self.cues.shots)) + 1).tolist(), len(self.cues)]
+
     def is_edited(self, window: Window) -> bool:
         """Return whether a window has a mask and an audible sound. Others are copied."""
         return window.box is not None and bool(self.cues.strength[window.start : window.stop].any())

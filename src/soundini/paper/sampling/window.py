@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
@@ -16,9 +17,10 @@ from soundini.paper.diffusion.noise import FrameNoise
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.paper.diffusion.schedule import NoiseSchedule, Transition, plan_transitions, respace
 from soundini.paper.diffusion.transfer import send
-from soundini.paper.flow.pairs import FlowPairs, carry_between, estimate_pairs, smooth_along
+from soundini.paper.flow.pairs import FlowPairs, estimate_pairs, smooth_along
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
+from soundini.paper.geometry import resized
 from soundini.paper.guidance.compose import GuidedDenoiser, HeldFrames, WeightedTerm
 from soundini.paper.guidance.terms import (
     AugmentConfig,
@@ -37,6 +39,7 @@ from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.sampling.motion import EffectMotion, carry_noise, moving_noise, pairs_of_effect
 from soundini.paper.sampling.paste import detail_gain
 from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.stages import stages_of
 
 _LEAST_SIGNAL = 5e-4
 """abar below which the normalised rule does not guide."""
@@ -59,6 +62,7 @@ class WindowInputs:
         draft_seed: has no effect; terms written for release 0.1.0 may name it.
         drafts: frames to start sampling at instead of ``source``, or None.
         is_material: whether the image encoder sees a material that fills the picture. It then looks at all of it.
+        focus: where in the mask the sound guides, like ``mask``. L_back then holds the rest, and all of a quiet frame.
 
     Shape:
         ``source``, ``drafts``: ``[T, 3, H, W]``; ``mask``: ``[T, 1, H, W]``; ``sound_embeds``: ``[T, D]``; ``strength``: ``[T]``;
@@ -77,6 +81,7 @@ class WindowInputs:
     draft_seed: int | None = None
     drafts: Tensor | None = None
     is_material: bool = False
+    focus: Tensor | None = None
 
     @property
     def base(self) -> Tensor:
@@ -86,6 +91,14 @@ class WindowInputs:
     def own_pairs(self) -> FlowPairs:
         """Return the flow between the window's own frames, without the anchor's pair."""
         return self.pairs if self.anchor is None else self.pairs.window(1, len(self.pairs) + 1)
+
+
+def _at_size(inputs: WindowInputs, size: tuple[int, int]) -> WindowInputs:
+    if size == inputs.source.shape[-2:]:
+        return inputs
+    pictures = {n: getattr(inputs, n) for n in ("source", "mask", "anchor", "drafts", "focus")}
+    pictures = {name: resized(each, size) for name, each in pictures.items() if each is not None}
+    return replace(inputs, pairs=inputs.pairs.resized(size), **pictures)
 
 
 OwnTerm = WeightedTerm | Callable[[WindowInputs], WeightedTerm]
@@ -108,7 +121,7 @@ def takes_amount(pack: ModelPack, recipe: Recipe) -> bool:
     """
     sampling = recipe.sampling
     sees = pack.denoiser.sees_source and sampling.see
-    return sees and pack.denoiser.condition is not None and sampling.condition > 0
+    return sees and pack.prior_hears and sampling.condition > 0
 
 
 def starts_at_drawing(pack: ModelPack, recipe: Recipe) -> bool:
@@ -123,24 +136,30 @@ def start_level(pack: ModelPack, recipe: Recipe) -> float:
     return min(config.draft, config.start) if starts_at_drawing(pack, recipe) else config.start
 
 
-def sampling_plan(recipe: Recipe, pack: ModelPack) -> list[Transition]:
+def sampling_plan(recipe: Recipe, pack: ModelPack, last_level: float = 0.0) -> list[Transition]:
     """Return the sampling steps of a window.
 
     They lead from :func:`start_level` down to the clean frame.
 
-    ``sampling.steps`` evaluations are spread evenly from the start level to timestep 0. Steps inside the repeat band are done
-    ``sampling.repeats`` times.
+    ``sampling.steps`` evaluations are spread evenly from the start level to ``last_level``. Steps inside the repeat band are
+    done ``sampling.repeats`` times.
     """
     config = recipe.sampling
     num_timesteps = pack.denoiser.schedule.num_timesteps
     start = max(1, round(start_level(pack, recipe) * num_timesteps))
-    timesteps = respace(start, min(config.steps, start))
+    last = min(round(last_level * num_timesteps), start - 1)
+    timesteps = [last + t for t in respace(start - last, min(config.steps, start - last))]
     return plan_transitions(
         timesteps,
         repeats=config.repeats,
         repeat_from=round(config.repeat_from * num_timesteps),
         repeat_to=round(config.repeat_to * num_timesteps),
     )
+
+
+def count_steps(recipe: Recipe, pack: ModelPack) -> int:
+    """Count the steps of :func:`sample_window`."""
+    return sum(len(sampling_plan(each.recipe, pack, each.last_level)) for each in stages_of(recipe))
 
 
 def sample_window(
@@ -154,15 +173,51 @@ def sample_window(
     Args:
         state: of the same window, to resume from.
     """
+    set_up_models(pack, recipe)
+    final = inputs.source.shape[-2], inputs.source.shape[-1]
+    total = count_steps(recipe, pack)
+    stop = 0
+    for stage in stages_of(recipe):
+        plan = sampling_plan(stage.recipe, pack, stage.last_level)
+        first, stop = stop, stop + len(plan)
+        if state is not None and state.index >= stop:
+            continue
+        own = _at_size(inputs, stage.size(final, pack.denoiser.stride))
+        resumed = None
+        if state is not None and state.index == first > 0:
+            own = replace(own, drafts=_enlarged(state.x, inputs.source, own.source))
+        elif state is not None:
+            resumed = replace(state, index=state.index - first)
+        for step in _sample_stage(pack, own, stage.recipe, plan, first, resumed):
+            counted = replace(step, index=first + step.index, total=total)
+            state = counted.state
+            yield counted
+
+
+def _enlarged(edited: Tensor, source: Tensor, finer: Tensor) -> Tensor:
+    """Enlarge the result of a stage. What it has kept of the source gets the detail of ``finer``, the next stage's source."""
+    coarse = resized(source, (edited.shape[-2], edited.shape[-1]))
+    layers = torch.cat([edited.clamp(-1, 1), coarse, detail_gain(edited, coarse)], 1)
+    picture, beneath, gain = F.interpolate(layers, finer.shape[-2:], mode="bicubic").split(3, 1)
+    return picture + gain * (finer - beneath)
+
+
+def _sample_stage(
+    pack: ModelPack,
+    inputs: WindowInputs,
+    recipe: Recipe,
+    plan: Sequence[Transition],
+    earlier: int,
+    state: SamplingState | None,
+) -> Iterator[SamplingStep]:
+    """Run the paper's loop at one size, after ``earlier`` steps at smaller ones."""
     guided = recipe.guidance.strength or recipe.guidance.rule == "paper"
     terms = guidance_terms(pack, inputs, recipe) if guided else []
-    set_up_models(pack, recipe)
     schedule = pack.denoiser.schedule
-    plan = sampling_plan(recipe, pack)
     noise = _noise(inputs, recipe, pack.denoiser.unshuffle)
     start_noise = noise(0)
-    yield from sample(
-        _guided_denoiser(pack, inputs, recipe, terms, state.index if state is not None else 0),
+    return sample(
+        _guided_denoiser(pack, inputs, recipe, terms, earlier + (state.index if state else 0)),
         schedule,
         plan,
         state or schedule.q_sample(inputs.base, start_noise, plan[0].t),
@@ -210,7 +265,7 @@ def _guided_denoiser(
         if config.lambda_flow
         else None,
         class_label=sampling.class_label,
-        condition=sampling.condition * condition.to(source),
+        condition=sampling.condition * condition.to(source) if pack.prior_hears else None,
         seen=seen_channels(source, mask) if sees else None,
         calls=calls,
         secondary=pack.secondary if config.gradient == "secondary" else None,
@@ -255,7 +310,12 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
     """Return the terms whose lambda is not zero, and the caller's."""
     config = recipe.guidance
     focus = torch.ones_like(inputs.mask) if inputs.is_material else inputs.mask
-    embeddings = RegionEmbeddings(pack.joint, focus, AugmentConfig(**config.augment.model_dump()))
+    free = inputs.mask
+    if inputs.focus is not None:
+        focus = inputs.focus
+        free = focus * inputs.strength.to(focus).view(-1, 1, 1, 1)
+    augment = AugmentConfig(**config.augment.model_dump(), shared=inputs.focus is not None)
+    embeddings = RegionEmbeddings(pack.joint, focus, augment)
     embeds = inputs.sound_embeds
     terms: list[WeightedTerm] = []
     if config.lambda_sound:
@@ -286,7 +346,7 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
         terms.append(WeightedTerm(config.lambda_flow, flow))
     if config.lambda_background:
         perceptual = load_perceptual(config.perceptual, pack.perceptual_folder)
-        background = BackgroundGuidance(inputs.source, inputs.mask, perceptual)
+        background = BackgroundGuidance(inputs.source, free, perceptual)
         terms.append(WeightedTerm(config.lambda_background, background))
     if config.lambda_range:
         terms.append(WeightedTerm(config.lambda_range, RangeGuidance()))
@@ -376,20 +436,12 @@ def flow_of(pack: ModelPack, recipe: Recipe) -> FlowEstimator:
     return RecomputedFlow(pack.flow) if recipe.compute.recomputes else pack.flow
 
 
-def _served_frames(window: Window) -> Iterator[range]:
-    """Yield for each keyframe the frames between its neighbours, which use its change."""
-    keyframes = window.sampled
-    before = [-1, *keyframes[:-1]]
-    after = [*keyframes[1:], len(window)]
-    return (range(a + 1, b) for a, b in zip(before, after, strict=True))
-
-
 def _loudest_served(window: Window, strength: Tensor) -> list[int]:
     """Return for each keyframe the loudest of the frames that use its change."""
     levels = strength.tolist()
     return [
         max(served, key=lambda i, own=keyframe: (levels[i], i == own))
-        for keyframe, served in zip(window.sampled, _served_frames(window), strict=True)
+        for keyframe, served in zip(window.sampled, window.served, strict=True)
     ]
 
 
@@ -412,7 +464,7 @@ def at_keyframes(inputs: WindowInputs, window: Window, flow: FlowEstimator) -> W
     pairs = estimate_pairs(source, flow)
     if inputs.anchor is not None:
         pairs = inputs.pairs.window(0, 2).followed_by(pairs)
-    masks = [inputs.mask[served.start : served.stop].amax(0) for served in _served_frames(window)]
+    masks = [inputs.mask[served.start : served.stop].amax(0) for served in window.served]
     return replace(
         inputs,
         indices=tuple(inputs.indices[i] for i in picked),
@@ -424,35 +476,3 @@ def at_keyframes(inputs: WindowInputs, window: Window, flow: FlowEstimator) -> W
         motion=None if inputs.motion is None else inputs.motion.of(picked),
         drafts=None if inputs.drafts is None else inputs.drafts[picked],
     )
-
-
-def carry_change(
-    change: Tensor,
-    keyframes: WindowInputs,
-    inputs: WindowInputs,
-    window: Window,
-    flow: FlowEstimator,
-) -> Tensor:
-    """Carry the change of the keyframes to all frames of a window.
-
-    A weak change is carried as it is, over the frame's own picture. A strong change has replaced what its keyframe showed.
-    Carried as a difference, it would let outlines of the scene shine through like ghosts. So there the picture is carried:
-
-        change_i = carried change + (g - 1) * (source_i - carried source),   g from ``paste.detail_gain``
-
-    which is ``carried edited picture - source_i`` where g is 0.
-
-    Args:
-        change: of the keyframes, edited minus source.
-        keyframes: from :func:`at_keyframes`.
-
-    Shape:
-        ``change``: ``[K, 3, H, W]``; returns ``[T, 3, H, W]``.
-    """
-    if len(window.sampled) == len(window):
-        return change
-    known = torch.cat([change, keyframes.source], 1)
-    carried = carry_between(known, keyframes.mask, window.sampled, inputs.source, flow)
-    moved, beneath = carried.split(3, 1)
-    gain = detail_gain(beneath + moved, beneath)
-    return moved + (gain - 1) * (inputs.source - beneath)

@@ -10,6 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.paper.geometry import pooled
 from soundini.paper.surfaces.patterns import closed, wrapped
 from soundini.paper.surfaces.plane import Facing
 from soundini.paper.surfaces.prior import Material
@@ -117,7 +118,7 @@ class PaintGround:
         uv, patches, footprint = fields.expand(len(source), -1, -1, -1).split((2, 1, 1), 1)
         spill = None
         if spills:
-            spill = _spill(F.adaptive_avg_pool2d(mask, coarse))
+            spill = _spill(pooled(mask, coarse))
             spill = F.interpolate(spill + orientation.ambient * (1 - spill), size, mode="bilinear")
         shade, brightness = _shade(source, mask, orientation.shading)
         return cls(
@@ -217,7 +218,7 @@ def _wave(uv: Tensor, amplitude: float, along: float, across: float, phase: floa
 def _shade(source: Tensor, mask: Tensor, shading: float) -> tuple[Tensor, Tensor]:
     """Return a factor that lets a region's shadows and shapes show through, and the region's brightness."""
     light = source.mean(1, keepdim=True)
-    brightest = F.adaptive_avg_pool2d(light, 16).amax((2, 3), keepdim=True)
+    brightest = pooled(light, 16).amax((2, 3), keepdim=True)
     levels = (light + 0.06).log()
     area = mask.sum((2, 3), keepdim=True).clamp_min(1e-6)
     mean = (levels * mask).sum((2, 3), keepdim=True) / area

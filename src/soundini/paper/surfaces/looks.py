@@ -16,6 +16,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.hearing.table import MOTIONS, Look
+from soundini.paper.geometry import pooled
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.state_files import read_state
 from soundini.paper.surfaces.canvas import Flowing
@@ -75,6 +76,10 @@ ARTWORKS = (
     "written text, letters",
     "a drawing",
 )
+LOUD = ("intense, dramatic and powerful", "a huge bright burst", "a dazzling flash")
+QUIET = ("faint, calm and gentle", "a tiny dim trace", "quiet and subdued")
+SWING = 0.3
+"""Distance by which a target moves towards the first of these at a hit, and towards the second as its sound dies away."""
 MEAN_PHOTOGRAPH = Path(__file__).with_name("mean_photograph.safetensors")
 """What the embeddings of all photographs have in common. ``bench/mean_photograph.py`` writes it."""
 CAPTION = 0.8
@@ -162,6 +167,11 @@ class Looks:
         photograph = missing[:, None] * self._photograph
         return F.normalize(embeds - caption + photograph + REALISM * self._realism, dim=-1)
 
+    def swung(self, targets: Tensor, intensity: np.ndarray) -> Tensor:
+        """Move targets ``[T, D]`` towards a faint picture or a violent one, by an intensity in [-1, 1] for each."""
+        louder = self._distinct(self._embedded(*LOUD).mean(0) - self._embedded(*QUIET).mean(0))
+        return F.normalize(targets + SWING * torch.tensor(intensity).float()[:, None] * louder)
+
     def least_likeness(self, embeds: Tensor) -> float:
         """Return the smallest cosine between embeddings ``[T, D]``, apart from what all embeddings have in common."""
         distinct = self._distinct(embeds.cpu())
@@ -176,7 +186,7 @@ class Looks:
     def noun(self, pictures: Tensor) -> str:
         """Name the thing in the middle of square pictures in [0, 1]."""
         space = self._space
-        embeds = space.embed_images(F.adaptive_avg_pool2d(2 * pictures - 1, space.image_size))
+        embeds = space.embed_images(pooled(2 * pictures - 1, space.image_size))
         return NOUNS[int((self._nouns @ embeds.cpu().mean(0)).argmax())]
 
     def thing_target(self, noun: str, stuff: str) -> Tensor:

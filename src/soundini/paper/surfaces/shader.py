@@ -12,6 +12,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.paper.geometry import pooled
 from soundini.paper.surfaces import patterns
 from soundini.paper.surfaces.body import FRINGE, Body
 from soundini.paper.surfaces.finishes import Finish
@@ -44,9 +45,6 @@ STITCH = 0.085
 """Width of a stitch, in sizes of the thing."""
 REFRACTION = 0.16
 """Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
-GRADE = 0.6
-GRAIN = 0.3
-"""Weights of the tone curve and the matcap, and of the texture, on a drawn picture."""
 CALM = 0.72
 """Share of patterns, waves and cracks that a face is spared."""
 
@@ -228,25 +226,6 @@ def shade(
     return Shaded(_exposed(light), matte, emitted, mean / brightest)
 
 
-def graded(shader: Shader, picture: Tensor, travel: Tensor) -> Tensor:
-    """Give a picture in [0, 1] a shader's colours by brightness and by place, and its texture. Differentiable in the shader.
-
-    Args:
-        travel: of the texture (right, down), in heights of the picture. It repeats after one.
-    """
-    height, width = picture.shape[2:]
-    rows, columns = (torch.arange(n, device=picture.device) / height for n in (height, width))
-    place = torch.stack(torch.meshgrid(columns, rows, indexing="xy"))[None]
-    skin = TILE * (place - travel.view(1, 2, 1, 1))
-    _, pattern, _ = _texture(shader.material, skin, height / TILE)
-    level = picture.mean(1, keepdim=True)
-    by_level = _look_up(_smooth(shader.curve), F.pad(2 * level - 1, (0, 0, 0, 0, 0, 1)))
-    by_place = F.interpolate(_smooth(shader.matcap), (height, width), mode="bilinear")
-    gain = (GRADE * (by_level + by_place) + GRAIN * pattern).exp()
-    # Black and white stay as they are.
-    return picture * gain / (1 + picture * (gain - 1))
-
-
 def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, Tensor, Tensor]:
     """Return a material's mean light, and on a thing the logarithm of its ratio to that, and its slope."""
     logs = 2 * (material.tiles[:, :3] + 0.03).log()
@@ -255,7 +234,7 @@ def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, T
     texels = logs.shape[-1]
     # Blotches would hide the thing's form.
     blotches = F.interpolate(
-        closed(F.adaptive_avg_pool2d(logs - mean, 8)),
+        closed(pooled(logs - mean, 8)),
         texels + 1,
         mode="bilinear",
         align_corners=True,

@@ -8,7 +8,7 @@ from pathlib import Path
 from soundini.base.files import file_hash, files_in, make_folder_of, write_whole
 from soundini.errors import ModelError
 from soundini.models.store import (
-    LIGHT_PACK,
+    LAPTOP_PACKS,
     OWN_SOUND_ENCODER,
     SOUND_ENCODERS,
     SOURCE_SUFFIX,
@@ -99,13 +99,13 @@ _CLIPS = ("clip_vit_b32", "clip_vit_b16")
 def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
     """Return the converted weights of a paper pack by name.
 
-    They are its U-Net, a CLIP and a sound encoder, in this order, and then RAFT and LPIPS if they are installed. The light pack
-    has only a CLIP and a sound encoder.
+    They are its U-Net, a CLIP and a sound encoder, in this order, and then RAFT and LPIPS if they are installed. Packs for
+    laptops have only a CLIP and a sound encoder.
 
     Args:
-        sound: name of the sound encoder, or None for the first that is installed (the light pack: for our own).
+        sound: name of the sound encoder, or None for the first that is installed (on laptops: for our own).
     """
-    if name == LIGHT_PACK:
+    if name in LAPTOP_PACKS:
         return {kind: ready_weights(kind) for kind in (_CLIPS[0], sound or OWN_SOUND_ENCODER)}
     sound = sound or _first_ready((*SOUND_ENCODERS, OWN_SOUND_ENCODER))
     kinds = UNETS[name], _first_ready(_CLIPS), sound

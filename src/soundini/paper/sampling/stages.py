@@ -1,0 +1,106 @@
+"""Plan sampling from coarse to fine.
+
+A small prior composes a picture only at about the size of its training crops. Each further stage enlarges the picture, adds
+less noise than the one before, and is guided more gently.
+"""
+
+import math
+from dataclasses import dataclass
+from itertools import pairwise
+
+import numpy as np
+
+from soundini.config.recipe import Recipe
+
+GROWTH = 2.1
+"""Most by which a side grows from one stage to the next."""
+SECOND_LEVEL = 0.62
+LEVEL_DECAY = 0.72
+"""Noise level at which the second stage begins, and the factor on it for each further one."""
+LAST_LEVELS = (0.38, 0.15)
+"""Fractions of its first noise level from which a stage jumps to the clean picture: an earlier stage, and the last."""
+STEP_DECAY = 0.66
+"""Steps of a stage, relative to those of the one before."""
+SOFTENING = 0.5
+"""Exponent by which guidance weakens as the side grows."""
+CLOSER = 0.75
+GLANCE = 64
+"""Side in pixels of the first stage's views."""
+MAX_VIEWS = 64
+"""Limit of ``guidance.augment.views``."""
+_PRIOR_COST = 4.5
+"""Time that the embedded prior takes for a pixel, relative to CLIP."""
+
+
+@dataclass(frozen=True)
+class Stage:
+    """Sampling at one size.
+
+    Args:
+        scale: its sides, as a fraction of the final ones.
+        last_level: the noise level of its last step.
+    """
+
+    recipe: Recipe
+    scale: float = 1.0
+    last_level: float = 0.0
+
+    def size(self, final: tuple[int, int], multiple: int) -> tuple[int, int]:
+        height, width = (multiple * max(1, round(self.scale * side / multiple)) for side in final)
+        return height, width
+
+
+def stages_of(recipe: Recipe) -> list[Stage]:
+    """Share the steps of a recipe among its stages. Without ``sampling.coarse`` there is one."""
+    sampling = recipe.sampling
+    if not sampling.coarse:
+        return [Stage(recipe)]
+    growth = max(1.0, recipe.region.size / sampling.coarse)
+    count = max(1, min(1 + math.ceil(math.log(growth, GROWTH)), sampling.steps // 3))
+    shares = np.cumsum([0, *STEP_DECAY ** np.arange(count)])
+    borders = 2 * np.arange(count + 1) + np.rint(shares / shares[-1] * (sampling.steps - 2 * count))
+    scales = np.geomspace(1, 1 / growth, count)[::-1].tolist()
+    stages = []
+    for number, (scale, (first, stop)) in enumerate(zip(scales, pairwise(borders), strict=True)):
+        level = min(sampling.start, SECOND_LEVEL * LEVEL_DECAY ** (number - 1) if number else 1)
+        last_level = level * LAST_LEVELS[number == count - 1]
+        own = _with_views(recipe, number).replace(
+            sampling__steps=int(stop - first),
+            sampling__start=level,
+            guidance__strength=recipe.guidance.strength / max(1, scale * growth) ** SOFTENING,
+            # no step would remove the traces of a gradient in the last one
+            guidance__until=max(recipe.guidance.until, last_level + 0.002),
+        )
+        stages.append(Stage(own, scale, last_level))
+    return stages
+
+
+def _with_views(recipe: Recipe, stage: int) -> Recipe:
+    """Set the views of a stage. The second has the recipe's, and later ones look closer.
+
+    The first trades them for many small ones: a few large views are content with one flame, and leave the rest as fog.
+    """
+    augment = recipe.guidance.augment
+    closer = CLOSER ** abs(stage - 1)
+    return recipe.replace(
+        guidance__augment__views=min(augment.views * (1 if stage else 2), MAX_VIEWS),
+        guidance__augment__size=augment.size if stage else GLANCE,
+        guidance__augment__min_scale=closer * augment.min_scale,
+        guidance__augment__max_scale=closer * augment.max_scale,
+    )
+
+
+def mean_step_cost(recipe: Recipe, size: tuple[int, int], view: int) -> float:
+    """Return the time of an average step, relative to one of the first stage.
+
+    Args:
+        view: side of the image encoder's own pictures.
+    """
+    stages = stages_of(recipe)
+    costs = []
+    for stage in stages:
+        augment = stage.recipe.guidance.augment
+        prior = _PRIOR_COST * stage.scale**2 * math.prod(size)
+        costs.append(prior + augment.views * (augment.size or view) ** 2)
+    steps = [stage.recipe.sampling.steps for stage in stages]
+    return float(np.average(costs, weights=steps)) / costs[0]

@@ -97,7 +97,7 @@ class SamplingConfig(Section):
     nothing of the picture, 0.25 most of it. With 0 nothing is drawn, and sampling starts at ``start``: the paper's method.
     At any value above 0, ``paper-cpu`` draws a fire, an explosion or a storm, and does not sample it."""
     coarse: int = Field(default=0, ge=0, le=2048)
-    """Longer side in pixels at which frames are first sampled. They then grow to ``region.size`` in stages, which share the
+    """Size at which frames are first sampled, like ``region.size``. They then grow to that in stages, which share the
     steps. With 0 there is one stage, as in the paper."""
     eta: Share = 0.0
     """DDIM only: share of fresh noise at each step."""
@@ -382,7 +382,8 @@ class RegionConfig(Section):
     """The region that is edited."""
 
     size: int = Field(default=128, ge=32, le=2048)
-    """Longer side in pixels at which the padded region is sampled."""
+    """Longer side in pixels at which the padded region is sampled. With ``window.chained``, the side of a square of as many
+    pixels."""
     detail: int = Field(default=1280, ge=32, le=4096)
     """Longer side in pixels at which effects are drawn, if the region is that large."""
     spread: bool = False

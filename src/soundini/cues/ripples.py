@@ -1,4 +1,4 @@
-"""When hits run through a thing that is made of a sampled material."""
+"""When hits show in what is sampled."""
 
 import numpy as np
 

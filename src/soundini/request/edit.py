@@ -26,7 +26,7 @@ OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 
 _QUALITY = {
     LIGHT_PACK: {"sampling.steps": 64, "guidance.augment.views": 4},
-    SMALL_PACK: {"sampling.steps": 64, "guidance.augment.views": 8, "region.size": 384},
+    SMALL_PACK: {"sampling.steps": 64, "guidance.augment.views": 8, "region.size": 272},
 }
 """What ``quality`` changes in the own preset of a pack for laptops."""
 

@@ -60,7 +60,8 @@ class ChainSampler(Sampler):
         hits = np.flatnonzero(self.dynamics.is_hit).tolist()
         spans = at_hits(self.shot_borders, hits, self.recipe.window)
         region = self.recipe.region.replace(spread=False)
-        return plan_windows(spans, bounds, self.frame_size, region, self.pack.denoiser.stride)
+        stride = self.pack.denoiser.stride
+        return plan_windows(spans, bounds, self.frame_size, region, stride, by_area=True)
 
     def picked(self, frames: list[int]) -> Self:
         return replace(super().picked(frames), dynamics=self.dynamics[frames])
@@ -171,7 +172,7 @@ class _Link:
             source=self._source[keys],
             mask=cover,
             sound_embeds=sampler.embeds[rows].to(cover),
-            strength=torch.from_numpy(self._dynamics.level[keys]).to(cover).sqrt(),
+            strength=torch.from_numpy(self._dynamics.level[keys]).to(cover),
             pairs=self._ties(),
             anchor=self._anchor[:, :3] if inherited else None,
             own_terms=sampler.terms,

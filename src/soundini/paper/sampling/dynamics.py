@@ -6,15 +6,17 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from soundini.config.pointing import SAME_TIME
+from soundini.cues.ripples import ripple_ages
 from soundini.cues.sheet import Cues
-from soundini.cues.strikes import FLASH_GAP, FULL_AFTER
+from soundini.cues.strikes import FULL_AFTER
 from soundini.paper.surfaces.looks import Materials
-from soundini.soundtrack.align import GIVEN_STRENGTH, AlignedSound
-from soundini.soundtrack.piece import strongest
+from soundini.soundtrack.align import AlignedSound
 
-LEAST_RISE = 0.25
-"""Rise of the strength within a moment that counts as a hit."""
+FAINT = 0.05
+"""Strength up to which a sound has not begun."""
+LEAST_RISE = 0.2
+RISE_TIME = 0.3
+"""An onset is a hit if the strength rises so much in so many seconds. The crackles of a steady fire are none."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -22,7 +24,7 @@ class Dynamics:
     """The course of a sound through ``T`` frames. A frame is the same in every slice of it.
 
     Args:
-        level: the strength, in [0, 1]. A hit has all of its own in its first frame.
+        level: the strength, in [0, 1]. At a hit, and at the beginning, it takes no time to rise.
         is_hit: whether a hit falls into a frame.
         travel: how far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``.
     """
@@ -36,18 +38,17 @@ class Dynamics:
         starts = cues.times - cues.times[0]
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
         peaks = np.array([cues.strength[i:end].max() for i, end in enumerate(ends)])
-        if (given := driver.given_times) is None:
-            hits = _heard_hits(cues.strength, peaks, starts)
-        else:
-            given = given[(given > -SAME_TIME) & (given < driver.duration)]
-            hits = np.searchsorted(starts, given + SAME_TIME, "right") - 1
-            hits = hits[strongest(starts[hits], np.ones(len(hits)), FLASH_GAP)]
-            peaks = np.maximum(peaks, GIVEN_STRENGTH * (peaks > 0))
+        is_hit = np.diff(ripple_ages(driver, cues.times), prepend=0) < 0
+        if driver.given_times is None and not driver.follows_beat:
+            is_hit &= peaks - np.interp(starts - RISE_TIME, starts, cues.strength) >= LEAST_RISE
+        first = int(np.argmax(cues.strength > FAINT))
+        is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
         level = cues.strength.copy()
-        for hit in hits:
-            level[hit : ends[hit]] = peaks[hit : ends[hit]] * (level[hit : ends[hit]] > 0)
+        for row in (0, *np.flatnonzero(is_hit)):
+            attack = slice(row, ends[row])
+            level[attack] = np.where(level[attack] > FAINT, peaks[attack], level[attack])
         travel = np.array([each.travel for each in shown.flowing(starts.tolist(), speed)])
-        return cls(level, np.isin(np.arange(len(cues)), hits), travel)
+        return cls(level, is_hit, travel)
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
         return Dynamics(self.level[rows], self.is_hit[rows], self.travel[rows])
@@ -56,11 +57,3 @@ class Dynamics:
     def intensity(self) -> np.ndarray:
         """From -1 in silence to 0 at full strength, and up to 1 at a hit."""
         return self.level * (1 + self.is_hit) - 1
-
-
-def _heard_hits(strength: np.ndarray, peaks: np.ndarray, starts: np.ndarray) -> np.ndarray:
-    """Return the steepest frame of each leap of the strength. A sound that goes on when the part begins is no hit."""
-    step = np.diff(strength, prepend=strength[:1])
-    leaps = (step > 0) & (peaks - strength + step >= LEAST_RISE)
-    rows = np.flatnonzero(leaps & ((starts > FULL_AFTER) | (strength[0] == 0)))
-    return rows[strongest(starts[rows], step[rows], FLASH_GAP)]

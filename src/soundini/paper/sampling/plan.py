@@ -77,6 +77,8 @@ def plan_windows(
     frame_size: tuple[int, int],
     region: RegionConfig,
     stride: int,
+    *,
+    by_area: bool = False,
 ) -> list[Window]:
     """Give each span of frames its box.
 
@@ -87,6 +89,7 @@ def plan_windows(
         frame_size: height and width of the frame.
         region: padding and model size; if effects may spread, every box is the whole frame.
         stride: the model's stride.
+        by_area: give a box of any shape the pixels of a square of ``region.size``.
     """
     if region.spread:
         bounds = [box and Box(0, 0, frame_size[1], frame_size[0]) for box in bounds]
@@ -107,7 +110,8 @@ def plan_windows(
         windows.append(Window(index, start, stop, box, (0, 0), inside))
     # The frame's edge may shorten one window's box: the largest box sets the size at the model.
     largest = max((w.box for w in windows if w.box), key=lambda b: (b.width * b.height, b.width))
-    size = edit_size(largest, region.size, stride)
+    aspect = max(largest.width / largest.height, largest.height / largest.width) if by_area else 1
+    size = edit_size(largest, round(region.size * aspect**0.5), stride)
     return [replace(w, size=size) for w in windows]
 
 

@@ -55,6 +55,7 @@ NOT_REACHED = {
     "scene/objects/network.py": "the server's models",
     "models/store.py:find_entry": "a command",
     "media/layer.py": "layers are named by the server",
+    "media/picture_folders.py": "layers are named by the server",
     "request/own_files.py": "outputs are named by the server",
     "base/files.py:check_output": "outputs are named by the server",
     "base/files.py:check_target": "outputs are named by the server",

@@ -18,7 +18,7 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
-from soundini.editing.files import preparing_edit
+from soundini.editing.files import keep_earlier_pictures, preparing_edit
 from soundini.editing.method import with_models
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.errors import ConfigError, Message, Option, SoundiniError
@@ -181,13 +181,14 @@ def _as_begun(row: Row, jobs: Path) -> Row:
 
 
 def _keep_others(row: Row, place: Place) -> Row:
-    """Return a row with a problem if it would replace files that soundini did not write."""
+    """Return a row with a problem if it would replace files that soundini did not write, or does not write again."""
     if row.problem is not None or row.finished is not None:
         return row
     try:
         place.fetch(*row.edit.written, missing_ok=True)
         keep_other_files(row.edit.written)
-    except ConfigError as error:
+        keep_earlier_pictures(row.edit)
+    except SoundiniError as error:
         return replace(row, problem=error.message)
     return row
 

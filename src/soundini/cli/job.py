@@ -93,9 +93,12 @@ def do_edit(
         check_curve(path, request.inputs, force=force)
     if not force:
         keep_other_files(request.written, request.inputs)
-    edit = prepare(chosen(request) if any_models else request, console)
-    from soundini.editing.files import run_edit
+    request = chosen(request) if any_models else request
+    from soundini.editing.files import keep_earlier_pictures, run_edit
 
+    if not force:
+        keep_earlier_pictures(request)
+    edit = prepare(request, console)
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
         for path, one in zip(curves, edit.passes, strict=False):
@@ -130,6 +133,7 @@ def resume(
     """
     console = Console(soft_wrap=True)
     with console.status("reading the job and its inputs"):
+        from soundini.editing.files import keep_earlier_pictures
         from soundini.jobs.job import Job, find_job
 
         job = Job.open(find_job(name))
@@ -144,6 +148,8 @@ def resume(
         with shown_preparation(console) as show:
             edit = finish(job.preparing(output, moved_to=moved_to), show)
         with closing(edit):
+            if not force:
+                keep_earlier_pictures(edit.request)
             _work(job, edit, console, preview)
 
 

@@ -105,13 +105,16 @@ class MaskExport(_MaskCommand):
     output: Output = None
     """A folder for grey PNGs, numbered like the frames; a grey .mp4; or a .mov or .webm that is white on a transparent ground."""
     force: Force = False
-    """Replace a film, or a folder with a layer."""
+    """Replace a file, or a folder with a layer or with the masks of other frames."""
 
     def run(self) -> int:
+        from soundini.editing.files import keep_earlier_pictures
         from soundini.media.mask_files import check_masks, write_masks
 
         request = self.request(self.output, "masks/")
         check_masks(request.output, request.inputs, force=self.force)
+        if not self.force:
+            keep_earlier_pictures(request, are_masks=True)
         with _masks(request) as read:
             masks = (read.masks[row] for row in range(len(read.masks)))
             footage = read.footage

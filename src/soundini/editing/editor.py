@@ -18,7 +18,7 @@ from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arrays import array_reader, reading_region
 from soundini.editing.edit import run_passes
-from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.files import keep_earlier_pictures, prepare_edit, run_edit
 from soundini.editing.inputs import mask_of, suited_region
 from soundini.editing.method import with_models
 from soundini.editing.passes import plan_pass
@@ -527,6 +527,7 @@ def edit_file(
         end=_bound(end),
         also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
     )
+    keep_earlier_pictures(request)
     for _ in run_edit(prepare_edit(request if models else with_models(request))):
         pass
     return sidecar_path(request.output)

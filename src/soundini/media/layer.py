@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import io
-import re
 import secrets
 import shutil
 from collections.abc import Callable, Iterable, Iterator
@@ -20,8 +18,6 @@ from av.packet import PacketSideData, packet_sidedata_type_from_literal
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, Colorspace, Interpolation
-from PIL import Image
-from PIL.PngImagePlugin import PngInfo
 
 from soundini.base.files import (
     PartialFile,
@@ -34,7 +30,7 @@ from soundini.base.files import (
 )
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
-from soundini.media.containers import read_at
+from soundini.media.picture_folders import check_folder, marked_png, picture_name
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat, VideoInfo
 from soundini.media.writer import prepare, timecode_of
@@ -43,9 +39,6 @@ if TYPE_CHECKING:
     from av.packet import Packet
     from av.video.stream import VideoStream
 
-_PICTURE = re.compile(r"\d{6,}\.png", re.ASCII)
-_MARK = b"Software\0soundini"
-"""Bytes near the beginning of each picture of a layer."""
 _COARSE = 16
 """Pixels to a side of the squares whose mean colours fill their transparent pixels."""
 _PRORES = {
@@ -122,13 +115,7 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
     if ending in _FILMS:
         check_target(path, inputs)
     elif path.is_dir() and not path.is_symlink():
-        others = [file.name for file in files_in(path) if not _is_ours(file)]
-        if others:
-            raise MediaError(
-                "{folder}: holds other files, such as {name}; choose an empty folder, or a new one",
-                folder=path,
-                name=others[0],
-            )
+        check_folder(path, inputs)
     elif ending == ".mp4":
         raise MediaError(
             "{file}: MP4 holds no transparency; choose .mov, .webm, or a folder for PNGs", file=path
@@ -142,10 +129,6 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
     else:
         check_target(path)
     check_writable(path)
-
-
-def _is_ours(path: Path) -> bool:
-    return bool(_PICTURE.fullmatch(path.name)) and path.is_file() and _MARK in read_at(path, 0, 100)
 
 
 def layer_files(path: Path) -> list[Path]:
@@ -257,8 +240,6 @@ def _even_rate(like: PictureFormat) -> Fraction | None:
 def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
     partial = partial_path(path, token)
     rate = _even_rate(like)
-    about = PngInfo()
-    about.add_text("Software", "soundini")
     drop_unfinished(path, token)
     partial.mkdir()
     count = 0
@@ -268,10 +249,9 @@ def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iter
         until = count + 1 if rate is None else round((time + duration) * rate)
         if until <= count:  # another frame follows within the time of one picture
             return
-        png = io.BytesIO()
-        Image.fromarray(rgba).save(png, "PNG", pnginfo=about, compress_level=3)
+        png = marked_png(rgba)
         for number in range(count, until):
-            (partial / f"{first + number:06}.png").write_bytes(png.getvalue())
+            (partial / picture_name(first + number)).write_bytes(png)
         count = until
 
     yield write

@@ -8,27 +8,21 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import check_output, files_in
+from soundini.base.files import check_output
 from soundini.errors import ConfigError, Message, Option
 from soundini.media.color import ColorTags
-from soundini.media.containers import read_at
 from soundini.media.layer import check_layer, is_film, picture_notes, writing_pictures
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter
 
 _CRF = 6
 """Quality of a grey film. Players refuse H.264 that is lossless."""
-_COLOR_TYPE = 25
-"""Byte of a PNG that is 0 if it is grey."""
 
 
 def check_masks(path: Path, inputs: Iterable[Path], *, force: bool) -> None:
-    """Refuse a path where no masks can be written. Without ``force``, they replace nothing but a folder of earlier masks."""
+    """Refuse a path where no masks can be written. Without ``force``, they replace no file."""
     (check_output if _is_mp4(path) else check_layer)(path, inputs)
-    is_taken = path.is_file()
-    if path.is_dir():
-        is_taken = any(read_at(file, _COLOR_TYPE, 1) != b"\0" for file in files_in(path))
-    if is_taken and not force:
+    if path.is_file() and not force:
         raise ConfigError(
             "{file} exists; choose another name, or replace it with {option}",
             file=path,

@@ -49,6 +49,11 @@ def part_bounds(reader: Video, start: str | None, end: str | None) -> tuple[int,
     return first, stop
 
 
+def part_frames(reader: Video, start: str | None, end: str | None) -> range:
+    """Return the frames of a part. Unlike :func:`part_bounds`, this counts those of the video."""
+    return range(len(reader))[slice(*part_bounds(reader, start, end))]
+
+
 def _bound(reader: Video, text: str, name: str) -> int:
     try:
         bound = parse_moment(text)

@@ -198,3 +198,16 @@ def test_a_recipe_keeps_the_time_in_the_film(tmp_path):
     ]
     assert len(values) == 20
     assert values[3] == 0 < values[12]
+
+
+@pytest.mark.parametrize(
+    ("options", "kept"),
+    [("--during 1s-2s", 1), ("--sound-at 1s", 1), ("--offset 1 --audio guide", 0)],
+)
+def test_the_film_is_heard_wherever_no_added_sound_plays(tmp_path, wav, options, kept):
+    make.write_video(tmp_path / "talk.mp4", 15, fps=5, audio=make.tone(3))
+    wav("hum.wav", Sound(make.tone(1, 1000), make.RATE))
+    assert main(f"edit talk.mp4 --sound hum.wav --effect rain {options} -o out.mp4".split()) == 0
+    halves = [load_sound("out.mp4").samples[0, round(t * make.RATE) :] for t in (0.5, 1.2, 2)]
+    talk = [8 * abs(np.fft.rfft(half, make.RATE // 2)[220]) / make.RATE for half in halves]
+    assert talk == pytest.approx([kept, 0, kept], abs=0.05)

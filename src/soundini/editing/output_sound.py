@@ -11,7 +11,7 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
 from soundini.editing.sounds import are_one_recording
 from soundini.media.loudness import full_level
-from soundini.media.output_sound import AudioMode, mixed
+from soundini.media.output_sound import AudioMode, mixed, pauses_of
 from soundini.media.sound import Sound
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
 from soundini.request.edit import SELF
@@ -27,7 +27,7 @@ def written_sound(edit: FileEdit) -> tuple[AudioMode, Sound | None, int]:
     The video's own sound keeps its level, and is heard once. If nothing was done to it, it is taken from the source.
     """
     asked = edit.request.recipe.output.audio
-    audio = "guide" if asked == "synthetic" else asked
+    audio = "guide" if asked in ("auto", "synthetic") else asked
     guides = []
     in_place = []
     track = 0
@@ -56,7 +56,9 @@ def written_sound(edit: FileEdit) -> tuple[AudioMode, Sound | None, int]:
         audio = "mix"
     if edit.info.is_photograph:
         audio = "guide" if guides and audio in ("guide", "mix") else "none"
-    return audio, mixed(guides) if guides else None, track
+    guide = mixed(guides) if guides else None
+    may_fill = audio == "guide" and asked != "guide" and edit.info.has_audio
+    return "fill" if may_fill and guide and len(pauses_of(guide)) else audio, guide, track
 
 
 def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound]]:

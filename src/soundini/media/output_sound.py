@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from av.container import OutputContainer
     from av.packet import Packet
 
-AudioMode = Literal["none", "guide", "source", "mix"]
+AudioMode = Literal["none", "guide", "source", "mix", "fill"]
 
 _AAC_RATES = (8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 48000, 64000, 88200, 96000)
 _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac", "alac"}
@@ -38,6 +38,10 @@ _BLOCK = 1024
 _KNEE = 0.9
 _TRACK_TAGS = ("language", "handler_name")
 _MILLISECOND = Fraction(1, 1000)
+_SHORTEST_PAUSE = 0.25
+"""Seconds for which a guide must pause before the source is heard."""
+_HANDOVER = 0.1
+"""Seconds in which the source fades under the beginning and the end of a guide."""
 
 
 class OutputSound:
@@ -61,10 +65,14 @@ class OutputSound:
         self._start = start
         self._end = end
         self._feeds: list[_CopyFeed | _EncodeFeed] = []
-        guide = guide if mode in ("guide", "mix") else None
-        source = source if mode in ("source", "mix") else None
+        guide = guide if mode in ("guide", "mix", "fill") else None
+        source = source if mode in ("source", "mix", "fill") else None
+        self._fills = mode == "fill"
         try:
-            first = None if source is None else _find_sound(source, start, end, track)
+            first = None
+            # A damaged sound that nobody asked for must not stop the edit.
+            with contextlib.suppress(MediaError) if self._fills else contextlib.nullcontext():
+                first = None if source is None else _find_sound(source, start, end, track)
             if source is not None and first is not None:
                 self._add_source(source, first, guide)
                 self._add_other_tracks(source, first.index, is_mixed=guide is not None)
@@ -124,6 +132,7 @@ class OutputSound:
         source = decode(path, found.index + 1, self._start, self._end)
         blocks = join_blocks(source, self._start, self._end, rate, channels)
         if guide is not None:
+            blocks = _within(blocks, pauses_of(guide), rate) if self._fills else blocks
             blocks = _mixed(blocks, _as_channels(guide, rate, channels))
         self._encode(blocks, rate, channels, found.about)
 
@@ -377,6 +386,23 @@ class _EncodeFeed:
 def _blocks_of(sound: Sound) -> Iterator[np.ndarray]:
     for start in range(0, sound.samples.shape[1], _BLOCK):
         yield sound.samples[:, start : start + _BLOCK]
+
+
+def pauses_of(guide: Sound) -> np.ndarray:
+    """Return the seconds at which each time without any signal begins and ends, ``[N, 2]``."""
+    is_silent = np.pad(~guide.samples.any(0), 1)
+    pauses = np.flatnonzero(np.diff(is_silent)).reshape(-1, 2) / guide.sample_rate
+    return pauses[pauses[:, 1] - pauses[:, 0] >= _SHORTEST_PAUSE]
+
+
+def _within(blocks: Iterator[np.ndarray], spans: np.ndarray, rate: int) -> Iterator[np.ndarray]:
+    """Keep blocks as they are within some spans of seconds, and fade them to silence outside."""
+    at = 0
+    for block in blocks:
+        times = (at + np.arange(block.shape[1])) / rate
+        at += block.shape[1]
+        away = np.maximum(spans[:, :1] - times, times - spans[:, 1:]).min(0, initial=_HANDOVER)
+        yield block * (1 - away.clip(0) / _HANDOVER).astype(np.float32)
 
 
 def _mixed(blocks: Iterator[np.ndarray], sound: Sound) -> Iterator[np.ndarray]:

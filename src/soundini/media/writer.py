@@ -65,7 +65,8 @@ class VideoWriter:
         crf: Quality from 0 (lossless) to 51; 18 is visually lossless.
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
         audio: ``none``; ``guide``: ``sound`` as AAC; ``source``: all sound tracks of ``audio_source``,
-            copied where MP4 can hold them, otherwise as AAC; ``mix``: the same, with the guide mixed into the first one.
+            copied where MP4 can hold them, otherwise as AAC; ``mix``: the same, with the guide mixed into the first one;
+            ``fill``: as ``mix``, but that track is only heard where the guide pauses.
         audio_source: A file with sound, whose chapters are kept too.
         sound: The guide; its sample 0 plays at output time 0.
         track: Number of the sound track of ``audio_source`` that comes first in the output, from 1; 0 for the default one, or
@@ -103,9 +104,9 @@ class VideoWriter:
         fields: FieldOrder | None = None,
         token: str = "",
     ) -> None:
-        if audio in ("guide", "mix") and sound is None:
+        if audio in ("guide", "mix", "fill") and sound is None:
             raise ValueError(f"audio={audio!r} needs a sound")
-        if audio in ("source", "mix") and audio_source is None:
+        if audio in ("source", "mix", "fill") and audio_source is None:
             raise ValueError(f"audio={audio!r} needs an audio_source")
         if not 0 <= crf <= 51:
             raise ValueError(f"crf must be from 0 to 51, not {crf}")

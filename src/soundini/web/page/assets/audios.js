@@ -33,13 +33,14 @@ const playAt = (audio, due) => {
 // Play the sounds of the result from a second of the video on. The video plays its own.
 export const sound = (time) => {
   const each = rows();
-  const hasNew = ["guide", "mix"].includes(draft.audio);
+  const hasNew = ["auto", "guide", "mix"].includes(draft.audio);
   const hasOwn = ["source", "mix"].includes(draft.audio) || (hasNew && soundRows().some(isOwn));
-  source.muted = soundRows().length > 0 && !hasOwn;
   audios.forEach((audio, i) => {
     const isHeard = hasNew && each[i]?.sound && !isOwn(each[i]) && !isMute(each[i]);
     playAt(audio, isHeard ? soundAt(time, each[i], audio.duration) : null);
   });
+  const fillsPause = draft.audio === "auto" && audios.every(({ paused }) => paused);
+  source.muted = soundRows().length > 0 && !hasOwn && !fillsPause;
 };
 export const start = () => {
   const each = rows();

@@ -103,7 +103,8 @@ class MaskExport(_MaskCommand):
     """
 
     output: Output = None
-    """A folder for grey PNGs, numbered like the frames; a grey .mp4; or a .mov or .webm that is white on a transparent ground."""
+    """A folder for grey PNGs, numbered like the frames; a grey .mp4; a .mov or .webm that is white on a transparent ground; or
+    a .png for one frame."""
     force: Force = False
     """Replace a file, or a folder with a layer or with the masks of other frames."""
 

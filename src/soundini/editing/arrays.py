@@ -15,7 +15,13 @@ from soundini.errors import MaskError, Message
 from soundini.events import MaskMade
 from soundini.masks.objects import following_marks
 from soundini.masks.parts import masks_of_parts
-from soundini.masks.requested import check_one_way, edge_settings, refine_masks
+from soundini.masks.requested import (
+    check_one_way,
+    edge_settings,
+    is_thing,
+    refine_masks,
+    takes_outlines,
+)
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.media.video import VideoFrame
 from soundini.request.edit import MaskRequest
@@ -67,9 +73,12 @@ def reading_region(
         found = masks_of_parts(asked.region, frames, tight=config.tight, mattes=reader.mattes)
     else:
         found = _given(frames, np.ones(size) if mask is None else np.asarray(mask), recipe)
-    masks = list(refine_masks(found, config, []))
-    is_object = asked.object is not None and not config.invert
-    return Region(masks, list(map(bounds, masks)), size, is_object=is_object)
+    outlines = mask is not None and takes_outlines(recipe)
+    masks = list(refine_masks(found, config, [], may_be_thing=outlines))
+    covered = list(map(bounds, masks))
+    is_followed = asked.object is not None and not config.invert
+    is_object = is_followed or (outlines and is_thing(covered, size[1]))
+    return Region(masks, covered, size, is_object=is_object)
 
 
 def _given(frames: np.ndarray, mask: np.ndarray, recipe: Recipe) -> Iterable[np.ndarray]:

@@ -22,7 +22,14 @@ from soundini.editing.source import open_for_masks, open_source
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.objects import SUBJECT, following_marks
-from soundini.masks.requested import MaskSpool, ReadMasks, check_one_way, make_masks
+from soundini.masks.requested import (
+    MaskSpool,
+    ReadMasks,
+    check_one_way,
+    is_thing,
+    make_masks,
+    takes_outlines,
+)
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
@@ -125,6 +132,7 @@ class _Part:
     Args:
         span: seconds at which they begin and end.
         began: second at which the edited part begins, which is earlier for an excerpt.
+        whole: the first frame of that part, and one past its last or None.
     """
 
     reader: Video
@@ -133,16 +141,18 @@ class _Part:
     source: FootageReader
     span: tuple[float, float]
     began: float
+    whole: tuple[int, int | None]
 
     @classmethod
     def of(cls, request: EditRequest, reader: Video, reading: Reading) -> _Part:
         key = key_of(reader, request.start, request.end)
-        span = whole = _span(request, reader, *key[1:])
+        bounds = key[1:]
+        span = whole = _span(request, reader, *bounds)
         if (excerpt := reading.excerpt) is not None:
             key = key[0], excerpt.start, excerpt.stop
             span = _span(request, reader, *key[1:])
         source = footage_reader(reader.info, *key[1:], request.models, reading.known.get(key))
-        return cls(reader, reading, key, source, span, whole[0])
+        return cls(reader, reading, key, source, span, whole[0], bounds)
 
     @property
     def frame_size(self) -> tuple[int, int]:
@@ -199,6 +209,8 @@ def _read_pass(
         mask = mask_of(chosen)
     yield from _spool_masks(mask, recipe, part, spool, notes)
     is_object = mask.object is not None and not recipe.region.invert
+    if mask.paths and takes_outlines(recipe):
+        is_object = is_thing(spool.bounds, part.frame_size[1])
     region = Region(spool, spool.bounds, part.frame_size, chosen, is_object)
     try:
         return plan_pass(load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver)
@@ -233,7 +245,10 @@ def _spool_masks(
         (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
         masks = repeat(one, 1 + len(others))
     else:
-        masks = make_masks(mask, recipe.region, reader, frames, *how)
+        outlines = bool(mask.paths) and takes_outlines(recipe)
+        masks = make_masks(
+            mask, recipe.region, reader, frames, *how, whole=part.whole, may_be_thing=outlines
+        )
     for made in masks:
         spool.add(made)
         yield MaskMade(len(spool), part.length)

@@ -24,7 +24,9 @@ from soundini.masks.pictures import (
     read_pictures,
 )
 from soundini.masks.values import Meaning, Picture
+from soundini.media.mask_files import exported_from
 from soundini.media.photograph import Photograph
+from soundini.media.picture_folders import exported_frames, is_own_mask
 from soundini.media.video import Video
 
 _IMAGES = {
@@ -35,6 +37,8 @@ _IMAGES = {
 _PHOTOGRAPHS = {".jpg", ".jpeg"}
 _MAX_DIGITS = 9
 """Digits of a frame number at most."""
+_SAME_TIME = 0.002
+"""Seconds by which a container may round the time of a frame."""
 _MAX_RUNS = 8
 """Runs of frames that a message names at most."""
 
@@ -43,7 +47,8 @@ class Masks:
     """The masks in a file or folder. Its content decides what it is, not its name.
 
     The images of a folder are matched to frames by the numbers in their names, which begin at 0 or 1, or by their order. An
-    animation or a video is matched frame by frame if it has as many frames as the video, and otherwise by time.
+    animation or a video is matched frame by frame if it has as many frames as the video, and otherwise by time. One that
+    was exported for a part, or is as long as the edited one, begins with that part.
 
     Args:
         path: an image, an animation, a video, or a folder of images.
@@ -51,10 +56,12 @@ class Masks:
         label: the one label that is edited; 0 for all.
         inverted: whether black is edited, so that the masks may be all black.
         stop: one past the last frame that needs a mask; None for all of the video.
+        first: the frame at which the edited part begins.
 
     Attributes:
         still: the one mask of all frames, float32 ``[H, W]`` in [0, 1]; None if frames have different masks.
         files: for a folder, the image of each frame; otherwise empty.
+        is_exported: whether soundini wrote them, so that their levels and edges are final.
         notes: assumptions about the masks, in one line each.
     """
 
@@ -66,19 +73,26 @@ class Masks:
         label: int = 0,
         inverted: bool = False,
         stop: int | None = None,
+        first: int = 0,
     ) -> None:
         self.path = path
         self.still: np.ndarray | None = None
         self.files: dict[int, Path] = {}
         self.notes: list[Message] = []
+        self.is_exported = False
         self._size = size
+        self._first = 0
         self._video = video
         self._film: Video | None = None
         self._meaning = Meaning(path, label)
         count = 1
         timed = False
+        is_photograph = video is not None and video.info.is_photograph
         if path.is_dir():
-            self.files = _images_in(path, video)
+            self.files = _images_in(path, video, slice(first, stop))
+            self.is_exported = any(map(is_own_mask, self.files.values()))
+            self._size = _fitting_size(min(self.files.values()), size, video)
+            count = len(self.files)
         elif not path.exists() and any(map(_begins_with_time, path.parts)):
             raise MaskError(
                 "{file}: a mask begins at a frame, not at a time; write it as 48=mask.png",
@@ -94,22 +108,61 @@ class Masks:
             timed = form not in (ARRAY, "TIFF")
             if count == 1 or (form == "TIFF" and self._are_layers(count, stop)):
                 picture = read_picture(path, _fitting_size(path, size, video))
+                self._meaning.is_exact = self.is_exported = is_own_mask(path)
                 self._meaning.see(picture)
                 self.still = self._meaning.mask(picture)
         else:
             self._film = film = Video(path, alpha=True)
-            check_size(path, (film.info.height, film.info.width), size)
+            check_size(path, (film.info.height, film.info.width), _fitting_size(film, size, video))
+            self.is_exported = exported_from(film.info) is not None
             count = len(film)
             timed = True
         if self.still is None:
+            self._meaning.is_exact = self.is_exported and self._film is None
             for _, picture in self._pictures():
                 if self._meaning.see(picture) and self._film is not None:
                     break  # the first frames of a mask video show what its values mean
+            if count == 1 and is_photograph:
+                self.still = self._meaning.mask(next(self._pictures())[1])
         self._check_levels(inverted)
         self.notes += self._meaning.notes()
         self._by_time = False
-        if self.still is None and timed and video is not None:
-            self._by_time = count != len(video)
+        if self.still is None and not self.files and video is not None and count != len(video):
+            self._place(video, range(len(video))[first:stop], count, is_timed=timed)
+
+    def _place(self, video: Video, part: range, count: int, *, is_timed: bool) -> None:
+        """Decide at which frame pictures begin that are not as many as the frames, and whether their times count."""
+        film, path = self._film, self.path
+        edges = np.array([*video.times(), video.end], float)
+        own = np.zeros(0)
+        if film is not None:
+            own = np.array([*film.times(), film.end], float)
+        elif is_timed:
+            own = np.array([time for time, _ in self._pictures()], float)
+            own = np.append(own, 2 * own[-1] - own[-2])
+        exported = None if film is None else exported_from(film.info)
+        if exported is not None and exported > part.start:
+            raise MaskError(
+                "the mask {file} was exported from frame {frame} on; export all that is edited, or use {option}",
+                file=path,
+                frame=exported,
+                option=Option("start", str(exported)),
+            )
+        is_counted = not is_timed
+        if exported is not None:
+            self._first = exported
+        elif part and part.start and _is_of_part(count, own, edges, part):
+            self._first = part.start
+            is_counted |= count == len(part)
+            self.notes.append(
+                Message(
+                    "the mask {file} fits the edited part and not the whole video, so it begins at frame {frame}",
+                    {"file": path, "frame": part.start},
+                )
+            )
+        if exported is not None and len(times := edges[exported:][:count]) == count:
+            is_counted = np.allclose(times - times[0], own[:-1], 0, _SAME_TIME)
+        self._by_time = not is_counted
         if self._by_time:
             self.notes.append(
                 Message(
@@ -185,12 +238,14 @@ class Masks:
             yield from read_pictures(self.path, self._size)
 
     def _counted(self, start: int) -> Iterator[Picture]:
-        return (picture for _, picture in itertools.islice(self._pictures(), start, None))
+        pictures = itertools.islice(self._pictures(), start - self._first, None)
+        return (picture for _, picture in pictures)
 
     def _timed(self, start: int) -> Iterator[Picture]:
         """Yield for each frame of the video the picture that is shown at its middle. The last one stays a little longer."""
         assert self._video is not None
-        times = list(itertools.islice(self._video.times(), start, None))
+        times = list(itertools.islice(self._video.times(), self._first, None))
+        times = [time - times[0] for time in times[start - self._first :]]
         steps = [b - a for a, b in itertools.pairwise(times)]
         half = (sorted(steps)[len(steps) // 2] if steps else 1 / self._video.info.frame_rate) / 2
         pictures = self._pictures()
@@ -245,17 +300,40 @@ def read_mask_image(path: Path, size: tuple[int, int]) -> np.ndarray:
     return meaning.mask(picture)
 
 
-def _fitting_size(path: Path, size: tuple[int, int], video: Video | None) -> tuple[int, int]:
-    """Return the size that a still mask must have. That of a photograph may also be as small as the film."""
+def _is_of_part(count: int, own: np.ndarray, edges: np.ndarray, part: range) -> bool:
+    """Return whether masks are as many or as long as the frames from the start of a part, to its end or to the video's.
+
+    Args:
+        own: seconds at which each mask begins and the last one ends; empty if they have no times.
+        edges: the same for the frames of the video.
+    """
+    is_as_many = count in (len(part), len(edges) - 1 - part.start)
+    if not len(own):
+        return is_as_many
+    step = own[-1] / count
+    off_part = np.abs(edges[[part.stop, -1]] - edges[part.start] - own[-1]).min()
+    is_whole = abs(edges[-1] - own[-1]) <= min(off_part, step)
+    return not is_whole and (is_as_many or bool(off_part < step / 2))
+
+
+def _fitting_size(
+    mask: Path | Video, size: tuple[int, int], video: Video | None
+) -> tuple[int, int]:
+    """Return the size that a mask must have. That of a photograph may also be as small as the film."""
     if video is not None and video.info.is_photograph:
         film = Photograph(video.info.path).info
         with suppress(MediaError):
-            if picture_size(path) == (film.width, film.height):
+            own = (
+                picture_size(mask)
+                if isinstance(mask, Path)
+                else (mask.info.width, mask.info.height)
+            )
+            if own == (film.width, film.height):
                 return film.height, film.width
     return size
 
 
-def _images_in(folder: Path, video: Video | None) -> dict[int, Path]:
+def _images_in(folder: Path, video: Video | None, part: slice) -> dict[int, Path]:
     """Return the images of a folder by their frames. Hidden files and files of other kinds are ignored."""
     files = sorted(filter(_is_mask_file, folder.iterdir()), key=_natural)
     if not files:
@@ -267,8 +345,10 @@ def _images_in(folder: Path, video: Video | None) -> dict[int, Path]:
             folder=folder,
             file=clash,
         )
-    if video is not None and (spread := _by_time(files, video)):
-        return spread
+    if video is not None:
+        known = exported_frames(files, video, range(len(video))[part]) or _by_time(files, video)
+        if known:
+            return known
     return dict(zip(_frame_numbers(files, video), files, strict=True))
 
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import shrink
-from soundini.config.recipe import RegionConfig
+from soundini.config.recipe import Recipe, RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.masks.masks import Masks, listed
 from soundini.masks.parts import masks_of_parts
@@ -26,6 +26,8 @@ from soundini.scene.tracking import track_masks
 
 WEAK_MASK = 0.5
 """A mask that is nowhere brighter than this gives a warning."""
+WIDEST_THING = 0.9
+"""Share of the frame's width from which an outline is scenery, such as the sky or the ground."""
 SMALL_SHAPE = 8
 """Side of a shape, in pixels, below which there is a warning."""
 
@@ -41,6 +43,9 @@ def make_masks(
     size: tuple[int, int] | None = None,
     mattes: MatteSource | None = None,
     objects: FollowedObjects | None = None,
+    *,
+    whole: tuple[int, int | None] | None = None,
+    may_be_thing: bool = False,
 ) -> Iterator[np.ndarray]:
     """Read or draw the masks, track and refine them.
 
@@ -51,6 +56,8 @@ def make_masks(
         size: height and width of the masks, if they are smaller than the video.
         mattes: finds the parts of the scene; by default the embedded parser.
         objects: what was followed for ``request.object``.
+        whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
+        may_be_thing: see :func:`refine_masks`.
 
     Yields:
         float32 ``[H, W]`` in [0, 1], one for each frame.
@@ -72,15 +79,39 @@ def make_masks(
             request.region, frames, tight=region.tight, mattes=mattes, first=first
         )
     else:
-        masks = _given(request, region, video, frames, first, stop, notes, fit)
-    return refine_masks(masks, edge_settings(request, region), notes, fit, scale)
+        begin, end = whole or (first, stop)
+        full = video.info.height, video.info.width
+        files = [
+            (number, Masks(path, full, video, region.label, region.invert, end, begin))
+            for number, path in map(keyed_path, request.paths)
+        ]
+        if files and all(read.is_exported for _, read in files):
+            region = _with_own_edge(region)
+        masks = _given(request, files, region, video, frames, first, stop, notes, fit)
+    edge = edge_settings(request, region)
+    return refine_masks(masks, edge, notes, fit, scale, may_be_thing=may_be_thing)
+
+
+def takes_outlines(recipe: Recipe) -> bool:
+    """Return whether a mask from a file or an array is an object, provided that it :func:`is_thing`."""
+    return recipe.region.spread and not recipe.region.invert and not recipe.effect.is_legacy
+
+
+def is_thing(covered: Iterable[Box | None], width: int) -> bool:
+    """Return whether masks outline a thing and no scenery, by the first box that they cover in frames of some width."""
+    return next((box.width < WIDEST_THING * width for box in covered if box is not None), False)
+
+
+def _with_own_edge(region: RegionConfig) -> RegionConfig:
+    is_usual = region.feather == RegionConfig().feather
+    return region.model_copy(update={"feather": 0.0}) if is_usual else region
 
 
 def edge_settings(request: MaskRequest, region: RegionConfig) -> RegionConfig:
     """Return the settings for a mask. Tight parts keep their fitted edges, and so do objects, unless the feather was changed."""
-    is_fitted = request.region is not None and region.tight
-    is_matte = request.object is not None and region.feather == RegionConfig().feather
-    return region.model_copy(update={"feather": 0.0}) if is_fitted or is_matte else region
+    if request.region is not None and region.tight:
+        return region.model_copy(update={"feather": 0.0})
+    return region if request.object is None else _with_own_edge(region)
 
 
 def refine_masks(
@@ -89,8 +120,14 @@ def refine_masks(
     notes: list[Message],
     fit: Callable[[np.ndarray], np.ndarray] = lambda mask: mask,
     scale: float = 1.0,
+    *,
+    may_be_thing: bool = False,
 ) -> Iterator[np.ndarray]:
-    """Invert, dilate and feather masks. ``fit`` brings one to its final size, which is ``scale`` times the video's."""
+    """Invert, dilate and feather masks. ``fit`` brings one to its final size, which is ``scale`` times the video's.
+
+    Args:
+        may_be_thing: whether the outline of a thing keeps its own edge, as an object does.
+    """
     radius = None
     empty = True
     highest = 0.0
@@ -104,6 +141,8 @@ def refine_masks(
             covered = bounds(refined)
             empty = empty and covered is None
             if radius is None and covered is not None:
+                if may_be_thing and is_thing([covered], refined.shape[1]):
+                    region = _with_own_edge(region)
                 radius = region.feather * min(covered.width, covered.height)
             finished = feather(refined, radius or 0.0)
         yield finished
@@ -142,6 +181,7 @@ def _shapes(request: MaskRequest) -> list[ShapeKind]:
 
 def _given(
     request: MaskRequest,
+    files: Iterable[tuple[int | None, Masks]],
     region: RegionConfig,
     video: Video,
     frames: Iterable[np.ndarray],
@@ -164,8 +204,7 @@ def _given(
     size = video.info.height, video.info.width
     shapes = _shapes(request)
     stills: dict[int, np.ndarray] = {}
-    for number, path in map(keyed_path, request.paths):
-        masks = Masks(path, size, video, region.label, region.invert, stop)
+    for number, masks in files:
         notes.extend(masks.notes)
         if masks.still is not None and (number is not None or len(request.paths) == 1):
             stills[first if number is None else number] = masks.still
@@ -181,7 +220,7 @@ def _given(
         else:
             raise MaskError(
                 "{file}: with several masks, each is a still image at a frame, such as {option}",
-                file=path,
+                file=masks.path,
                 option=Option("mask", f"{number or 0}=mask.png"),
             )
     if shapes:

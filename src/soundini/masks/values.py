@@ -63,9 +63,13 @@ class Meaning:
     """Decides from all pictures of a mask what their values mean, so that all are read in the same way.
 
     ``label`` is the one label that is edited, or 0 for all. Messages call the mask ``name``.
+
+    Attributes:
+        is_exact: whether levels of grey are known to be the mask as they are.
     """
 
     def __init__(self, name: object, label: int = 0) -> None:
+        self.is_exact = False
         self._name = name
         self._label = label
         self._seen: dict[Form, _Seen] = {}
@@ -124,6 +128,8 @@ class Meaning:
             return picture.alpha.astype(np.float32) / 255
         seen = self._seen[picture.form]
         values = picture.values
+        if picture.form == "grey" and self.is_exact:
+            return values.astype(np.float32) / 255
         if picture.form == "colour":
             return self._colours(seen, values)
         if picture.form == "index" or self._are_labels(picture.form):
@@ -141,7 +147,7 @@ class Meaning:
                 "{share:.0%} of the frame, is edited; {option} inverts it",
                 {"file": self._name, "share": fraction, "option": Option("region.invert")},
             )
-        if self._label or self._uses_alpha:
+        if self._label or self._uses_alpha or self.is_exact:
             return
         for form, seen in self._seen.items():
             labels = sorted(v for v in seen.values if v > 0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import secrets
 import shutil
 from collections.abc import Callable, Iterable, Iterator
@@ -30,7 +31,13 @@ from soundini.base.files import (
 )
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
-from soundini.media.picture_folders import check_folder, marked_png, picture_name
+from soundini.media.picture_folders import (
+    check_folder,
+    marked_png,
+    picture_name,
+    pictures_until,
+    skipped_name,
+)
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat, VideoInfo
 from soundini.media.writer import prepare, timecode_of
@@ -180,12 +187,22 @@ def is_film(path: Path) -> bool:
 
 @contextmanager
 def writing_pictures(
-    path: Path, like: PictureFormat, *, first: int, start: Fraction, token: str = ""
+    path: Path,
+    like: PictureFormat,
+    *,
+    first: int,
+    start: Fraction,
+    token: str = "",
+    comment: str = "",
 ) -> Iterator[_WriteRgba]:
-    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too."""
+    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too, and a film a comment."""
     token = token or secrets.token_hex(4)
     film = is_film(path)
-    kind = _video_file(path, like, start, token) if film else _png_folder(path, like, first, token)
+    kind = (
+        _video_file(path, like, start, token, comment)
+        if film
+        else _png_folder(path, like, first, token)
+    )
     try:
         with kind as write:
             yield write
@@ -243,13 +260,15 @@ def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iter
     drop_unfinished(path, token)
     partial.mkdir()
     count = 0
+    frames = itertools.count(first)
 
     def write(rgba: np.ndarray, time: Fraction, duration: Fraction) -> None:
         nonlocal count
-        until = count + 1 if rate is None else round((time + duration) * rate)
-        if until <= count:  # another frame follows within the time of one picture
-            return
-        png = marked_png(rgba)
+        until = count + 1 if rate is None else pictures_until(time + duration, rate)
+        frame, png = next(frames), marked_png(rgba)
+        # Another frame may follow within the time of one picture. Masks are read back, so none is dropped.
+        if until == count and rgba.ndim == 2:
+            (partial / skipped_name(frame)).write_bytes(png)
         for number in range(count, until):
             (partial / picture_name(first + number)).write_bytes(png)
         count = until
@@ -261,7 +280,7 @@ def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iter
 
 @contextmanager
 def _video_file(
-    path: Path, like: PictureFormat, start: Fraction, token: str
+    path: Path, like: PictureFormat, start: Fraction, token: str, comment: str
 ) -> Iterator[_WriteRgba]:
     kind, codec, pixels, options = _FILMS[path.suffix.lower()]
     rate = Fraction(like.frame_rate)
@@ -301,7 +320,9 @@ def _video_file(
             f"file:{file.partial}", "w", format=kind, options={"fflags": "+bitexact"}
         ) as container,
     ):
-        container.metadata.update(timecode_of(like, start))
+        container.metadata.update(
+            timecode_of(like, start) | ({"comment": comment} if comment else {})
+        )
         stream = cast("VideoStream", container.add_stream(codec, rate=rate, options=options))
         prepare(stream.codec_context, like, pixels, SDR)
         stream.time_base = time_base

@@ -1,5 +1,6 @@
-"""Write the masks of a video for other programs."""
+"""Write the masks of a video for other programs, and know them again."""
 
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction
@@ -8,20 +9,33 @@ from pathlib import Path
 
 import numpy as np
 
-from soundini.base.files import check_output
+from soundini.base.files import check_output, check_target, check_writable, write_whole
 from soundini.errors import ConfigError, Message, Option
-from soundini.media.color import ColorTags
+from soundini.media.color import SDR
 from soundini.media.layer import check_layer, is_film, picture_notes, writing_pictures
+from soundini.media.picture_folders import marked_png
 from soundini.media.video_info import VideoInfo
 from soundini.media.writer import VideoWriter
 
 _CRF = 6
 """Quality of a grey film. Players refuse H.264 that is lossless."""
+_COMMENT = "soundini: masks from frame "
 
 
 def check_masks(path: Path, inputs: Iterable[Path], *, force: bool) -> None:
     """Refuse a path where no masks can be written. Without ``force``, they replace no file."""
-    (check_output if _is_mp4(path) else check_layer)(path, inputs)
+    if _is_png(path):
+        check_target(path, inputs)
+        check_writable(path)
+    elif _is_mp4(path):
+        check_output(path, inputs)
+    elif path.suffix[1:].isalpha() and not (is_film(path) or path.is_dir()):
+        raise ConfigError(
+            "{file}: masks are a folder, an .mp4, a .mov, a .webm, or a .png for one frame; choose such a name",
+            file=path,
+        )
+    else:
+        check_layer(path, inputs)
     if path.is_file() and not force:
         raise ConfigError(
             "{file} exists; choose another name, or replace it with {option}",
@@ -50,16 +64,37 @@ def write_masks(
     edges = pairwise(Fraction(time) - start for time in times)
     levels = (np.rint(255 * mask).astype(np.uint8) for mask in masks)
     timed = ((grey, a, b - a) for grey, (a, b) in zip(levels, edges, strict=True))
+    if _is_png(path):
+        if len(times) > 2:
+            raise ConfigError(
+                "{file}: a PNG holds the mask of one frame; name a folder, or export one frame with {option}",
+                file=path,
+                option=Option("end", str(first + 1)),
+            )
+        write_whole(path, marked_png(next(levels)))
+        return ()
+    comment = f"{_COMMENT}{first}"
     if _is_mp4(path):
-        with VideoWriter(path, replace(info, color=ColorTags()), crf=_CRF, start=start) as writer:
+        like = replace(info, color=SDR, about=(*info.about, ("comment", comment)))
+        with VideoWriter(path, like, crf=_CRF, start=start) as writer:
             for grey, time, duration in timed:
                 writer.write(np.dstack([grey] * 3), time, duration)
         return ()
-    with writing_pictures(path, info, first=first, start=start) as write:
+    with writing_pictures(path, info, first=first, start=start, comment=comment) as write:
         for grey, time, duration in timed:
             white = np.full_like(grey, 255)
             write(np.dstack([white, white, white, grey]) if is_film(path) else grey, time, duration)
     return picture_notes(path, info)
+
+
+def exported_from(film: VideoInfo) -> int | None:
+    """Return the frame of its video at which a film of masks begins, or None if soundini did not write it."""
+    found = re.fullmatch(_COMMENT + "([0-9]{1,9})", dict(film.about).get("comment", ""))
+    return int(found[1]) if found else None
+
+
+def _is_png(path: Path) -> bool:
+    return path.suffix.lower() == ".png"
 
 
 def _is_mp4(path: Path) -> bool:

@@ -5,6 +5,7 @@ import re
 import zlib
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
+from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
@@ -15,7 +16,7 @@ from soundini.errors import ConfigError, MediaError, Option
 from soundini.media.containers import read_at
 from soundini.media.video import Video
 
-_NAME = re.compile(r"\d{6,}\.png", re.ASCII)
+_NAME = re.compile(r"(\.frame-)?\d{6,}\.png", re.ASCII)
 _SOFTWARE = b"tEXtSoftware\0soundini"
 _MARK = re.compile(_SOFTWARE + rb"(?: (\d{10}))?")
 """Masks state their size in bytes too, because some programs keep the mark when they retouch them."""
@@ -29,6 +30,11 @@ _COLOR_TYPE = 25
 
 def picture_name(number: int) -> str:
     return f"{number:06}.png"
+
+
+def skipped_name(frame: int) -> str:
+    """Return the hidden name for the mask of a frame that is too short to get a numbered picture."""
+    return f".frame-{picture_name(frame)}"
 
 
 def marked_png(picture: np.ndarray) -> bytes:
@@ -45,8 +51,42 @@ def marked_png(picture: np.ndarray) -> bytes:
 
 def is_own_picture(path: Path) -> bool:
     """Return whether soundini wrote a picture, and nobody has retouched it."""
-    mark = _MARK.search(read_at(path, 0, _HEAD)) if path.is_file() else None
+    mark = _mark_of(path)
     return mark is not None and (mark[1] is None or int(mark[1]) == path.stat().st_size)
+
+
+def is_own_mask(path: Path) -> bool:
+    """Return whether a picture was exported as a mask."""
+    mark = _mark_of(path)
+    return mark is not None and mark[1] is not None
+
+
+def _mark_of(path: Path) -> re.Match[bytes] | None:
+    return _MARK.search(read_at(path, 0, _HEAD)) if path.is_file() else None
+
+
+def exported_frames(files: Sequence[Path], video: Video, part: range) -> dict[int, Path]:
+    """Return the picture of each frame if some files are numbered as an export of this video is, and otherwise nothing.
+
+    Pictures that were all retouched are known by having exactly the numbers of the edited part.
+    """
+    if not all(_NAME.fullmatch(file.name) for file in files):
+        return {}
+    found = {int(file.stem): file for file in files}
+    rest = range(min(found), len(video))
+    if not (rest and part) or max(found) >= (numbers := picture_numbers(video, rest))[-1]:
+        return {}
+    fits = rest.start == part.start and max(found) + 1 == numbers[len(part)]
+    if not (any(map(is_own_picture, files)) or (fits and len(files) != len(video))):
+        return {}
+    frames = {}
+    for frame, (number, following) in zip(rest, pairwise(numbers), strict=True):
+        skipped = files[0].with_name(skipped_name(frame))
+        if number == following and skipped.is_file():
+            frames[frame] = skipped
+        elif number in found:
+            frames[frame] = found[number]
+    return frames
 
 
 def picture_numbers(video: Video, part: range) -> Sequence[int]:
@@ -55,7 +95,12 @@ def picture_numbers(video: Video, part: range) -> Sequence[int]:
     if rate is None:
         return range(part.start, part.stop + 1)
     edges: list[Fraction] = [*video.times(), video.end][part.start : part.stop + 1]
-    return [part.start + round((time - edges[0]) * rate) for time in edges]
+    return [part.start, *(part.start + pictures_until(t - edges[0], rate) for t in edges[1:])]
+
+
+def pictures_until(time: Fraction, rate: Fraction) -> int:
+    """Count the pictures of a folder up to the end of a frame. The first frame always gets one."""
+    return max(1, round(time * rate))
 
 
 def check_folder(folder: Path, inputs: Iterable[str | Path]) -> None:

@@ -49,7 +49,7 @@ _KEPT = (
     *("date", "creation_time", "location"),
 )
 """Metadata that MP4 can hold, by FFmpeg's names."""
-_LOCATION = "com.apple.quicktime.location.ISO6709"
+_LOCATION = "com.apple.quicktime.location.iso6709"
 _PIXEL_CROP = re.compile(rb"\x54([\xaa\xbb\xcc\xdd])(\x81.|\x82..)", re.DOTALL)
 """Elements of Matroska (RFC 9559, 5.1.4.1.28.8) for the hidden rows and columns on each side."""
 _TRACKS = b"\x16\x54\xae\x6b"
@@ -326,7 +326,8 @@ def _frame_rate(stream: VideoStream) -> Fraction:
 
 
 def _kept_metadata(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
-    metadata = container.metadata
+    # Matroska has its names in capitals.
+    metadata = {name.lower(): value for name, value in container.metadata.items()}
     about = {"location": metadata[_LOCATION]} if _LOCATION in metadata else {}
     about |= {name: metadata[name] for name in _KEPT if name in metadata}
     timecode = metadata.get("timecode") or stream.metadata.get("timecode")

@@ -215,6 +215,8 @@ def _read_file(path: Path) -> tuple[str, list[tuple[str, RowSettings | Message]]
     ):
         rows = [(f"line {number}", _of_line(line)) for number, line in lines]
     elif table is not None:
+        if _has_decimal_commas(text):
+            table = [(number, _with_doubtful_times(row)) for number, row in table]
         rows = [(f"line {number}", _row_settings(_split_cell(row))) for number, row in table]
     else:
         content = _read(parse_yaml, path, text)
@@ -248,6 +250,17 @@ def _read(reader: Callable[[Any], Any], path: Path, text: str | None = None) -> 
         raise ConfigError(
             "cannot read the batch file {file}: {why}", file=path, why=reason
         ) from None
+
+
+def _has_decimal_commas(table: str) -> bool:
+    """Return whether a table is saved as spreadsheets do where the comma is decimal: with semicolons or tabs."""
+    return bool(re.search(r'[;\t]"?times\b|\btimes"?[;\t]', table, re.IGNORECASE))
+
+
+def _with_doubtful_times(row: dict[str, str]) -> dict[str, str]:
+    """Give a cell of times such as ``1,5`` a unit. It stays two times, and the edit says so."""
+    is_number = re.fullmatch(r"\d+,\d+", row.get("times", ""))
+    return {**row, "times": f"{row['times']}s"} if is_number else row
 
 
 def _split_cell(row: dict[str, str]) -> dict[str, Any]:

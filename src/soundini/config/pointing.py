@@ -10,8 +10,9 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import pairwise
 
-from soundini.base.settings_files import parse_number
+from soundini.base.settings_files import parse_number, parse_seconds
 from soundini.config.written import parse_moment, parse_time
 from soundini.errors import Message
 
@@ -21,6 +22,8 @@ AT_TIMES = "times"
 NO_TIMES = "none"
 SAME_TIME = 0.0006
 """Seconds by which the start of a frame is missed when it is written in milliseconds."""
+_OF_SUBTITLES = re.compile(r"(\d:\d\d:\d\d),(\d{3})(?=\s*(?:[,;\u2013-]|$))")
+"""A time as subtitle files write it, whose comma is decimal: 00:00:01,500."""
 
 
 @dataclass(frozen=True)
@@ -68,7 +71,7 @@ def _point(text: str) -> Point:
 
 def parse_times(text: str) -> tuple[float, ...] | None:
     """Parse ``1.5,3s,1:10`` to rising seconds. ``auto`` gives None, and ``none`` or an empty text no times."""
-    word = text.strip().lower()
+    word = _OF_SUBTITLES.sub(r"\1.\2", text).strip().lower()
     if word == DETECTED:
         return None
     items = [] if word == NO_TIMES else filter(str.strip, word.split(","))
@@ -80,8 +83,21 @@ def parse_times(text: str) -> tuple[float, ...] | None:
         ) from None
 
 
+def doubtful_comma(times: str) -> str | None:
+    """Return two neighbours in a list of times that look like one with a decimal comma: ``0:01,3``, ``1,5s`` or ``1,05``."""
+    if "." in times or _OF_SUBTITLES.search(times):
+        return None
+    for whole, fraction in pairwise(times.split(",")):
+        joined = f"{whole},{fraction}".strip()
+        is_odd = ", " in times or re.match(r"0\d", fraction)
+        if parse_seconds(joined) is not None or (is_odd and re.fullmatch(r"\d+,\d+", joined)):
+            return joined
+    return None
+
+
 def parse_during(text: str) -> tuple[tuple[float, float], ...]:
     """Parse ``0s-3s,1:10-1:20,90-`` to rising spans of seconds. Those that overlap are joined, and an open end is infinite."""
+    text = _OF_SUBTITLES.sub(r"\1.\2", text)
     spans: list[tuple[float, float]] = []
     for begin, end in sorted(map(_span, filter(str.strip, re.split("[,;]", text)))):
         if spans and begin <= spans[-1][1]:

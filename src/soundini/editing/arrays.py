@@ -64,7 +64,7 @@ def reading_region(
     if asked.object is not None:
         notes: list[Message] = []
         objects = yield from following_marks(
-            asked.object, reader, size, recipe.compute.device, notes
+            asked.object, reader, size, recipe.compute.device, notes, during=recipe.sound.during
         )
         for note in notes:
             warnings.warn(str(note), stacklevel=3)

@@ -1,18 +1,21 @@
 """Warn that a pass may not do what its user expects, one line each."""
 
 from collections.abc import Iterator
+from dataclasses import replace
+from itertools import islice
 
 import numpy as np
 
-from soundini.config.pointing import AT_TIMES, SAME_TIME, parse_place
+from soundini.config.pointing import AT_TIMES, SAME_TIME, doubtful_comma, parse_during, parse_place
 from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
-from soundini.editing.passes import Pass
+from soundini.editing.passes import SHORTER_BY, Pass
 from soundini.effects.registry import all_effects
 from soundini.errors import Message, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.loudness import onset_times
 from soundini.models.store import LIGHT_PACK
+from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import is_drawn
 from soundini.soundtrack.passages import NOTICED, passages, sound_doubts, timed
 from soundini.soundtrack.timeline import presence
@@ -84,7 +87,7 @@ def _undrawn(one: Pass) -> Iterator[Message]:
 
 
 def _unused(one: Pass) -> Iterator[Message]:
-    """Say why the place or the times that the user gave change nothing."""
+    """Say why the place or the times that the user gave change nothing, or may be misread."""
     place = {"option": Option("effect.place")}
     if one.recipe.effect.place and not one.has_place:
         names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
@@ -96,6 +99,11 @@ def _unused(one: Pass) -> Iterator[Message]:
         yield Message(
             "{option} changes nothing: the effect goes into the chosen region; give one of the two",
             place,
+        )
+    if typed := doubtful_comma(one.recipe.sound.times):
+        yield Message(
+            "{option}: {typed} is read as two times; for one, write {time}",
+            {"option": Option("sound.times"), "typed": typed, "time": typed.replace(",", ".")},
         )
     if one.driver.given_times is not None and not one.follows_times:
         yield Message(
@@ -117,9 +125,32 @@ def misses(one: Pass) -> Iterator[Message]:
             "the nearest frame is taken",
             {"option": Option("effect.place"), **part},
         )
+    rows = [point.frame_in(frames, edges) for point in points]
+    shots = [int(cues.shots[row]) for row in rows if 0 <= row < len(frames)]
+    if len(set(shots)) < len(shots) or len(parse_place(one.recipe.effect.place)) > len(points) + 1:
+        yield Message(
+            "{option} names several points for one shot, and only the last is used; add the effect again for each other one",
+            {"option": Option("effect.place")},
+        )
+    spans = parse_during(one.recipe.sound.during)
+    outside = [begin for begin, end in spans if end <= part["begin"] or begin >= part["end"]]
+    if 0 < len(outside) < len(spans):
+        yield Message(
+            "{option}: the time from {times} s on is outside the edited part, {begin:.1f} to {end:.1f} s of the video",
+            {"option": Option("sound.during"), "times": _listed(outside), **part},
+        )
     given = one.driver.given_times
     if given is None or not one.follows_times:
         return
+    if len(absent := given[presence(one.driver.during, given + SAME_TIME, 0) == 0]):
+        yield Message(
+            "{option}: {times} s is outside {during}, so that hit is not shown; change one of the two",
+            {
+                "option": Option("sound.times"),
+                "times": _listed((absent + one.driver.began).tolist()),
+                "during": Option("sound.during"),
+            },
+        )
     inside = np.count_nonzero((given > -SAME_TIME) & (given < one.driver.duration))
     if inside < len(given):
         yield Message(
@@ -138,6 +169,11 @@ def misses(one: Pass) -> Iterator[Message]:
             "move them apart, or use {limit}",
             {"option": Option("sound.times"), "limit": Option("effect.limit_flashes", "false")},
         )
+
+
+def _listed(seconds: list[float]) -> str:
+    named = [f"{round(each, 3):g}" for each in seconds[:MOST_NAMED]]
+    return ", ".join(named) + ", ..." * (len(seconds) > MOST_NAMED)
 
 
 def _is_heard_apart(one: Pass, times: np.ndarray) -> bool:
@@ -182,3 +218,20 @@ def silences(one: Pass) -> Iterator[Message]:
             "sound.loop=true repeats a short sound",
             {"until": until, "total": float(one.cues.durations.sum())},
         )
+    elif one.driver.given_times is None and one.recipe.sound.during and not one.recipe.sound.loop:
+        yield from islice(_unfilled(one.driver), MOST_NAMED)
+
+
+def _unfilled(driver: AlignedSound) -> Iterator[Message]:
+    """Say which times of ``sound.during`` go on after their sound."""
+    if (heard := driver.loudness[0]) is None:
+        return
+    for begin, end in np.clip(driver.during, 0, driver.duration).tolist():
+        within = heard.samples[:, round(begin * heard.sample_rate) : round(end * heard.sample_rate)]
+        until = begin + replace(heard, samples=within).audible_until
+        if end - until >= SHORTER_BY:
+            yield Message(
+                "nothing is heard from {until:.1f} s on, although the effect is to last until {end:.1f} s; "
+                "sound.loop=true repeats a short sound",
+                {"until": driver.began + until, "end": driver.began + end},
+            )

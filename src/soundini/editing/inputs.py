@@ -236,7 +236,9 @@ def _spool_masks(
     if mask.object is not None:
         size = reader.info.height, reader.info.width
         device = recipe.compute.device
-        objects = yield from following_marks(mask.object, part.source, size, device, notes)
+        objects = yield from following_marks(
+            mask.object, part.source, size, device, notes, during=recipe.sound.during
+        )
     is_fitted = bool(mask.region or mask.object)
     frames = part.frames_for_masks(is_fitted=is_fitted, is_tracked=recipe.region.track)
     how = *part.key[1:], notes, part.frame_size, part.source.mattes, objects

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 
-from soundini.config.pointing import Point
+from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, message_of
 from soundini.events import MaskMade
-from soundini.masks.shapes import read_numbers
+from soundini.masks.shapes import box_doubts, read_numbers
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
 from soundini.scene.objects.following import READ_SIDE, load_network
@@ -84,12 +84,15 @@ def following_marks(
     device: str,
     notes: list[Message],
     begun: Begun = lambda *_: None,
+    *,
+    during: str = "",
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
 
     Args:
         size: see :func:`parse_marks`.
         notes: a list to which doubts are added, one line each.
+        during: ``sound.during`` of the effect on it.
 
     Raises:
         MaskError: a mark cannot be read, is outside the frames, or is on nothing.
@@ -116,9 +119,42 @@ def following_marks(
                 'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
             )
         )
-    objects = yield from following(reader, prompts, network, begun=begun)
-    notes += _losses(objects, footage)
+    doubts = list(_doubts(marks, footage, size, during))
+    try:
+        objects = yield from following(reader, prompts, network, begun=begun)
+    except MaskError as error:
+        sought = error.message.values.get("x"), error.message.values.get("y")
+        for row, mark in placed:
+            if (mark.point.x, mark.point.y) == sought:
+                missed = Message(
+                    "there is no object at {text} in frame {frame}, at {time:.1f} s; point at the middle of one, "
+                    "draw a box around it, or name another time after @",
+                    {
+                        "text": mark.text,
+                        "frame": footage.frames[row],
+                        "time": float(footage.times[row]),
+                    },
+                )
+                raise MaskError("{problems}", problems=(missed, *doubts)) from None
+        raise
+    notes += [*doubts, *_losses(objects, footage)]
     return objects
+
+
+def _doubts(
+    marks: Sequence[Mark], footage: Footage, size: tuple[int, int], during: str
+) -> Iterator[Message]:
+    """Say which marks may mean another box or another frame."""
+    first, second, last = (float(footage.times[row]) for row in (0, 1, -1))
+    begin = next((begin for begin, end in parse_during(during) if end > first), first)
+    for mark in marks:
+        if mark.width:
+            yield from box_doubts(mark.text.partition("@")[0], size)
+        if mark.point.moment is None and second <= begin < last and not footage.is_still:
+            yield Message(
+                "the mark {text} is sought at {time:.1f} s, before the effect begins; to seek it then, write {later}",
+                {"text": mark.text, "time": first, "later": f"{mark.text}@{begin:g}s"},
+            )
 
 
 def _row_of(mark: Mark, footage: Footage) -> int:

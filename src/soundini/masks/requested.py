@@ -14,7 +14,7 @@ from soundini.config.recipe import Recipe, RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.masks.masks import Masks, listed
 from soundini.masks.parts import masks_of_parts
-from soundini.masks.shapes import ShapeKind, dilate, feather, shape_mask
+from soundini.masks.shapes import ShapeKind, box_doubts, dilate, feather, shape_mask
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.request.edit import MaskRequest
@@ -206,6 +206,13 @@ def _given(
     stills: dict[int, np.ndarray] = {}
     for number, masks in files:
         notes.extend(masks.notes)
+        if number in stills:
+            notes.append(
+                Message(
+                    "frame {frame} has several masks, and only {file} is used; paint them into one",
+                    {"frame": number, "file": masks.path},
+                )
+            )
         if masks.still is not None and (number is not None or len(request.paths) == 1):
             stills[first if number is None else number] = masks.still
         elif number is None and len(request.paths) == 1:
@@ -247,8 +254,9 @@ def _held(
 def _draw_shape(
     kind: ShapeKind, text: str, size: tuple[int, int], notes: list[Message]
 ) -> np.ndarray:
-    """Draw a shape, and add a note if it is very small."""
+    """Draw a shape, and add a note if it is very small or may be misread."""
     mask = shape_mask(kind, text, size)
+    notes += box_doubts(text, size) if kind == "box" else ()
     covered = bounds(mask)
     if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE:
         notes.append(

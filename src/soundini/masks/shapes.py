@@ -2,13 +2,14 @@
 
 import math
 import re
+from collections.abc import Iterator
 from typing import Literal
 
 import cv2
 import numpy as np
 
 from soundini.base.settings_files import parse_number
-from soundini.errors import MaskError
+from soundini.errors import MaskError, Message
 from soundini.media.limits import MAX_PIXELS
 
 ShapeKind = Literal["box", "ellipse", "polygon"]
@@ -29,6 +30,8 @@ _MIN_RAMP = 1e-3
 """Pixels. A narrower ramp ends before the next pixel, and dividing by its width overflows."""
 _HOLE_RAMP = 0.25
 """Fraction of the way to the middle of a hole that the soft edge covers at most."""
+_OVERHANG = 0.1
+"""Share of a box's side that may lie beyond the frame without a doubt."""
 _TINT = np.array([255, 96, 0], np.float32)
 
 
@@ -62,6 +65,19 @@ def shape_mask(kind: ShapeKind, text: str, frame_size: tuple[int, int]) -> np.nd
             form=_FORM[kind],
         )
     return mask
+
+
+def box_doubts(text: str, frame_size: tuple[int, int]) -> Iterator[Message]:
+    """Say if a box reaches far beyond the frame, and would fit if its numbers were two corners."""
+    corner, sides = read_numbers("box", text, frame_size)
+    frame = np.array(frame_size[::-1])
+    are_corners = (corner < sides).all() and (sides <= frame).all()
+    if are_corners and (corner + sides - frame > _OVERHANG * sides).any():
+        yield Message(
+            "the box {numbers} leaves the frame and is cut; its last two numbers are width and height, "
+            "so if you meant two corners, write {box}",
+            {"numbers": text, "box": ",".join(f"{n:.0f}" for n in (*corner, *sides - corner))},
+        )
 
 
 def _box(pairs: np.ndarray, frame_size: tuple[int, int]) -> np.ndarray:

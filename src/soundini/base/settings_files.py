@@ -6,8 +6,9 @@ import math
 import re
 import stat
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -48,7 +49,23 @@ def read_json(path: Path) -> Any:
         OSError: the file does not exist or cannot be opened.
         ValueError: it is not a plain file, too large, nested too deeply, or not JSON.
     """
-    return _parsed(json.loads, read_text(path))
+    return parse_json(read_text(path))
+
+
+def parse_json(text: str) -> Any:
+    """Parse JSON, and raise a ``ValueError`` also if a key has two values."""
+    return _parsed(partial(json.loads, object_pairs_hook=_once_each), text)
+
+
+def _once_each(pairs: Sequence[tuple[Any, Any]]) -> dict[Any, Any]:
+    """Make a mapping in which no value is lost. Notes, whose keys begin with #, may repeat."""
+    mapping = dict(pairs)
+    for key, value in pairs if len(mapping) < len(pairs) else ():
+        if mapping[key] != value and str(key)[:1] != "#":
+            raise ValueError(
+                Message("{key} is given twice; join its values, or delete one", {"key": key})
+            )
+    return mapping
 
 
 def read_yaml(path: Path) -> Any:
@@ -72,7 +89,7 @@ def parse_yaml(text: str) -> Any:
     """
     if text.lstrip()[:1] in ("{", "["):
         try:
-            return _parsed(json.loads, text)
+            return parse_json(text)
         except ValueError:
             pass  # YAML has braces too
     import yaml
@@ -101,7 +118,8 @@ def parse_yaml(text: str) -> Any:
                             {"line": key.start_mark.line + 1},
                         )
                     )
-            return super().construct_mapping(node, deep)
+            super().construct_mapping(node, deep=True)  # checks the keys
+            return _once_each(self.construct_pairs(node, deep=True))
 
     def load(text: str) -> Any:
         try:

@@ -11,14 +11,14 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
-from soundini.base.settings_files import parse_table, parse_yaml, read_text
+from soundini.base.settings_files import parse_json, parse_table, parse_yaml, read_text
 from soundini.batch.place import Place, output_path
 from soundini.config.presets import override, preset_names, preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
-from soundini.errors import ConfigError, Message
+from soundini.errors import ConfigError, Message, message_of
 from soundini.models.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
@@ -270,8 +270,10 @@ def _split_cell(row: dict[str, str]) -> dict[str, Any]:
 
 def _of_line(line: str) -> RowSettings | Message:
     try:
-        content = json.loads(line)
-    except (ValueError, RecursionError):
+        content = parse_json(line)
+    except ValueError as error:
+        if "key" in message_of(error).values:
+            return message_of(error)
         content = None
     if not isinstance(content, Mapping):
         return Message("is not a JSON object; write the row on one line in braces")
@@ -320,6 +322,8 @@ def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str
     if "preset" in keys:
         keys["recipe"] = keys.pop("preset")
     if where := {name: keys.pop(name) for name in _MASK_KEYS if name in keys}:
+        if keys.get("mask"):
+            raise ConfigError("mask and {name} both say where to edit; keep one", name=min(where))
         keys["mask"] = where
     if "mask" in keys:
         keys["mask"] = [

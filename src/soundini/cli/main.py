@@ -8,7 +8,7 @@ import re
 import sys
 import warnings
 from collections.abc import Callable, Sequence
-from contextlib import redirect_stderr
+from contextlib import redirect_stderr, redirect_stdout
 from typing import TYPE_CHECKING, Annotated
 
 import tyro
@@ -22,11 +22,12 @@ from soundini.cli.effects import Effects
 from soundini.cli.hear import Hear
 from soundini.cli.jobs import Jobs
 from soundini.cli.mask import MaskClear, MaskExport, MaskPreview
-from soundini.cli.options import in_one, shown
+from soundini.cli.options import in_one, print_warning, shown
+from soundini.cli.repeated import overridden, refuse_repeated
 from soundini.cli.settings import Settings
 from soundini.cli.web import Web
 from soundini.cli.weights import Weights
-from soundini.errors import ConfigError, SoundiniError, needing_torch
+from soundini.errors import SoundiniError, needing_torch
 
 if TYPE_CHECKING:
     from soundini_lab.commands import LabCommand
@@ -35,14 +36,6 @@ _DASHED = re.compile(r"-.+", re.DOTALL)
 _NUMBERS = re.compile(r"-[\d.,-]+")
 _BEFORE_FILES = {"-o", "--output", "-s", "--sound", "-m", "--mask", "--recipe"}
 """Options that take a file name."""
-_ONCE = {
-    "--sound": "join two sounds by --and, such as: --sound fire.wav --and --sound rain.wav",
-    "--region": "join two parts by a comma, such as: --region sky,ground",
-    "--box": "paint several places into one --mask",
-    "--ellipse": "paint several places into one --mask",
-    "--polygon": "paint several places into one --mask",
-}
-"""Options that people may give twice to get both, and the way to do that."""
 Command = (
     Annotated[Edit, tyro.conf.subcommand("edit")]
     | Annotated[Resume, tyro.conf.subcommand("resume")]
@@ -137,8 +130,7 @@ def parse(argv: Sequence[str]) -> "Command | LabCommand":
             groups.append(arguments[:1])
         else:
             groups[-1].append(text)
-    for group in groups:
-        _refuse_repeated(group)
+    refuse_repeated(arguments)
     commands = [
         tyro.cli(
             Command | LabCommand,
@@ -150,15 +142,6 @@ def parse(argv: Sequence[str]) -> "Command | LabCommand":
         for group in groups
     ]
     return in_one(commands) if len(commands) > 1 else commands[0]
-
-
-def _refuse_repeated(arguments: Sequence[str]) -> None:
-    """Refuse an option that is given twice where only the last one would count."""
-    names = [text.partition("=")[0] for text in arguments]
-    names = ["--sound" if name == "-s" else name for name in names]
-    for name, remedy in _ONCE.items():
-        if names.count(name) > 1:
-            raise ConfigError("{option} is given twice; {remedy}", option=name, remedy=remedy)
 
 
 def _with_dashed_files(argv: Sequence[str]) -> list[str]:
@@ -185,6 +168,9 @@ def _run(argv: list[str]) -> int:
             command = parse(argv)
     except SystemExit as end:  # tyro has printed help, or an error
         return _fail(_first_error(errors.getvalue())) if end.code else 0
+    with redirect_stdout(sys.stderr if "--json" in argv else sys.stdout):
+        for warning in overridden(argv):
+            print_warning(warning)
     return command.run()
 
 

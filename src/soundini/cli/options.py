@@ -34,9 +34,9 @@ from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
 
 _CHOICE = "|"
-_OF_ALL = ("compute.", "output.", "joint.")
+OF_ALL = ("compute.", "output.", "joint.")
 """Prefixes of settings that all sounds of an edit share."""
-_FLAG_OF = {setting: flag for flag, setting in (MASK_FLAGS | EDIT_FLAGS).items()}
+FLAG_OF = {setting: flag for flag, setting in (MASK_FLAGS | EDIT_FLAGS).items()}
 
 
 class _OfEffects(Section):
@@ -243,7 +243,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
     Settings of the computer and the output hold for all sounds, so they go to those of the first.
     """
     texts = [[*assignments(c.edit_flags, c.mask_flags), *c.recipe.assignments()] for c in commands]
-    shared = [text for own in texts for text in own if text.startswith(_OF_ALL)]
+    shared = [text for own in texts for text in own if text.startswith(OF_ALL)]
     settings["recipe"] = override(settings["recipe"], shared)
     effects = [AddedSound.model_validate(stored) for stored in settings.get("also", ())]
     for number, (command, own) in enumerate(zip(commands, texts, strict=True)):
@@ -335,7 +335,7 @@ def print_warning(message: Message | str, width: int = 12) -> None:
 
 def _typed(option: Option) -> str:
     value = f" {shell_command(option.value)}" if option.value else ""
-    name = _FLAG_OF.get(option.name, option.name)
+    name = FLAG_OF.get(option.name, option.name)
     if "." not in name:
         return f"--{name.replace('_', '-')}{value}"
     return f"--set {option}" if option.value else name

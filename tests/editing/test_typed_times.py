@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini import MaskError, load_preset
+from soundini import MaskError, SoundEditor, load_preset
 from soundini.batch.file import read_batch
 from soundini.config.pointing import doubtful_comma, parse_during, parse_times
 from soundini.editing.files import prepare_edit
@@ -68,3 +68,15 @@ def test_only_commas_that_look_decimal_are_doubted(tmp_path):
     (tmp_path / "a.mp4").touch()
     (tmp_path / "rows.csv").write_text("video;effect;times\na.mp4;explosion;1,5\n")
     assert doubtful_comma(read_batch(tmp_path / "rows.csv").rows[0].edit.recipe.sound.times)
+
+
+@pytest.mark.parametrize(
+    ("effect", "times", "rows"),
+    [("explosion", None, slice(15, None)), ("thunderstorm", [], slice(0, 12))],
+)
+def test_an_effect_fades_where_no_hit_is(effect, times, rows):
+    frames = np.stack([make.field()] * 23)
+    editor = SoundEditor.from_pretrained()
+    edited = editor(frames, effect=effect, frame_rate=15, during=(0.4, 1.4), times=times).frames
+    change = np.abs(edited.astype(int) - frames).mean((1, 2, 3))[rows]
+    assert np.abs(np.diff(change)).max() < change.max() / 2

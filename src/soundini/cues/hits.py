@@ -7,9 +7,10 @@ import numpy as np
 from soundini.config.pointing import SAME_TIME
 from soundini.config.recipe import Recipe
 from soundini.cues.music import music_hits
-from soundini.cues.strikes import FULL_AFTER, strike_times
+from soundini.cues.strikes import FULL_AFTER, PAUSE, has_hits, strike_times, without_flicker
 from soundini.kit.effect import Effect
 from soundini.soundtrack.align import UNSEEN, AlignedSound
+from soundini.soundtrack.timeline import FADE
 
 
 def hits_along(
@@ -34,3 +35,25 @@ def hits_along(
     else:
         return None
     return times[0] + np.unique(hits[(hits > -SAME_TIME) & (hits < driver.duration)].clip(0))
+
+
+def fades_along(
+    driver: AlignedSound, times: np.ndarray, effects: Sequence[Effect], recipe: Recipe
+) -> np.ndarray:
+    """Return how much of its drawing each frame shows near the ends of ``sound.during``. A hit begins at once.
+
+    The strength cannot do this alone, because a fireball looks much the same at any strength.
+    """
+    if not driver.config.during:
+        return np.ones(len(times))
+    pulses = any(map(has_hits, effects))
+    hits = hits_along(driver, times, effects, recipe) if pulses else None
+    hits = np.zeros(0) if hits is None else hits - times[0]
+    ends = np.append(times[1:] - times[0], driver.duration)
+    shown = np.zeros(len(times))
+    for begin, end in driver.during:
+        fade = min(FADE, (end - begin) / 3)
+        is_hit = ends > hits[hits >= begin - FULL_AFTER].min(initial=np.inf) + SAME_TIME
+        come = np.maximum((driver.times - begin) / fade, is_hit)
+        shown = np.maximum(shown, np.minimum(come, (end - driver.times) / fade).clip(0, 1))
+    return without_flicker(shown, times, PAUSE * pulses) if recipe.effect.limit_flashes else shown

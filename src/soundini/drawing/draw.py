@@ -72,6 +72,7 @@ class Drawing:
         is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
         is_object: whether the mask is the matte of one thing.
         velocities: of that thing, see :func:`velocities_of`.
+        fades: how much of the drawing is shown, by the number of each frame in which that is less than all.
     """
 
     recipe: Recipe
@@ -81,6 +82,7 @@ class Drawing:
     is_cut_out: bool = False
     is_object: bool = False
     velocities: Mapping[int, tuple[float, float]] = field(default_factory=dict)
+    fades: Mapping[int, float] = field(default_factory=dict)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -270,7 +272,8 @@ class _Pass:
         self._cue = cue
         self._seen = seen.picture
         self._staged = drawing._staged(seen.picture, stage)
-        self._opacity = opacity(float(cue.strength[0]), stage.inside(mask), recipe)
+        shown = min(float(cue.strength[0]), FADE_IN * drawing.fades.get(int(cue.frames[0]), 1))
+        self._opacity = opacity(shown, stage.inside(mask), recipe)
         self._moves = any(each.effect.moves_picture for each in takes)
         mask = stage.fitted(mask, self._staged[0].shape[:2])
         mask = mask if mask.min() >= 1 else stage.levelled(mask)

@@ -12,6 +12,7 @@ import numpy as np
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
+from soundini.cues.hits import fades_along
 from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
@@ -247,7 +248,11 @@ def plan_pass(
         size = region_size(region.bounds, region.frame_size, recipe.region)
         is_cut_out = only_leaves_out(region.masks[0], recipe.region)
         settings = _settings(cues, recipe)
-        drawing = Drawing(recipe, settings, region.frame_size, size, is_cut_out, region.is_object)
+        shown = fades_along(driving, cues.times, list(cues.effects.values()), recipe)
+        fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}
+        drawing = Drawing(
+            recipe, settings, region.frame_size, size, is_cut_out, region.is_object, fades=fades
+        )
         if region.is_object:
             drawing = replace(
                 drawing, velocities=velocities_of(region.bounds, region.frame_size, cues)

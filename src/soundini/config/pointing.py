@@ -90,7 +90,8 @@ def doubtful_comma(times: str) -> str | None:
     for whole, fraction in pairwise(times.split(",")):
         joined = f"{whole},{fraction}".strip()
         is_odd = ", " in times or re.match(r"0\d", fraction)
-        if parse_seconds(joined) is not None or (is_odd and re.fullmatch(r"\d+,\d+", joined)):
+        is_time = whole[-1:].isdigit() and parse_seconds(joined) is not None
+        if is_time or (is_odd and re.fullmatch(r"\d+,\d+", joined)):
             return joined
     return None
 

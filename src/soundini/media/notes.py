@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import closing
+from fractions import Fraction
 from pathlib import Path
 
 from av.video.format import VideoFormat
@@ -12,6 +13,7 @@ from soundini.media.opening import contents_of
 from soundini.media.rare import has_unread_rest
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, read_info
+from soundini.media.writer import timecode_of
 
 _TELEMETRY = (b"gpmd", b"camm", b"djmd", b"rtmd")
 """Marks of the data that cameras of GoPro, Google, DJI and Sony record."""
@@ -75,6 +77,11 @@ def _video_notes(path: Path) -> Iterator[Message]:
         return
     if is_transparent:
         yield Message("{file}: its transparency is not in the output", {"file": path})
+    if (timecode := dict(info.about).get("timecode")) and not timecode_of(info, Fraction(0)):
+        yield Message(
+            "{file}: its timecode {timecode} cannot be written at {rate:.6g} frames a second, and is not in the output",
+            {"file": path, "timecode": timecode, "rate": float(info.frame_rate)},
+        )
     if hdr is not None:
         yield Message(
             "{file}: has HDR or wide colours ({kind}); the output has ordinary ones (BT.709, 8 bits)",

@@ -15,13 +15,20 @@ from av.video.frame import VideoFrame as AvFrame
 from PIL import ExifTags, Image, ImageCms, ImageOps
 
 from soundini.errors import MediaError, Message
-from soundini.media.color import SDR
+from soundini.media.color import BT709, BT2020, HLG, PQ, SDR
 from soundini.media.containers import BLOCK, read_at
 from soundini.media.file_cache import once_per_file
 from soundini.media.hdr import sdr_from_hdr
 from soundini.media.limits import MAX_PIXELS, MIN_SIDE, SOUND_SECONDS
 from soundini.media.opening import reason
-from soundini.media.pictures import decode_still, is_still_image, open_picture, pages, upright_size
+from soundini.media.pictures import (
+    decode_still,
+    is_raw,
+    is_still_image,
+    open_picture,
+    pages,
+    upright_size,
+)
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import Orientation, VideoInfo, check_size
 
@@ -32,8 +39,9 @@ _FILM = re.compile(rb"....ftyp(isom|mp4|qt  )|\x1aE\xdf\xa3", re.DOTALL)
 """How most videos begin. To ask Pillow about them would load all of its plug-ins."""
 _WHITES = (1, 255, 4095, 65535)
 """Usual values of white in deep pictures."""
-_NCLX = re.compile(rb"colrnclx\0([\x09\x0c])\0(.)", re.DOTALL)
-"""The primaries and the transfer of a HEIC or AVIF in BT.2020 or Display P3 (ISO/IEC 14496-12, 12.1.5)."""
+_CICP = re.compile(rb"colrnclx\0(.)\0(.)|(?:\0\0\0\x04cICP|cicp\0\0\0\0)(.)(.)", re.DOTALL)
+"""The primaries and the transfer in a HEIC or AVIF (ISO/IEC 14496-12, 12.1.5), in a PNG, or in an ICC profile."""
+_DISPLAY_P3 = 12
 _LINEAR = 8
 """Transfer of H.273 that OpenEXR has."""
 
@@ -44,6 +52,8 @@ def is_photograph(path: Path) -> bool:
     try:
         if not path.is_file() or _FILM.match(read_at(path, 0, 12)):
             return False
+        if is_raw(path):
+            return True
         with open_picture(path) as image:
             if image.format != "TIFF" and len(pages(image)) > 1:
                 return False
@@ -154,6 +164,11 @@ class _Picture:
 
 @once_per_file(4)
 def _read(path: Path) -> _Picture:
+    if is_raw(path):
+        raise MediaError(
+            "{file}: is a raw photograph, of which only a preview can be read; develop it, and save it as JPEG",
+            file=path,
+        )
     try:
         if (frame := decode_still(path)) is not None:
             return _decoded(path, _of_frame(path, frame))
@@ -178,6 +193,7 @@ def _read(path: Path) -> _Picture:
 def _decoded(path: Path, image: Image.Image) -> _Picture:
     kind = (image.format or "picture").lower()
     profile = image.info.get("icc_profile")
+    wide = _wide_colours(path, image)
     width, height = upright_size(image)
     scale = min(1.0, LONGEST_SIDE / max(width, height))
     image.draft(None, (round(scale * image.width) or 1, round(scale * image.height) or 1))
@@ -195,9 +211,9 @@ def _decoded(path: Path, image: Image.Image) -> _Picture:
     else:
         image = image.resize((size[0], size[1]), Image.Resampling.LANCZOS, reducing_gap=3)
     alpha = image.getchannel("A") if image.mode == "RGBA" else None
-    image = _in_srgb(image, profile)
-    if kind in ("heif", "avif") and not profile and (wide := _NCLX.search(read_at(path, 0, BLOCK))):
-        shown = sdr_from_hdr(np.asarray(image) / 255, ord(wide[2]), ord(wide[1]))
+    image = _in_srgb(image, None if wide else profile)
+    if wide:
+        shown = sdr_from_hdr(np.asarray(image) / 255, *wide)
         image = Image.fromarray(np.rint(255 * shown).astype(np.uint8))
     if alpha is not None:
         image = Image.composite(image, Image.new("RGB", image.size), alpha)
@@ -218,7 +234,21 @@ def _of_frame(path: Path, frame: AvFrame) -> Image.Image:
         levels = np.rint(255 * curve).astype(np.uint8)[samples]
     image = Image.fromarray(Orientation.of_frame(frame).apply(levels))
     image.info["icc_profile"] = bytes(frame.side_data.get("ICC_PROFILE") or b"")
+    image.info["cicp"] = int(frame.color_primaries), int(frame.color_trc)
     return image
+
+
+def _wide_colours(path: Path, image: Image.Image) -> tuple[int, int] | None:
+    """Return the transfer and the primaries of a picture in HDR, or in wide colours without a profile."""
+    profile = image.info.get("icc_profile") or b""
+    head = read_at(path, 0, BLOCK) if image.format in ("HEIF", "AVIF", "PNG") else b""
+    head = head.partition(b"IDAT")[0]
+    # Beside a gain map, the later colours are those of another rendition.
+    found = _CICP.search(profile) or (None if profile and b"tmap" in head else _CICP.search(head))
+    codes = [ord(code) for code in found.groups() if code] if found else None
+    primaries, transfer = codes or image.info.get("cicp", (BT709, BT709))
+    is_wide = bool(found) and not profile and primaries in (BT2020, _DISPLAY_P3)
+    return (transfer, primaries) if is_wide or transfer in (HLG, PQ) else None
 
 
 def _is_tiff(path: Path) -> bool:

@@ -1,5 +1,6 @@
 """Opens still pictures, for photographs and masks alike. The content decides the format, not the name."""
 
+import re
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -22,6 +23,12 @@ _UNMARKED = {".tga", ".vda", ".icb", ".vst", ".png", ".upload"}
 _ANIMATED = {"GIF", "WEBP", "AVIF", "PNG", "TIFF"}
 _HEIC_HEAD = 2**16
 """Bytes in which a HEIC lists its pictures."""
+_RAW = re.compile(
+    rb"II\*\0....CR\x02|....ftypcrx |FUJIFILMCCD-RAW|IIR[OS]|MMOR|IIU\0|FOVb", re.DOTALL
+)
+"""How the raw files of Canon, Fujifilm, Olympus, Panasonic and Sigma begin. Most others are TIFFs."""
+_OF_SENSORS = (32803, 34892)
+"""Photometric interpretations of a TIFF with the samples of a sensor."""
 
 if Image.MAX_IMAGE_PIXELS:  # Pillow refuses twice as many, and phones take 201 million
     Image.MAX_IMAGE_PIXELS = max(Image.MAX_IMAGE_PIXELS, 105_000_000)
@@ -50,6 +57,22 @@ def open_picture(path: Path) -> Iterator[Image.Image]:
             if image.format == "HEIF" and _lacks_data(path):  # libheif leaves such tiles empty
                 raise OSError("image file is truncated")
             yield image
+
+
+def is_raw(path: Path) -> bool:
+    """Return whether a file is a raw photograph, of which decoders find only the preview or the samples of the sensor."""
+    head = read_at(path, 0, 16)
+    if not head.startswith((b"II*\0", b"MM\0*")) or _RAW.match(head):
+        return bool(_RAW.match(head))
+    tags, names = Image.Exif(), ExifTags.Base
+    try:
+        with warnings.catch_warnings(action="ignore"), path.open("rb") as file:
+            tags.load_from_fp(file)
+            is_preview = names.SubIFDs in tags and bool(tags.get(names.NewSubfileType, 0) & 1)
+            is_of_sensor = tags.get(names.PhotometricInterpretation) in _OF_SENSORS
+    except Exception:  # reading the file reports what is wrong
+        return False
+    return is_preview or is_of_sensor or names.DNGVersion in tags
 
 
 def _lacks_data(path: Path) -> bool:

@@ -2,7 +2,9 @@
 
 import re
 import struct
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
@@ -49,7 +51,14 @@ _KEPT = (
     *("date", "creation_time", "location"),
 )
 """Metadata that MP4 can hold, by FFmpeg's names."""
-_LOCATION = "com.apple.quicktime.location.iso6709"
+_APPLE = "com.apple.quicktime."
+_OF_APPLE = {
+    "location.iso6709": "location",
+    "creationdate": "date",
+    "author": "artist",
+    "displayname": "title",
+} | {name: name for name in _KEPT}
+"""FFmpeg's names for Apple's keys."""
 _PIXEL_CROP = re.compile(rb"\x54([\xaa\xbb\xcc\xdd])(\x81.|\x82..)", re.DOTALL)
 """Elements of Matroska (RFC 9559, 5.1.4.1.28.8) for the hidden rows and columns on each side."""
 _TRACKS = b"\x16\x54\xae\x6b"
@@ -328,9 +337,22 @@ def _frame_rate(stream: VideoStream) -> Fraction:
 def _kept_metadata(container: InputContainer, stream: VideoStream) -> tuple[tuple[str, str], ...]:
     # Matroska has its names in capitals.
     metadata = {name.lower(): value for name, value in container.metadata.items()}
-    about = {"location": metadata[_LOCATION]} if _LOCATION in metadata else {}
+    about = {
+        name: metadata[_APPLE + key] for key, name in _OF_APPLE.items() if _APPLE + key in metadata
+    }
     about |= {name: metadata[name] for name in _KEPT if name in metadata}
-    timecode = metadata.get("timecode") or stream.metadata.get("timecode")
+    with suppress(KeyError, ValueError, OverflowError):
+        # An iPhone's creation_time is that of the export.
+        filmed = datetime.fromisoformat(metadata[_APPLE + "creationdate"])
+        about["creation_time"] = (
+            f"{filmed - (filmed.utcoffset() or timedelta()):%Y-%m-%dT%H:%M:%SZ}"
+        )
+    tags = (
+        tag
+        for each in (container, stream, *container.streams.data)
+        for tag in each.metadata.items()
+    )
+    timecode = next((value for name, value in tags if name.lower() == "timecode"), "")
     return tuple((about | ({"timecode": timecode} if timecode else {})).items())
 
 

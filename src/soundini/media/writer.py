@@ -41,7 +41,7 @@ _MOST_THREADS = 4
 _ENCODED_PIXELS = 3 * 1920 * 1080
 """Pixels of the frames that x264's threads work on at once. Its output depends on their number, so the cores must not count."""
 _INTERLACED = {"flags": "+ilme+ildct"}
-_TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d\d)", re.ASCII)
+_TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d{1,3})", re.ASCII)
 _MAX_TIMECODE_RATE = 255
 """MP4 stores the frames a second of a timecode in one byte."""
 _HELD_BACK = 2
@@ -321,4 +321,4 @@ def timecode_after(timecode: str, frames: int, rate: Fraction) -> str:
     count += dropped * (9 * tens + max(0, rest - dropped) // (60 * each - dropped))
     seconds, number = divmod(count, each)
     clock = f"{seconds // 3600 % 24:02}:{seconds // 60 % 60:02}:{seconds % 60:02}"
-    return f"{clock}{found[4]}{number:02}"
+    return f"{clock}{found[4]}{number:0{max(2, len(str(each - 1)))}}"

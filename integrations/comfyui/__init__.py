@@ -15,6 +15,7 @@ from soundini import MediaError, Recipe, Sound, SoundEditor, layer, load_preset,
 from soundini.effects.registry import all_effects
 from soundini.events import FrameDone, MasksReady, StepDone
 from soundini.request.edit import is_sampled, preset_for
+from soundini.scene.objects.following import load_network
 
 _STRENGTH = (
     "How much of the effect there is: 0.5 is half the flames, 1 as much as the sound asks for."
@@ -24,14 +25,17 @@ _MAX_AMOUNT = 4.0
 _AUDIO = "The sound; loud is strong, silence is nothing. A chosen effect needs none."
 _BY_SOUND = "as heard"
 _EFFECT = "The effect to draw. By default the sound chooses it."
-_OBJECT = "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
+_OBJECT = (
+    "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
+    " It is rough without soundini's extra 'objects' and its network."
+)
 _MODELS = "Or paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
 """Longest side in pixels of the previews."""
 _EMBEDDED_BYTES = 4 * 2**30
-"""GPU memory to free for sampling with the embedded models: ample, not measured. Other packs get all."""
+"""GPU memory to free for following, or sampling with the embedded models: ample, not measured. Other packs get all."""
 _ALL_BYTES = 1e30
 
 
@@ -95,6 +99,8 @@ class EditBySound:
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
         recipe = _recipe(models, preset, strength, text)
+        if object.strip() or recipe.effect.figures == "followed":
+            recipe = _following_on_gpu(recipe)
         chosen = None if effect == _BY_SOUND else effect
         with _gradients(), _editor(models, recipe, keep_loaded) as editor:
             source = _frames(images)
@@ -220,6 +226,15 @@ def _gradients() -> Iterator[None]:
     """Switch gradients on, which guide the edit. ComfyUI runs its nodes without them."""
     with torch.inference_mode(False), torch.enable_grad():
         yield
+
+
+def _following_on_gpu(recipe: Recipe) -> Recipe:
+    """Let objects be followed on ComfyUI's GPU, if it uses one, and ask for room there."""
+    device = comfy.model_management.get_torch_device()
+    if device.type != "cuda" or load_network() is None:
+        return recipe
+    comfy.model_management.free_memory(_EMBEDDED_BYTES, device)
+    return recipe.replace(compute__device=str(device))
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:

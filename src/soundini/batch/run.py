@@ -18,6 +18,7 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
+from soundini.editing.edit import follower_versions
 from soundini.editing.files import keep_earlier_pictures, preparing_edit
 from soundini.editing.method import with_models
 from soundini.editing.models import ModelCache, weight_hashes
@@ -28,7 +29,7 @@ from soundini.media.layer import layer_files
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
-from soundini.request.record import Record, hash_inputs
+from soundini.request.record import MATTES, Record, hash_inputs
 
 RowEvent = Begun | Lost | EditEvent | Outcome
 """An event of a row. The outcome comes last, and is written to the manifest."""
@@ -212,6 +213,8 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         if record is None or record.output["sha256"] != file_hash(request.output):
             return None
         if record.inputs != hash_inputs(request):
+            return None
+        if MATTES in record.versions and record.versions[MATTES] != follower_versions()[MATTES]:
             return None
         ratio = None if record.temporal is None else record.temporal["ratio"]
         earlier = Outcome("skipped", record.seconds["total"], ratio)

@@ -14,6 +14,7 @@ from rich.console import Console
 from tyro.conf import FlagCreatePairsOff, Positional, arg
 
 from soundini.base.files import file_hash
+from soundini.base.settings_files import read_json
 from soundini.cli.files import check_picture, spread, strip, write_png
 from soundini.cli.options import (
     EditOptions,
@@ -24,7 +25,8 @@ from soundini.cli.options import (
 )
 from soundini.errors import ConfigError, MaskError
 from soundini.request.edit import EditRequest
-from soundini.request.record import Record, versions
+from soundini.request.paths import sidecar_path
+from soundini.request.record import MATTES, Record
 
 if TYPE_CHECKING:
     import numpy as np
@@ -99,14 +101,18 @@ def _compared(record: Record, request: EditRequest, output: Path) -> list[str]:
         for name, digest in record.inputs.items()
         if os.path.isfile(name) and file_hash(Path(name)) != digest  # noqa: PTH113 -- of any name
     ]
+    then, now = record.versions, read_json(sidecar_path(output))["versions"]
+    if MATTES in then and MATTES in now and then[MATTES] != now[MATTES]:
+        lines.append(
+            f"warning     the recipe had other mattes: {then[MATTES]}, and now {now[MATTES]}"
+        )
     places = {"output": request.output, "layer": request.layer}
     as_recorded = record.request.model_copy(update=places)
     if request != as_recorded or request.has_film != record.request.has_film:
         return lines  # another edit, so nothing is expected
     if file_hash(output) == record.output.get("sha256"):
         return [*lines, "record      the same bytes as recorded"]
-    then = record.versions
-    moved = [f"{k} {then.get(k)} -> {v}" for k, v in versions().items() if then.get(k) != v]
+    moved = [f"{k} {then[k]} -> {v}" for k, v in now.items() if then.get(k, v) != v]
     why = f" ({', '.join(moved)})" if moved else ""
     return [*lines, f"record      not the bytes that were recorded{why}"]
 

@@ -49,6 +49,7 @@ def reading_region(
     asked: MaskRequest,
     recipe: Recipe,
     reader: FootageReader,
+    device: str,
 ) -> Generator[MaskMade, None, Region]:
     """Make the mask of each frame from an array, or from the parts or the object that are asked for.
 
@@ -58,13 +59,13 @@ def reading_region(
     if mask is not None and asked.has_region:
         raise MaskError("give either a mask or a region, not both")
     if wants_exact_figures(recipe, asked):
-        yield from follow_figures(reader, recipe.compute.device)
+        yield from follow_figures(reader, device)
     config = edge_settings(asked, recipe.region)
     size = frames.shape[1], frames.shape[2]
     if asked.object is not None:
         notes: list[Message] = []
         objects = yield from following_marks(
-            asked.object, reader, size, recipe.compute.device, notes, during=recipe.sound.during
+            asked.object, reader, size, device, notes, during=recipe.sound.during
         )
         for note in notes:
             warnings.warn(str(note), stacklevel=3)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from importlib.metadata import version
 
 import numpy as np
 
@@ -14,6 +15,7 @@ from soundini.editing.doubts import doubts, silences
 from soundini.editing.passes import Pass
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
+from soundini.masks.objects import SUBJECT
 from soundini.masks.requested import MaskSpool
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
@@ -22,7 +24,8 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
-from soundini.request.record import Plugin
+from soundini.request.record import MATTES, Plugin, versions
+from soundini.scene.objects.following import load_network
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -64,6 +67,13 @@ def run_passes(
         meter.seams and meter.seams.figures(),
         loudness_correlation(first.cues.strength, meter.changes),
     )
+
+
+def follower_versions() -> dict[str, str]:
+    """Name what makes the mattes of objects and of exact figures here, for a record."""
+    if (network := load_network()) is None:
+        return {MATTES: "rough"}
+    return {MATTES: f"SAM {network.fingerprint[:12]}", "transformers": version("transformers")}
 
 
 class _Meter:
@@ -123,6 +133,17 @@ class FileEdit:
     def plugins(self) -> dict[str, Plugin]:
         effects = (effect for one in self.passes for effect in one.cues.effects.values())
         return {e.name: Plugin(package=e.package, version=e.version) for e in effects if e.package}
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """The versions of all that influences the output, with what makes the mattes if anything is followed."""
+        follows = any(
+            alone.mask.object
+            or one.region.chosen == SUBJECT
+            or one.recipe.effect.figures == "followed"
+            for alone, one in zip(self.request.each, self.passes, strict=True)
+        )
+        return versions() | (follower_versions() if follows else {})
 
     @property
     def doubts(self) -> tuple[Message, ...]:

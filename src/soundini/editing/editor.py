@@ -104,6 +104,7 @@ class SoundEditor:
     def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
         self._pack = pack
         self._load: Callable[[], ModelPack] | None = None
+        self._device = "auto"
         self.terms = tuple(terms)
 
     @classmethod
@@ -133,10 +134,10 @@ class SoundEditor:
         """
         load = partial(_load_pack, name, device, dtype, flow, sound_encoder)
         is_plain = device in ("auto", "cpu") and flow == sound_encoder == "auto"
-        if name != EMBEDDED or not is_plain:
-            return cls(load(), terms=terms)
-        editor = cls(embedded_pack(), terms=terms)
-        editor._load = load
+        is_lazy = name == EMBEDDED and is_plain
+        editor = cls(embedded_pack() if is_lazy else load(), terms=terms)
+        editor._load = load if is_lazy else None
+        editor._device = device
         return editor
 
     @property
@@ -275,7 +276,8 @@ class SoundEditor:
             )
         if asked.has_region:
             settings = settings.replace(region__spread=True)
-        where = yield from reading_region(frames, mask, asked, settings, reader)
+        device = self._device if settings.compute.device == "auto" else settings.compute.device
+        where = yield from reading_region(frames, mask, asked, settings, reader, device)
         planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):

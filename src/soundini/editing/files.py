@@ -29,7 +29,7 @@ from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_frames
 from soundini.request.paths import sidecar_path
-from soundini.request.record import Record, hash_inputs, versions
+from soundini.request.record import Record, hash_inputs
 
 
 def prepare_edit(request: EditRequest, pack: Pack | None = None) -> FileEdit:
@@ -199,7 +199,7 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
     hashes = weight_hashes(edit.pack, *request.recipes)
     return Record(
         request=request,
-        versions=versions(),
+        versions=edit.versions,
         inputs=hash_inputs(request),
         models={"name": edit.pack.name, **encoder, "sha256": hashes},
         plugins=edit.plugins,

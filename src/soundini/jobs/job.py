@@ -33,7 +33,7 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.window_files import STATE, WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
-from soundini.request.record import Plugin, hash_inputs, versions
+from soundini.request.record import Plugin, hash_inputs
 
 RECORD = "job.json"
 JOB_PATIENCE = 0.5
@@ -194,7 +194,7 @@ class Job:
                 request=edit.request.absolute(),
                 inputs=hash_inputs(edit.request),
                 weights=weight_hashes(edit.pack, *edit.request.recipes),
-                versions=versions(),
+                versions=edit.versions,
                 plugins=edit.plugins,
                 frames=len(edit.frames),
                 windows=sum(one.windows for one in edit.passes),
@@ -332,7 +332,7 @@ class Job:
                         "do the rest"
                     )
                 )
-            installed = versions()
+            installed = edit.versions
             updated = [
                 f"{package} {version} -> {installed.get(package)}"
                 for package, version in record.versions.items()

@@ -35,6 +35,8 @@ from soundini.request.paths import (
 _OUTPUTS = ("output", "layer")
 _WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "output"}
 """Sections of every recipe that a program wrote; people only write the settings that they change."""
+MATTES = "mattes"
+"""Key of what made the mattes, among the versions of a record."""
 
 
 def versions() -> dict[str, str]:
@@ -47,6 +49,8 @@ def versions() -> dict[str, str]:
         "av",
         "opencv-python-headless",
         "soxr",
+        "pillow",
+        "pillow-heif",
     )
     found = {
         "soundini": __version__,

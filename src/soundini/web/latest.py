@@ -14,6 +14,9 @@ class Latest(Generic[Item]):
     def __iter__(self) -> Iterator[Item]:
         return iter(self._items.values())
 
+    def drop(self, is_stale: Callable[[Item], bool]) -> None:
+        self._items = {key: item for key, item in self._items.items() if not is_stale(item)}
+
     def peek(self, key: Hashable) -> Item | None:
         return self._items.get(key)
 

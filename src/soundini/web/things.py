@@ -8,6 +8,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from functools import cache, partial
 from itertools import groupby
+from pathlib import Path
 
 import numpy as np
 
@@ -40,6 +41,7 @@ class Trace:
         is_exact: whether the network follows it.
         boxes: around the object, or None where it is not seen.
         odds: return the log odds of the frames in which it is seen.
+        folders: in which these are stored.
     """
 
     info: VideoInfo
@@ -49,7 +51,12 @@ class Trace:
     is_exact: bool
     boxes: dict[int, Box | None] = field(default_factory=dict)
     odds: dict[int, Callable[[], np.ndarray]] = field(default_factory=dict)
+    folders: frozenset[Path] = frozenset()
     is_done: bool = False
+
+    def is_gone(self) -> bool:
+        """Return whether its stored mattes were deleted, which any other process may do."""
+        return not all(folder.is_dir() for folder in self.folders)
 
     @property
     def name(self) -> str:
@@ -141,6 +148,7 @@ class Things:
                 if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
                     trace.boxes |= other.boxes
                     trace.odds |= other.odds
+                    trace.folders |= other.folders
             parsed = parse_marks(marks, (info.height, info.width))[0]
             for frame in {mark.point.moment for mark in parsed}:
                 if isinstance(frame, int):
@@ -152,11 +160,12 @@ class Things:
             return trace
 
         with self._picking:
+            self._traces.drop(Trace.is_gone)
             return self._traces.get((key, marks, is_exact), begin)
 
     def is_followed(self, key: FootageKey, marks: str) -> bool:
         trace = self._traces.peek((key, marks, load_network() is not None))
-        return trace is not None and trace.is_done
+        return trace is not None and trace.is_done and not trace.is_gone()
 
     def _pick(self, info: VideoInfo, frame: int, prompts: Sequence[Prompt]) -> np.ndarray:
         with open_again(info, side=READ_SIDE) as reader:
@@ -178,6 +187,7 @@ class Things:
                 for row, is_seen in followed.stored().items():
                     if frames[row] not in added:
                         trace.add(frames[row], partial(followed.odds, row) if is_seen else None)
+                        trace.folders |= {followed.folder}
                         added.add(frames[row])
             return len(added) > count
 

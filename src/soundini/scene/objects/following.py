@@ -28,10 +28,12 @@ import numpy as np
 
 from soundini.base.files import file_hash, make_folder_of, write_error, write_whole
 from soundini.errors import MaskError
+from soundini.media.file_cache import once_per_file
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.library import fitting_library
 from soundini.scene.objects.odds import SURE, Sighting, Step, nowhere, overlap, pieces
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
@@ -61,6 +63,7 @@ _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
 """Stored levels for each unit of log odds."""
+_file_hash = once_per_file()(file_hash)
 
 
 @dataclass(frozen=True)
@@ -72,11 +75,12 @@ class ObjectNetwork:
 
     @cached_property
     def fingerprint(self) -> str:
-        return file_hash(self.weights)
+        return _file_hash(self.weights)
 
     @cached_property
     def sam(self) -> Sam:
-        from soundini.scene.objects.network import Sam
+        with fitting_library():
+            from soundini.scene.objects.network import Sam
 
         return Sam.load(self.weights, self.device)
 

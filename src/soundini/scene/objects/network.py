@@ -22,6 +22,7 @@ from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, g
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
 from soundini.models.compute import multiplies_bfloat16, pick_device
+from soundini.scene.objects.library import fitting_library
 
 SIDE = 448
 """Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""
@@ -71,14 +72,17 @@ class Sam:
 
     @classmethod
     def load(cls, weights: Path, device: str) -> "Sam":
-        model = empty_model()
         try:
-            model.load_state_dict(load_file(weights), assign=True)
+            tensors = load_file(weights)
         except (SafetensorError, RuntimeError, OSError):
             raise ModelError(
                 "{file} is damaged; delete it, and run: soundini weights fetch objects",
                 file=weights,
             ) from None
+        with fitting_library():
+            model = empty_model()
+        with fitting_library(RuntimeError):  # layers have other names or shapes
+            model.load_state_dict(tensors, assign=True)
         return cls(model, device)
 
     def encode(self, picture: np.ndarray) -> Encoded:
@@ -176,7 +180,7 @@ class Sam:
 
     @contextmanager
     def _running(self) -> Iterator[None]:
-        with torch.inference_mode():
+        with fitting_library(), torch.inference_mode():
             if multiplies_bfloat16(self._device):
                 with torch.autocast(self._device.type, torch.bfloat16):
                     yield

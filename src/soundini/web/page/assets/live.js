@@ -66,9 +66,14 @@ export const drawLive = async (canvas, job) => {
     const [left, top, wide, high] = job.preview_box;
     const place = [left * laid.width, top * laid.height, wide * laid.width, high * laid.height];
     if (mask) {
-      pen.filter = `blur(${Math.round(Math.min(place[2], place[3]) / 24)}px)`;
-      pen.drawImage(mask, 0, 0, laid.width, laid.height);
-      pen.filter = "none";
+      // Enlarging a small copy softens the edge. Safari has no filters on a canvas.
+      const cell = Math.max(1, Math.min(place[2], place[3]) / 12);
+      const small = document.createElement("canvas");
+      [small.width, small.height] = [Math.ceil(laid.width / cell), Math.ceil(laid.height / cell)];
+      const shrinking = small.getContext("2d");
+      shrinking.imageSmoothingQuality = "high";
+      shrinking.drawImage(mask, 0, 0, small.width, small.height);
+      pen.drawImage(small, 0, 0, laid.width, laid.height);
       pen.globalCompositeOperation = "source-in";
     }
     pen.drawImage(preview, ...place);

@@ -322,8 +322,6 @@ def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str
     if "preset" in keys:
         keys["recipe"] = keys.pop("preset")
     if where := {name: keys.pop(name) for name in _MASK_KEYS if name in keys}:
-        if keys.get("mask"):
-            raise ConfigError("mask and {name} both say where to edit; keep one", name=min(where))
         keys["mask"] = where
     if "mask" in keys:
         keys["mask"] = [

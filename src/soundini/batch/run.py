@@ -18,18 +18,19 @@ from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan, Outcome, Row
 from soundini.batch.place import Place, refuse_links
 from soundini.config.stored import FORMAT
-from soundini.editing.edit import follower_versions
-from soundini.editing.files import keep_earlier_pictures, preparing_edit
+from soundini.editing.files import preparing_edit
 from soundini.editing.method import with_models
 from soundini.editing.models import ModelCache, weight_hashes
+from soundini.editing.source import open_source
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
 from soundini.media.layer import layer_files
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
+from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
-from soundini.request.record import MATTES, Record, hash_inputs
+from soundini.request.record import MATTES, Record, follower_versions, hash_inputs
 
 RowEvent = Begun | Lost | EditEvent | Outcome
 """An event of a row. The outcome comes last, and is written to the manifest."""
@@ -188,7 +189,7 @@ def _keep_others(row: Row, place: Place) -> Row:
     try:
         place.fetch(*row.edit.written, missing_ok=True)
         keep_other_files(row.edit.written)
-        keep_earlier_pictures(row.edit)
+        keep_earlier_layer(row.edit, open_source)
     except SoundiniError as error:
         return replace(row, problem=error.message)
     return row

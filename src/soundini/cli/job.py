@@ -94,10 +94,12 @@ def do_edit(
     if not force:
         keep_other_files(request.written, request.inputs)
     request = chosen(request) if any_models else request
-    from soundini.editing.files import keep_earlier_pictures, run_edit
+    from soundini.editing.files import run_edit
+    from soundini.editing.source import open_source
+    from soundini.request.part import keep_earlier_layer
 
     if not force:
-        keep_earlier_pictures(request)
+        keep_earlier_layer(request, open_source)
     edit = prepare(request, console)
     with closing(edit):
         times = [float(time) for time in edit.times[:-1]]
@@ -133,8 +135,9 @@ def resume(
     """
     console = Console(soft_wrap=True)
     with console.status("reading the job and its inputs"):
-        from soundini.editing.files import keep_earlier_pictures
+        from soundini.editing.source import open_source
         from soundini.jobs.job import Job, find_job
+        from soundini.request.part import keep_earlier_layer
 
         job = Job.open(find_job(name))
     with job:
@@ -149,7 +152,7 @@ def resume(
             edit = finish(job.preparing(output, moved_to=moved_to), show)
         with closing(edit):
             if not force:
-                keep_earlier_pictures(edit.request)
+                keep_earlier_layer(edit.request, open_source)
             _work(job, edit, console, preview)
 
 

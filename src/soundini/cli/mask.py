@@ -109,13 +109,17 @@ class MaskExport(_MaskCommand):
     """Replace a file, or a folder with a layer or with the masks of other frames."""
 
     def run(self) -> int:
-        from soundini.editing.files import keep_earlier_pictures
         from soundini.media.mask_files import check_masks, write_masks
+        from soundini.media.photograph import open_pictures
+        from soundini.media.picture_folders import keep_pictures
+        from soundini.request.part import part_frames
 
         request = self.request(self.output, "masks/")
         check_masks(request.output, request.inputs, force=self.force)
-        if not self.force:
-            keep_earlier_pictures(request, are_masks=True)
+        if request.output.is_dir() and not self.force:
+            with open_pictures(request.video) as video:
+                part = part_frames(video, request.start, request.end)
+                keep_pictures(request.output, video, part, are_masks=True)
         with _masks(request) as read:
             masks = (read.masks[row] for row in range(len(read.masks)))
             footage = read.footage

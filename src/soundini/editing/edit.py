@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from importlib.metadata import version
 
 import numpy as np
 
@@ -24,8 +23,7 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
-from soundini.request.record import MATTES, Plugin, versions
-from soundini.scene.objects.following import load_network
+from soundini.request.record import Plugin, follower_versions, versions
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -67,13 +65,6 @@ def run_passes(
         meter.seams and meter.seams.figures(),
         loudness_correlation(first.cues.strength, meter.changes),
     )
-
-
-def follower_versions() -> dict[str, str]:
-    """Name what makes the mattes of objects and of exact figures here, for a record."""
-    if (network := load_network()) is None:
-        return {MATTES: "rough"}
-    return {MATTES: f"SAM {network.fingerprint[:12]}", "transformers": version("transformers")}
 
 
 class _Meter:

@@ -18,10 +18,11 @@ from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arrays import array_reader, reading_region
 from soundini.editing.edit import run_passes
-from soundini.editing.files import keep_earlier_pictures, prepare_edit, run_edit
+from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import mask_of, suited_region
 from soundini.editing.method import with_models
 from soundini.editing.passes import plan_pass
+from soundini.editing.source import open_source
 from soundini.errors import ConfigError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.media.loudness import full_level
@@ -38,6 +39,7 @@ from soundini.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
+from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
@@ -529,7 +531,7 @@ def edit_file(
         end=_bound(end),
         also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
     )
-    keep_earlier_pictures(request)
+    keep_earlier_layer(request, open_source)
     for _ in run_edit(prepare_edit(request if models else with_models(request))):
         pass
     return sidecar_path(request.output)

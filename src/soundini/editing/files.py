@@ -16,18 +16,15 @@ from soundini.editing.edit import FileEdit
 from soundini.editing.inputs import Reading, reading_edit
 from soundini.editing.models import load_models, suffices, weight_hashes
 from soundini.editing.output_sound import written_sound
-from soundini.editing.source import open_for_masks, open_source
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, MaskMade
 from soundini.media.layer import check_layer, layer_notes, writing_layer
-from soundini.media.picture_folders import keep_pictures
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import kept_format, written_fields
 from soundini.media.writer import VideoWriter
 from soundini.models.pack import Pack
 from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest
-from soundini.request.part import part_frames
 from soundini.request.paths import sidecar_path
 from soundini.request.record import Record, hash_inputs
 
@@ -80,16 +77,6 @@ def check_outputs(request: EditRequest) -> None:
     if request.layer is not None:
         check_layer(request.layer, request.inputs)
     check_target(sidecar_path(request.output), request.inputs)
-
-
-def keep_earlier_pictures(request: EditRequest, *, are_masks: bool = False) -> None:
-    """Refuse a folder for the layer, or for exported masks, if it holds pictures that a request does not make again."""
-    folder = request.output if are_masks else request.layer
-    if folder is not None and folder.is_dir():
-        check_layer(folder, request.inputs)
-        with (open_for_masks if are_masks else open_source)(request) as video:
-            part = part_frames(video, request.start, request.end)
-            keep_pictures(folder, video, part, are_masks=are_masks)
 
 
 def check_new_folder(output: Path) -> None:

@@ -18,7 +18,7 @@ from soundini.editing.doubts import misses
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass, Region, plan_pass, track_of
 from soundini.editing.sounds import load_sounds, sound_notes
-from soundini.editing.source import open_for_masks, open_source
+from soundini.editing.source import open_source
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.objects import SUBJECT, following_marks
@@ -33,7 +33,7 @@ from soundini.masks.requested import (
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
-from soundini.media.photograph import Photograph
+from soundini.media.photograph import Photograph, open_pictures
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
@@ -117,7 +117,7 @@ def reading_edit(
 def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
     """Make the masks of a request as its edit would, and read no sound. A photograph has one."""
     notes: list[Message] = []
-    with ExitStack() as unless_done, open_for_masks(request) as reader:
+    with ExitStack() as unless_done, open_pictures(request.video) as reader:
         part = _Part.of(request, reader, Reading())
         spool = unless_done.enter_context(closing(MaskSpool()))
         yield from _spool_masks(request.mask, request.recipe, part, spool, notes)

@@ -41,11 +41,6 @@ def open_source(request: EditRequest) -> Video:
     return Photograph(request.video, max(first + 1, math.ceil(round(last * FRAME_RATE, 3))))
 
 
-def open_for_masks(request: EditRequest) -> Video:
-    """Open the video of a request without a sound. A photograph has one frame."""
-    return Photograph(request.video) if is_photograph(request.video) else Video(request.video)
-
-
 def _frames_before(text: str) -> int:
     try:
         bound = parse_moment(text)

@@ -145,6 +145,11 @@ class Photograph(Video):
         return np.asarray(Image.fromarray(rgb).resize(size, Image.Resampling.BICUBIC))
 
 
+def open_pictures(path: Path) -> Video:
+    """Open a video, or a photograph as one frame."""
+    return Photograph(path) if is_photograph(path) else Video(path)
+
+
 def open_again(info: VideoInfo, *, planes: str | None = None, side: int | None = None) -> Video:
     """Open the video or the photograph that was read before. For the arguments, see :class:`Video`."""
     if info.is_photograph:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import takewhile
 from pathlib import Path
 
 from soundini.base.settings_files import parse_seconds
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Option
+from soundini.media.picture_folders import check_folder, keep_pictures
 from soundini.media.video import Video
+from soundini.request.edit import EditRequest
 
 QUICK_FRAMES = 900
 QUICK_PIXELS = 10**9
@@ -52,6 +55,15 @@ def part_bounds(reader: Video, start: str | None, end: str | None) -> tuple[int,
 def part_frames(reader: Video, start: str | None, end: str | None) -> range:
     """Return the frames of a part. Unlike :func:`part_bounds`, this counts those of the video."""
     return range(len(reader))[slice(*part_bounds(reader, start, end))]
+
+
+def keep_earlier_layer(request: EditRequest, open_source: Callable[[EditRequest], Video]) -> None:
+    """Refuse the folder of a layer if it holds pictures that the part does not make again."""
+    if request.layer is not None and request.layer.is_dir():
+        check_folder(request.layer, request.inputs)
+        with open_source(request) as video:
+            part = part_frames(video, request.start, request.end)
+            keep_pictures(request.layer, video, part, are_masks=False)
 
 
 def _bound(reader: Video, text: str, name: str) -> int:

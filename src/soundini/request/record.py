@@ -18,11 +18,13 @@ from pydantic import (
 
 from soundini import __version__
 from soundini.base.files import check_target, file_hash, files_in, write_whole
+from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
 from soundini.config.presets import recipe_from
 from soundini.config.stored import FORMAT, completed
 from soundini.errors import ConfigError, MediaError
 from soundini.media.file_cache import once_per_file
+from soundini.models.store import OBJECTS, converted_file
 from soundini.request.edit import EditRequest, change_paths
 from soundini.request.paths import (
     find_named,
@@ -61,6 +63,14 @@ def versions() -> dict[str, str]:
         with suppress(PackageNotFoundError):  # the light installation has no torch
             found[name] = version(name)
     return found
+
+
+def follower_versions() -> dict[str, str]:
+    """Name what makes the mattes of objects and of exact figures here."""
+    weights = converted_file(OBJECTS)
+    if not (weights.is_file() and can_run_network()):
+        return {MATTES: "rough"}
+    return {MATTES: f"SAM {_file_hash(weights)[:12]}", "transformers": version("transformers")}
 
 
 class Plugin(BaseModel):

@@ -15,8 +15,6 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from importlib import metadata
-from importlib.util import find_spec
 from itertools import groupby, pairwise
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
@@ -27,8 +25,8 @@ import cv2
 import numpy as np
 
 from soundini.base.files import file_hash, make_folder_of, write_error, write_whole
+from soundini.base.installed import can_run_network
 from soundini.errors import MaskError
-from soundini.media.file_cache import once_per_file
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
@@ -63,7 +61,6 @@ _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
 """Stored levels for each unit of log odds."""
-_file_hash = once_per_file()(file_hash)
 
 
 @dataclass(frozen=True)
@@ -75,7 +72,7 @@ class ObjectNetwork:
 
     @cached_property
     def fingerprint(self) -> str:
-        return _file_hash(self.weights)
+        return file_hash(self.weights)
 
     @cached_property
     def sam(self) -> Sam:
@@ -87,16 +84,6 @@ class ObjectNetwork:
 
 _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDictionary()
 """Whoever holds a network keeps it loaded for all."""
-
-
-def can_run_network() -> bool:
-    """Return whether torch and a recent enough transformers are installed."""
-    if not (find_spec("torch") and find_spec("transformers")):
-        return False
-    try:
-        return int(metadata.version("transformers").partition(".")[0]) >= 5
-    except metadata.PackageNotFoundError:  # pip is still unpacking it, beside ``make web``
-        return False
 
 
 def load_network(device: str = "auto") -> ObjectNetwork | None:

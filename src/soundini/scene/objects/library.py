@@ -14,6 +14,6 @@ def fitting_library(*others: type[Exception]) -> Iterator[None]:
     except (ImportError, AttributeError, TypeError, *others) as error:
         raise ModelError(
             "the installed transformers does not fit the network for objects ({why}); in your clone of soundini, "
-            'run: pip install --constraint constraints.txt ".[objects]"',
+            'run: pip install -c constraints.txt ".[objects]"',
             why=error,
         ) from error

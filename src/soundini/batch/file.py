@@ -11,14 +11,14 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
-from soundini.base.settings_files import parse_table, parse_yaml, read_text
+from soundini.base.settings_files import parse_json, parse_table, parse_yaml, read_text
 from soundini.batch.place import Place, output_path
 from soundini.config.presets import override, preset_names, preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
-from soundini.errors import ConfigError, Message
+from soundini.errors import ConfigError, Message, message_of
 from soundini.models.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
@@ -215,6 +215,8 @@ def _read_file(path: Path) -> tuple[str, list[tuple[str, RowSettings | Message]]
     ):
         rows = [(f"line {number}", _of_line(line)) for number, line in lines]
     elif table is not None:
+        if _has_decimal_commas(text):
+            table = [(number, _with_doubtful_times(row)) for number, row in table]
         rows = [(f"line {number}", _row_settings(_split_cell(row))) for number, row in table]
     else:
         content = _read(parse_yaml, path, text)
@@ -250,6 +252,17 @@ def _read(reader: Callable[[Any], Any], path: Path, text: str | None = None) -> 
         ) from None
 
 
+def _has_decimal_commas(table: str) -> bool:
+    """Return whether a table is saved as spreadsheets do where the comma is decimal: with semicolons or tabs."""
+    return bool(re.search(r'[;\t]"?times\b|\btimes"?[;\t]', table, re.IGNORECASE))
+
+
+def _with_doubtful_times(row: dict[str, str]) -> dict[str, str]:
+    """Give a cell of times such as ``1,5`` a unit. It stays two times, and the edit says so."""
+    is_number = re.fullmatch(r"\d+,\d+", row.get("times", ""))
+    return {**row, "times": f"{row['times']}s"} if is_number else row
+
+
 def _split_cell(row: dict[str, str]) -> dict[str, Any]:
     """Split several settings in the cell ``set`` of a table: ``sound.gain=0.5; seed=3``."""
     return {**row, "set": _NEXT_SETTING.split(row["set"])} if "set" in row else row
@@ -257,8 +270,10 @@ def _split_cell(row: dict[str, str]) -> dict[str, Any]:
 
 def _of_line(line: str) -> RowSettings | Message:
     try:
-        content = json.loads(line)
-    except (ValueError, RecursionError):
+        content = parse_json(line)
+    except ValueError as error:
+        if "key" in message_of(error).values:
+            return message_of(error)
         content = None
     if not isinstance(content, Mapping):
         return Message("is not a JSON object; write the row on one line in braces")

@@ -21,14 +21,16 @@ from soundini.config.stored import FORMAT
 from soundini.editing.files import preparing_edit
 from soundini.editing.method import with_models
 from soundini.editing.models import ModelCache, weight_hashes
+from soundini.editing.source import open_source
 from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
 from soundini.media.layer import layer_files
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
+from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
-from soundini.request.record import Record, hash_inputs
+from soundini.request.record import MATTES, Record, follower_versions, hash_inputs
 
 RowEvent = Begun | Lost | EditEvent | Outcome
 """An event of a row. The outcome comes last, and is written to the manifest."""
@@ -181,13 +183,14 @@ def _as_begun(row: Row, jobs: Path) -> Row:
 
 
 def _keep_others(row: Row, place: Place) -> Row:
-    """Return a row with a problem if it would replace files that soundini did not write."""
+    """Return a row with a problem if it would replace files that soundini did not write, or does not write again."""
     if row.problem is not None or row.finished is not None:
         return row
     try:
         place.fetch(*row.edit.written, missing_ok=True)
         keep_other_files(row.edit.written)
-    except ConfigError as error:
+        keep_earlier_layer(row.edit, open_source)
+    except SoundiniError as error:
         return replace(row, problem=error.message)
     return row
 
@@ -211,6 +214,8 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         if record is None or record.output["sha256"] != file_hash(request.output):
             return None
         if record.inputs != hash_inputs(request):
+            return None
+        if MATTES in record.versions and record.versions[MATTES] != follower_versions()[MATTES]:
             return None
         ratio = None if record.temporal is None else record.temporal["ratio"]
         earlier = Outcome("skipped", record.seconds["total"], ratio)

@@ -526,9 +526,9 @@ class ComputeConfig(Section):
 class OutputConfig(Section):
     """The output file."""
 
-    audio: Literal["guide", "source", "mix", "synthetic", "none"] = "guide"
-    """Sound of the output: the guiding sound, the video's own, both, or none. ``synthetic`` is ``guide`` with a made-up sound
-    for each effect that has none."""
+    audio: Literal["auto", "guide", "source", "mix", "synthetic", "none"] = "auto"
+    """Sound of the output: the guiding sound, the video's own, both, or none. ``auto`` is the guiding sound, and the video's
+    own wherever that does not play. ``synthetic`` is ``auto`` with a made-up sound for each effect that has none."""
     pixel_format: Literal["auto", "source", "yuv420p"] = "auto"
     """``yuv420p`` plays everywhere. ``source`` keeps the source's format if H.264 supports it (4:2:2, 4:4:4, RGB, 10 bits).
     ``auto`` keeps only 4:2:2 and 10 bits, so that edits of GIFs and screen recordings play in browsers."""

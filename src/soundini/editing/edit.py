@@ -14,6 +14,7 @@ from soundini.editing.doubts import doubts, silences
 from soundini.editing.passes import Pass
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
+from soundini.masks.objects import SUBJECT
 from soundini.masks.requested import MaskSpool
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
@@ -22,7 +23,7 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
-from soundini.request.record import Plugin
+from soundini.request.record import Plugin, follower_versions, versions
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -123,6 +124,17 @@ class FileEdit:
     def plugins(self) -> dict[str, Plugin]:
         effects = (effect for one in self.passes for effect in one.cues.effects.values())
         return {e.name: Plugin(package=e.package, version=e.version) for e in effects if e.package}
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """The versions of all that influences the output, with what makes the mattes if anything is followed."""
+        follows = any(
+            alone.mask.object
+            or one.region.chosen == SUBJECT
+            or one.recipe.effect.figures == "followed"
+            for alone, one in zip(self.request.each, self.passes, strict=True)
+        )
+        return versions() | (follower_versions() if follows else {})
 
     @property
     def doubts(self) -> tuple[Message, ...]:

@@ -22,6 +22,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import mask_of, suited_region
 from soundini.editing.method import with_models
 from soundini.editing.passes import plan_pass
+from soundini.editing.source import open_source
 from soundini.errors import ConfigError, MediaError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.media.loudness import full_level
@@ -38,6 +39,7 @@ from soundini.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
+from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
@@ -104,6 +106,7 @@ class SoundEditor:
     def __init__(self, pack: Pack, *, terms: Sequence[OwnTerm] = ()) -> None:
         self._pack = pack
         self._load: Callable[[], ModelPack] | None = None
+        self._device = "auto"
         self.terms = tuple(terms)
 
     @classmethod
@@ -133,10 +136,10 @@ class SoundEditor:
         """
         load = partial(_load_pack, name, device, dtype, flow, sound_encoder)
         is_plain = device in ("auto", "cpu") and flow == sound_encoder == "auto"
-        if name != EMBEDDED or not is_plain:
-            return cls(load(), terms=terms)
-        editor = cls(embedded_pack(), terms=terms)
-        editor._load = load
+        is_lazy = name == EMBEDDED and is_plain
+        editor = cls(embedded_pack() if is_lazy else load(), terms=terms)
+        editor._load = load if is_lazy else None
+        editor._device = device
         return editor
 
     @property
@@ -275,7 +278,8 @@ class SoundEditor:
             )
         if asked.has_region:
             settings = settings.replace(region__spread=True)
-        where = yield from reading_region(frames, mask, asked, settings, reader)
+        device = self._device if settings.compute.device == "auto" else settings.compute.device
+        where = yield from reading_region(frames, mask, asked, settings, reader, device)
         planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
@@ -527,6 +531,7 @@ def edit_file(
         end=_bound(end),
         also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
     )
+    keep_earlier_layer(request, open_source)
     for _ in run_edit(prepare_edit(request if models else with_models(request))):
         pass
     return sidecar_path(request.output)

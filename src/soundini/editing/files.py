@@ -26,7 +26,7 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.paths import sidecar_path
-from soundini.request.record import Record, hash_inputs, versions
+from soundini.request.record import Record, hash_inputs
 
 
 def prepare_edit(request: EditRequest, pack: Pack | None = None) -> FileEdit:
@@ -186,7 +186,7 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
     hashes = weight_hashes(edit.pack, *request.recipes)
     return Record(
         request=request,
-        versions=versions(),
+        versions=edit.versions,
         inputs=hash_inputs(request),
         models={"name": edit.pack.name, **encoder, "sha256": hashes},
         plugins=edit.plugins,

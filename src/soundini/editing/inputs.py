@@ -22,11 +22,18 @@ from soundini.editing.source import open_source
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.objects import SUBJECT, following_marks
-from soundini.masks.requested import MaskSpool, ReadMasks, check_one_way, make_masks
+from soundini.masks.requested import (
+    MaskSpool,
+    ReadMasks,
+    check_one_way,
+    is_thing,
+    make_masks,
+    takes_outlines,
+)
 from soundini.media.color import COMMON, RGB
 from soundini.media.limits import SOUND_SECONDS
 from soundini.media.notes import input_notes
-from soundini.media.photograph import Photograph, is_photograph
+from soundini.media.photograph import Photograph, open_pictures
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
@@ -110,8 +117,7 @@ def reading_edit(
 def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
     """Make the masks of a request as its edit would, and read no sound. A photograph has one."""
     notes: list[Message] = []
-    video = Photograph(request.video) if is_photograph(request.video) else Video(request.video)
-    with ExitStack() as unless_done, video as reader:
+    with ExitStack() as unless_done, open_pictures(request.video) as reader:
         part = _Part.of(request, reader, Reading())
         spool = unless_done.enter_context(closing(MaskSpool()))
         yield from _spool_masks(request.mask, request.recipe, part, spool, notes)
@@ -126,6 +132,7 @@ class _Part:
     Args:
         span: seconds at which they begin and end.
         began: second at which the edited part begins, which is earlier for an excerpt.
+        whole: the first frame of that part, and one past its last or None.
     """
 
     reader: Video
@@ -134,16 +141,18 @@ class _Part:
     source: FootageReader
     span: tuple[float, float]
     began: float
+    whole: tuple[int, int | None]
 
     @classmethod
     def of(cls, request: EditRequest, reader: Video, reading: Reading) -> _Part:
         key = key_of(reader, request.start, request.end)
-        span = whole = _span(request, reader, *key[1:])
+        bounds = key[1:]
+        span = whole = _span(request, reader, *bounds)
         if (excerpt := reading.excerpt) is not None:
             key = key[0], excerpt.start, excerpt.stop
             span = _span(request, reader, *key[1:])
         source = footage_reader(reader.info, *key[1:], request.models, reading.known.get(key))
-        return cls(reader, reading, key, source, span, whole[0])
+        return cls(reader, reading, key, source, span, whole[0], bounds)
 
     @property
     def frame_size(self) -> tuple[int, int]:
@@ -200,6 +209,8 @@ def _read_pass(
         mask = mask_of(chosen)
     yield from _spool_masks(mask, recipe, part, spool, notes)
     is_object = mask.object is not None and not recipe.region.invert
+    if mask.paths and takes_outlines(recipe):
+        is_object = is_thing(spool.bounds, part.frame_size[1])
     region = Region(spool, spool.bounds, part.frame_size, chosen, is_object)
     try:
         return plan_pass(load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver)
@@ -225,7 +236,9 @@ def _spool_masks(
     if mask.object is not None:
         size = reader.info.height, reader.info.width
         device = recipe.compute.device
-        objects = yield from following_marks(mask.object, part.source, size, device, notes)
+        objects = yield from following_marks(
+            mask.object, part.source, size, device, notes, during=recipe.sound.during
+        )
     is_fitted = bool(mask.region or mask.object)
     frames = part.frames_for_masks(is_fitted=is_fitted, is_tracked=recipe.region.track)
     how = *part.key[1:], notes, part.frame_size, part.source.mattes, objects
@@ -234,7 +247,10 @@ def _spool_masks(
         (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
         masks = repeat(one, 1 + len(others))
     else:
-        masks = make_masks(mask, recipe.region, reader, frames, *how)
+        outlines = bool(mask.paths) and takes_outlines(recipe)
+        masks = make_masks(
+            mask, recipe.region, reader, frames, *how, whole=part.whole, may_be_thing=outlines
+        )
     for made in masks:
         spool.add(made)
         yield MaskMade(len(spool), part.length)

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import io
-import re
+import itertools
 import secrets
 import shutil
 from collections.abc import Callable, Iterable, Iterator
@@ -20,8 +19,6 @@ from av.packet import PacketSideData, packet_sidedata_type_from_literal
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame as AvFrame
 from av.video.reformatter import ColorRange, Colorspace, Interpolation
-from PIL import Image
-from PIL.PngImagePlugin import PngInfo
 
 from soundini.base.files import (
     PartialFile,
@@ -34,7 +31,13 @@ from soundini.base.files import (
 )
 from soundini.errors import MediaError, Message
 from soundini.media.color import SDR, ColorTags, frame_of
-from soundini.media.containers import read_at
+from soundini.media.picture_folders import (
+    check_folder,
+    marked_png,
+    picture_name,
+    pictures_until,
+    skipped_name,
+)
 from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat, VideoInfo
 from soundini.media.writer import prepare, timecode_of
@@ -43,9 +46,6 @@ if TYPE_CHECKING:
     from av.packet import Packet
     from av.video.stream import VideoStream
 
-_PICTURE = re.compile(r"\d{6,}\.png", re.ASCII)
-_MARK = b"Software\0soundini"
-"""Bytes near the beginning of each picture of a layer."""
 _COARSE = 16
 """Pixels to a side of the squares whose mean colours fill their transparent pixels."""
 _PRORES = {
@@ -122,13 +122,7 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
     if ending in _FILMS:
         check_target(path, inputs)
     elif path.is_dir() and not path.is_symlink():
-        others = [file.name for file in files_in(path) if not _is_ours(file)]
-        if others:
-            raise MediaError(
-                "{folder}: holds other files, such as {name}; choose an empty folder, or a new one",
-                folder=path,
-                name=others[0],
-            )
+        check_folder(path, inputs)
     elif ending == ".mp4":
         raise MediaError(
             "{file}: MP4 holds no transparency; choose .mov, .webm, or a folder for PNGs", file=path
@@ -142,10 +136,6 @@ def check_layer(path: Path, inputs: Iterable[str | Path] = ()) -> None:
     else:
         check_target(path)
     check_writable(path)
-
-
-def _is_ours(path: Path) -> bool:
-    return bool(_PICTURE.fullmatch(path.name)) and path.is_file() and _MARK in read_at(path, 0, 100)
 
 
 def layer_files(path: Path) -> list[Path]:
@@ -197,12 +187,22 @@ def is_film(path: Path) -> bool:
 
 @contextmanager
 def writing_pictures(
-    path: Path, like: PictureFormat, *, first: int, start: Fraction, token: str = ""
+    path: Path,
+    like: PictureFormat,
+    *,
+    first: int,
+    start: Fraction,
+    token: str = "",
+    comment: str = "",
 ) -> Iterator[_WriteRgba]:
-    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too."""
+    """Write pictures with alpha as :func:`writing_layer` does. A folder takes grey ones too, and a film a comment."""
     token = token or secrets.token_hex(4)
     film = is_film(path)
-    kind = _video_file(path, like, start, token) if film else _png_folder(path, like, first, token)
+    kind = (
+        _video_file(path, like, start, token, comment)
+        if film
+        else _png_folder(path, like, first, token)
+    )
     try:
         with kind as write:
             yield write
@@ -257,21 +257,20 @@ def _even_rate(like: PictureFormat) -> Fraction | None:
 def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iterator[_WriteRgba]:
     partial = partial_path(path, token)
     rate = _even_rate(like)
-    about = PngInfo()
-    about.add_text("Software", "soundini")
     drop_unfinished(path, token)
     partial.mkdir()
     count = 0
+    frames = itertools.count(first)
 
     def write(rgba: np.ndarray, time: Fraction, duration: Fraction) -> None:
         nonlocal count
-        until = count + 1 if rate is None else round((time + duration) * rate)
-        if until <= count:  # another frame follows within the time of one picture
-            return
-        png = io.BytesIO()
-        Image.fromarray(rgba).save(png, "PNG", pnginfo=about, compress_level=3)
+        until = count + 1 if rate is None else pictures_until(time + duration, rate)
+        frame, png = next(frames), marked_png(rgba)
+        # Another frame may follow within the time of one picture. Masks are read back, so none is dropped.
+        if until == count and rgba.ndim == 2:
+            (partial / skipped_name(frame)).write_bytes(png)
         for number in range(count, until):
-            (partial / f"{first + number:06}.png").write_bytes(png.getvalue())
+            (partial / picture_name(first + number)).write_bytes(png)
         count = until
 
     yield write
@@ -281,7 +280,7 @@ def _png_folder(path: Path, like: PictureFormat, first: int, token: str) -> Iter
 
 @contextmanager
 def _video_file(
-    path: Path, like: PictureFormat, start: Fraction, token: str
+    path: Path, like: PictureFormat, start: Fraction, token: str, comment: str
 ) -> Iterator[_WriteRgba]:
     kind, codec, pixels, options = _FILMS[path.suffix.lower()]
     rate = Fraction(like.frame_rate)
@@ -321,7 +320,9 @@ def _video_file(
             f"file:{file.partial}", "w", format=kind, options={"fflags": "+bitexact"}
         ) as container,
     ):
-        container.metadata.update(timecode_of(like, start))
+        container.metadata.update(
+            timecode_of(like, start) | ({"comment": comment} if comment else {})
+        )
         stream = cast("VideoStream", container.add_stream(codec, rate=rate, options=options))
         prepare(stream.codec_context, like, pixels, SDR)
         stream.time_base = time_base

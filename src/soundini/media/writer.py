@@ -41,7 +41,7 @@ _MOST_THREADS = 4
 _ENCODED_PIXELS = 3 * 1920 * 1080
 """Pixels of the frames that x264's threads work on at once. Its output depends on their number, so the cores must not count."""
 _INTERLACED = {"flags": "+ilme+ildct"}
-_TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d\d)", re.ASCII)
+_TIMECODE = re.compile(r"(\d\d):([0-5]\d):([0-5]\d)([:;.])(\d{1,3})", re.ASCII)
 _MAX_TIMECODE_RATE = 255
 """MP4 stores the frames a second of a timecode in one byte."""
 _HELD_BACK = 2
@@ -65,7 +65,8 @@ class VideoWriter:
         crf: Quality from 0 (lossless) to 51; 18 is visually lossless.
         preset: x264's trade of time for size, ``ultrafast`` to ``veryslow``.
         audio: ``none``; ``guide``: ``sound`` as AAC; ``source``: all sound tracks of ``audio_source``,
-            copied where MP4 can hold them, otherwise as AAC; ``mix``: the same, with the guide mixed into the first one.
+            copied where MP4 can hold them, otherwise as AAC; ``mix``: the same, with the guide mixed into the first one;
+            ``fill``: as ``mix``, but that track is only heard where the guide pauses.
         audio_source: A file with sound, whose chapters are kept too.
         sound: The guide; its sample 0 plays at output time 0.
         track: Number of the sound track of ``audio_source`` that comes first in the output, from 1; 0 for the default one, or
@@ -103,9 +104,9 @@ class VideoWriter:
         fields: FieldOrder | None = None,
         token: str = "",
     ) -> None:
-        if audio in ("guide", "mix") and sound is None:
+        if audio in ("guide", "mix", "fill") and sound is None:
             raise ValueError(f"audio={audio!r} needs a sound")
-        if audio in ("source", "mix") and audio_source is None:
+        if audio in ("source", "mix", "fill") and audio_source is None:
             raise ValueError(f"audio={audio!r} needs an audio_source")
         if not 0 <= crf <= 51:
             raise ValueError(f"crf must be from 0 to 51, not {crf}")
@@ -320,4 +321,4 @@ def timecode_after(timecode: str, frames: int, rate: Fraction) -> str:
     count += dropped * (9 * tens + max(0, rest - dropped) // (60 * each - dropped))
     seconds, number = divmod(count, each)
     clock = f"{seconds // 3600 % 24:02}:{seconds // 60 % 60:02}:{seconds % 60:02}"
-    return f"{clock}{found[4]}{number:02}"
+    return f"{clock}{found[4]}{number:0{max(2, len(str(each - 1)))}}"

@@ -15,8 +15,6 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from importlib import metadata
-from importlib.util import find_spec
 from itertools import groupby, pairwise
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
@@ -27,11 +25,13 @@ import cv2
 import numpy as np
 
 from soundini.base.files import file_hash, make_folder_of, write_error, write_whole
+from soundini.base.installed import can_run_network
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
+from soundini.scene.objects.library import fitting_library
 from soundini.scene.objects.odds import SURE, Sighting, Step, nowhere, overlap, pieces
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
@@ -76,23 +76,14 @@ class ObjectNetwork:
 
     @cached_property
     def sam(self) -> Sam:
-        from soundini.scene.objects.network import Sam
+        with fitting_library():
+            from soundini.scene.objects.network import Sam
 
         return Sam.load(self.weights, self.device)
 
 
 _IN_USE: WeakValueDictionary[tuple[Path, str], ObjectNetwork] = WeakValueDictionary()
 """Whoever holds a network keeps it loaded for all."""
-
-
-def can_run_network() -> bool:
-    """Return whether torch and a recent enough transformers are installed."""
-    if not (find_spec("torch") and find_spec("transformers")):
-        return False
-    try:
-        return int(metadata.version("transformers").partition(".")[0]) >= 5
-    except metadata.PackageNotFoundError:  # pip is still unpacking it, beside ``make web``
-        return False
 
 
 def load_network(device: str = "auto") -> ObjectNetwork | None:

@@ -3,7 +3,8 @@
     python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
-`turning` and `sampled` leave the choice to hearing. Only `worst` is chosen. `sampled` needs CLIP, and takes most of the time.
+`turning`, `sampled` and `losses` leave the choice to hearing. Only `worst` is chosen. `sampled` and `losses` need CLIP, and
+take most of the time.
 """
 
 from __future__ import annotations
@@ -244,6 +245,24 @@ def sampled(looks: Looks) -> None:
     looks.save("sampled", tiles, (640, 360), 2)
 
 
+def losses(looks: Looks) -> None:
+    """Show three keyframes of paper-small with all losses, and without one."""
+    editor = SoundEditor.from_pretrained("paper-small")
+    frames, rate = read_clip(looks.clips / STREET, 11, every=1, side=640)
+    waves = SYNTHETIC["sea"](SOUND_SECONDS)
+    ways = {
+        "all losses": [],
+        "without L_SG": ["guidance.lambda_sound=0"],
+        "without L_flow": ["guidance.lambda_flow=0"],
+    }
+    tiles: list[Tile] = []
+    for name, settings in ways.items():
+        recipe = override(load_preset("paper-small"), [STEADY, "window.stride=5", *settings])
+        edited = editor(frames, waves, region="ground", frame_rate=rate, recipe=recipe).frames
+        tiles += [(f"{name}, frame {i}", edited[i]) for i in (0, 5, 10)]
+    looks.save("losses", tiles, (426, 240), 3)
+
+
 PICTURES: dict[str, Callable[[Looks], None]] = {
     draw.__name__: draw
     for draw in (
@@ -259,6 +278,7 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
         turning,
         layer,
         sampled,
+        losses,
     )
 }
 

@@ -143,3 +143,12 @@ def test_a_material_is_painted_again_without_sampling(service, form, home, monke
     theirs = {"video": service.uploads.keep(YOU, "video", video, "a.mp4"), "sound": "self"}
     with pytest.raises(ConfigError, match="make it first"):
         service.submit(YOU, form.model_copy(update=theirs))
+
+
+def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    wordless = form.model_copy(update={"description": ""})
+    preview = service.submit(ME, wordless.model_copy(update={"scope": "eight"}))
+    assert wait(service, ME, preview).state == "done"
+    whole = service.submit(ME, wordless.model_copy(update={"material": preview}))
+    assert wait(service, ME, whole).state == "done"

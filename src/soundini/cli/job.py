@@ -256,6 +256,8 @@ def _print_way(edit: FileEdit, console: Console) -> None:
     if seconds:
         way = f"sampled by {edit.pack.name}" if edit.steps else "drawn"
         print(f"it is {way}, in about {format_span(seconds)}", flush=True)
+    if any(one.replaces_material for one in edit.passes):
+        print("paper-cpu draws fires, explosions and storms; --models paper-small samples them")
 
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
@@ -275,9 +277,10 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         ends += f"; it is edited as {label}, as you say"
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
-    if look := one.sampler and one.sampler.look:
+    if one.sampler and (look := one.sampler.look):
         row = track.table.get(look)
-        shown_as = row and ((one.region.is_object and row.thing) or row.phrases[0])
+        is_coated = one.region.is_object and one.sampler.paints
+        shown_as = row and ((is_coated and row.thing) or row.phrases[0])
         ends += f'; it shows "{shown_as}"' if row else f"; the kind of material is {look}"
     if region := one.region.chosen:
         ends += f"; the region that suits it is {region} (choose another with --region)"

@@ -104,6 +104,11 @@ class Cues:
         known = all_effects()
         return {column: known[name] for column, name in enumerate(self.names) if name in known}
 
+    @property
+    def shot_borders(self) -> list[int]:
+        """The first row of each shot, and the number of rows."""
+        return [0, *(np.flatnonzero(np.diff(self.shots)) + 1).tolist(), len(self)]
+
     def stage(self, row: int) -> Stage:
         return Stage.of(self.stages[row])
 

@@ -37,7 +37,7 @@ from soundini.media.photograph import Photograph, open_pictures
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LAPTOP_PACKS
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import FootageKey, key_of
@@ -203,7 +203,7 @@ def _read_pass(
     notes += sound_notes(request)
     mask = request.mask
     chosen = ""
-    if request.models == LIGHT_PACK and not (mask.has_region or mask.whole_frame):
+    if request.models in LAPTOP_PACKS and not (mask.has_region or mask.whole_frame):
         frames = (frame.rgb for frame in part.reader.frames(*part.key[1:]))
         chosen = suited_region(load(), recipe, sound, part.span, frames, part.source.mattes)
         mask = mask_of(chosen)
@@ -269,9 +269,9 @@ def suited_region(
     frames: Iterator[np.ndarray],
     mattes: MatteSource,
 ) -> str:
-    """Name the parts of the scene that suit the material of an edit, or nothing if it paints none."""
+    """Name the parts of the scene that suit what a pack for laptops samples, or else nothing."""
     is_drawn = recipe.effect.name or recipe.method == "drawn"
-    if is_drawn or not pack.has_prior or with_prior(pack).decoder is None:
+    if is_drawn or not pack.has_prior or pack.name not in LAPTOP_PACKS:
         return ""
     from soundini.paper.sampling import painting
 

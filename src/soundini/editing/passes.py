@@ -24,9 +24,10 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.models.pack import Pack
-from soundini.models.store import LAPTOP_PACKS
+from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.film import like_the_film
+from soundini.paper.sampling.plan import within_shots
 from soundini.paper.sampling.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
 from soundini.soundtrack.align import AlignedSound, PlacedSound
@@ -78,6 +79,7 @@ class Pass:
         footage: all that was read, even if the pass is over a few of its frames.
         driver: the sound that sets its strength and its hits, along all frames that were read.
         is_driven: whether that is another sound.
+        replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
     """
 
     method: PassMethod
@@ -90,6 +92,7 @@ class Pass:
     sampler: Sampler | None
     driver: AlignedSound
     is_driven: bool = False
+    replaces_material: bool = False
 
     @property
     def steps(self) -> int:
@@ -98,6 +101,8 @@ class Pass:
 
     @property
     def windows(self) -> int:
+        if self.replaces_material:  # stored jobs number the windows of later passes after these
+            return len(list(within_shots(self.cues.shot_borders, self.recipe.window)))
         return len(self.sampler.windows) if self.sampler else -(-len(self.cues) // DRAWN_WINDOW)
 
     @property
@@ -134,7 +139,7 @@ class Pass:
     @property
     def needs_mattes(self) -> np.ndarray:
         """Whether it reads the mattes of each frame."""
-        is_painted = bool(self.sampler and self.sampler.look)
+        is_painted = bool(self.sampler and self.sampler.paints)
         if is_painted or self.method == "sampled":
             return np.full(len(self.cues), is_painted)
         return (self.cues.strength > 0) & [box is not None for box in self.region.bounds]
@@ -269,7 +274,12 @@ def plan_pass(
         sampler=sampler,
         driver=driving,
         is_driven=driver is not None,
+        replaces_material=method == "drawn" and _asks_for_material(pack, recipe),
     )
+
+
+def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
+    return pack.name == LIGHT_PACK and recipe.method != "drawn" and not recipe.effect.name
 
 
 def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:

@@ -49,6 +49,8 @@ def run_job(
         edit = yield from preparing_preview(request, form, models)
         edit = with_materials(edit, materials)
         keeper = None if form.description is None else MaterialKeeper(folder / MATERIAL)
+        if keeper is not None and edit.passes[0].replaces_material:
+            keeper.keep(np.empty(0, np.float32))
         yield from _with_source(edit, run_edit(edit, keeper), folder)
         return
     with suppress(ConfigError):  # a new edit has no record yet

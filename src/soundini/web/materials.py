@@ -11,10 +11,11 @@ import numpy as np
 
 from soundini.base.files import write_whole
 from soundini.editing.edit import FileEdit
+from soundini.errors import ConfigError
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 
 MATERIAL = "material.npy"
-"""File in a job's folder with the latents of a few keyframes."""
+"""File in a job's folder with the latents of a few keyframes, or with none if the sound is drawn."""
 
 Materials = Sequence[Path | None]
 """The material of each sound of an edit, if it has one."""
@@ -31,9 +32,16 @@ class MaterialKeeper:
 
     def save(self, number: int, window: FinishedWindow | RunningWindow) -> None:
         if isinstance(window, FinishedWindow) and window.result.size and not self.path.exists():
-            data = io.BytesIO()
-            np.save(data, window.result)
-            write_whole(self.path, data.getvalue())
+            self.keep(window.result)
+
+    def keep(self, latents: np.ndarray) -> None:
+        data = io.BytesIO()
+        np.save(data, latents)
+        write_whole(self.path, data.getvalue())
+
+
+def no_material() -> ConfigError:
+    return ConfigError("the picture of this description is not here; make it first")
 
 
 def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
@@ -43,5 +51,7 @@ def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
         if path is not None and (sampler := passes[number].sampler) is not None:
             from soundini.paper.sampling.repainting import Repainting
 
-            passes[number] = replace(passes[number], sampler=Repainting.of(sampler, np.load(path)))
+            if not (latents := np.load(path)).size:
+                raise no_material()
+            passes[number] = replace(passes[number], sampler=Repainting.of(sampler, latents))
     return replace(edit, passes=tuple(passes))

@@ -344,7 +344,7 @@ class EditService(FilePictures):
         Args:
             of_all: whether every description needs one.
         """
-        from soundini.web.materials import MATERIAL
+        from soundini.web.materials import MATERIAL, no_material
 
         found: list[Path | None] = [None] * len(form.each)
         with about("description"):
@@ -358,7 +358,7 @@ class EditService(FilePictures):
                 with suppress(MissingError):
                     found[number] = self.queue.find(owner, alone.material).folder / MATERIAL
                 if (path := found[number]) is None or not path.is_file():
-                    raise ConfigError("the picture of this description is not here; make it first")
+                    raise no_material()
         return found
 
     def _files(self, owner: str, form: EditForm) -> dict[str, StoredFile]:

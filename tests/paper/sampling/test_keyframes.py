@@ -202,6 +202,13 @@ def test_short_clips_and_windows_that_share_nothing(editor, hiss, mask, count, s
     assert all((a != b)[20:44, 30:60].mean() > 0.5 for a, b in zip(result, frames, strict=True))
 
 
+def test_a_region_that_may_spread_keeps_the_rest_of_the_frame(editor, hiss, mask):
+    frames, recipe = panning(4), recipe_of(3, "region.spread=true", "region.feather=0")
+    result = editor(frames, hiss, mask=mask, recipe=recipe).frames
+    assert np.array_equal(result[:, mask == 0], frames[:, mask == 0])
+    assert (result != frames)[:, mask > 0].mean() > 0.5
+
+
 def test_same_seed_same_bytes(editor, hiss, mask):
     frames, recipe = panning(9), recipe_of(3)
     first, again = (editor(frames, hiss, mask=mask, recipe=recipe).frames for _ in range(2))

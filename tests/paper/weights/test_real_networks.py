@@ -14,7 +14,7 @@ import media_factory as make
 from soundini import SoundEditor, edit_file, load_preset
 from soundini.base.files import file_hash
 from soundini.media.synthetic import START, demo_clip
-from soundini.media.synthetic.sounds import crackle
+from soundini.media.synthetic.sounds import crackle, surf
 from soundini.media.video import Video
 from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
 from soundini.paper.joint.paper import ClipTowers
@@ -149,6 +149,28 @@ def test_the_losses_alone_make_what_is_heard(towers):
 
     assert flames(sampling__steps=12) > 0.8
     assert flames(sampling__steps=2, guidance__strength=0) < 0.1
+
+
+def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(towers):
+    editor = SoundEditor.from_pretrained("paper-small")
+    frames = (127.5 * (photograph(demo_clip(), int(START)) + 1)).byte().movedim(1, 3).numpy()
+    mask = np.zeros((224, 224))
+    mask[32:192, 32:192] = 1
+    things = ("flames", "ocean waves", "fog", "a street", "a grey wall", "a bicycle", "a blur")
+    sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
+    coarse = load_preset("paper-small").replace(
+        region__size=64, region__feather=0, sampling__steps=16, sound__envelope="off"
+    )
+
+    def seen(sound, **settings):
+        edited = editor(frames, sound, mask=mask, recipe=coarse.replace(**settings)).frames
+        np.testing.assert_array_equal(edited[:, mask == 0], frames[:, mask == 0])
+        region = torch.from_numpy(edited[:, 32:192, 32:192]).movedim(3, 1) / 127.5 - 1
+        return (100 * towers.embed_images(region) @ sentences.T).softmax(1)[0]
+
+    for thing, sound in enumerate((crackle(3.0), surf(3.0))):
+        assert seen(sound)[thing] > 0.8
+        assert seen(sound, guidance__lambda_sound=0)[thing] < 0.1
 
 
 @torch.no_grad()

@@ -51,14 +51,20 @@ class ChainSampler(Sampler):
     Args:
         is_outlined: whether the region ends where something in the scene does. Otherwise guidance fades towards its rim, and
             the prior chooses an outline.
+        heard: the class of sound that is shown most; empty if words say what to show.
     """
 
     dynamics: Dynamics
     is_outlined: bool
+    heard: str
+
+    @property
+    def look(self) -> str:
+        return self.heard
 
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
         hits = np.flatnonzero(self.dynamics.is_hit).tolist()
-        spans = at_hits(self.shot_borders, hits, self.recipe.window)
+        spans = at_hits(self.cues.shot_borders, hits, self.recipe.window)
         region = self.recipe.region.replace(spread=False)
         stride = self.pack.denoiser.stride
         return plan_windows(spans, bounds, self.frame_size, region, stride, by_area=True)

@@ -62,6 +62,7 @@ def plan_sampling(
         chain = ChainSampler(
             embeds=pack.looks.swung(pack.looks.targets(materials.embeds), dynamics.intensity),
             dynamics=dynamics,
+            heard="" if recipe.guidance.words else materials.main_look(cues.strength),
             is_outlined=spills or not recipe.region.feather,
             **common,
         )

@@ -93,7 +93,7 @@ class MaterialSampler(Sampler):
         return self.course.stuffs[list(materials.looks).index(name)] if self.is_thing else name
 
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
-        spans = within_shots(self.shot_borders, self.recipe.window)
+        spans = within_shots(self.cues.shot_borders, self.recipe.window)
         whole_frame = self.recipe.region.replace(spread=True)
         return plan_windows(spans, bounds, self.frame_size, whole_frame, self.pack.denoiser.stride)
 

@@ -20,7 +20,7 @@ from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
-from soundini.paper.packs.pack import ModelPack
+from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.finite import check_steps
 from soundini.paper.sampling.methods import METHODS, applied
 from soundini.paper.sampling.plan import Window
@@ -79,8 +79,13 @@ class Sampler(ABC):
 
     @property
     def look(self) -> str:
-        """The kind of material that is painted, if any."""
+        """The kind of sound or material that is shown, if that has a name."""
         return ""
+
+    @property
+    def paints(self) -> bool:
+        """Whether it samples a material, and not the frames."""
+        return paints(self.pack) and bool(self.look)
 
     @abstractmethod
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
@@ -117,11 +122,6 @@ class Sampler(ABC):
     def at_full_strength(self) -> Self:
         """Return the sampling of the same frames by a sound that is always loud."""
         return replace(self, cues=replace(self.cues, strength=np.ones_like(self.cues.strength)))
-
-    @property
-    def shot_borders(self) -> list[int]:
-        """The first frame of each shot, and the number of frames."""
-        return [0, *(np.flatnonzero(np.diff(self.cues.shots)) + 1).tolist(), len(self.cues)]
 
     def is_edited(self, window: Window) -> bool:
         """Return whether a window has a mask and an audible sound. Others are copied."""

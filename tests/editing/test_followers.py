@@ -33,7 +33,8 @@ def test_other_mattes_than_recorded_are_noticed(video, tmp_path, capsys):
     assert main(["edit", "--recipe", recipe.name, "-o", "b.mp4"]) == 0
     assert "other mattes: SAM 01, and now rough" in capsys.readouterr().out
     assert main(["batch", "rows.json"]) == 0
-    assert json.loads(recipe.read_text())["versions"]["mattes"] == "rough"
+    assert json.loads(recipe.read_text())["versions"]["mattes"] == "SAM 01"
+    assert "--again" in "".join(capsys.readouterr())
 
 
 def test_the_device_of_the_editor_reaches_the_network(monkeypatch):

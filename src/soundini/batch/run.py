@@ -204,7 +204,8 @@ def _read_by(request: EditRequest) -> list[Path]:
 def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
     """Return the earlier result if the output is intact and nothing it depends on has changed.
 
-    A new release changes settings and weights. Outputs of an earlier one are kept, with a warning.
+    A new release changes settings and weights. Outputs of an earlier one are kept, with a warning, and so are those whose
+    objects were followed by other means.
     """
     path = sidecar_path(request.output)
     if not all(written.exists() for written in request.written):
@@ -215,13 +216,12 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
             return None
         if record.inputs != hash_inputs(request):
             return None
-        if MATTES in record.versions and record.versions[MATTES] != follower_versions()[MATTES]:
-            return None
         ratio = None if record.temporal is None else record.temporal["ratio"]
         earlier = Outcome("skipped", record.seconds["total"], ratio)
-        if request.is_same(record.request) and (
+        is_same = request.is_same(record.request) and (
             record.models["sha256"] == weight_hashes(models.open(request), *request.recipes)
-        ):
+        )
+        if is_same and record.versions.get(MATTES) in (None, follower_versions()[MATTES]):
             return earlier
         release = record.versions["soundini"]
     except (SoundiniError, KeyError):
@@ -230,7 +230,7 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         "already made by soundini {release} with other settings or models, so it is kept; use {option} to redo it",
         {"release": release, "option": Option("again")},
     )
-    return None if release == __version__ else replace(earlier, warnings=(kept,))
+    return None if release == __version__ and not is_same else replace(earlier, warnings=(kept,))
 
 
 def job_of(output: Path, jobs: Path) -> Path:

@@ -23,6 +23,7 @@ def test_the_presets_load():
         "paper-512",
         "paper-512-uncond",
         "paper-cpu",
+        "paper-small",
         "quality",
     ]
     for name in preset_names():

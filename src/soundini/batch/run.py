@@ -221,7 +221,8 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
         is_same = request.is_same(record.request) and (
             record.models["sha256"] == weight_hashes(models.open(request), *request.recipes)
         )
-        if is_same and record.versions.get(MATTES) in (None, follower_versions()[MATTES]):
+        mattes = record.versions.get(MATTES)
+        if is_same and (mattes is None or mattes == follower_versions()[MATTES]):
             return earlier
         release = record.versions["soundini"]
     except (SoundiniError, KeyError):

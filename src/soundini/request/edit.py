@@ -24,11 +24,12 @@ OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
 
 
-_QUALITY = {
-    LIGHT_PACK: {"sampling.steps": 64, "guidance.augment.views": 4},
-    SMALL_PACK: {"sampling.steps": 64, "guidance.augment.views": 8, "region.size": 272},
+_QUALITY = {"sampling.steps": 64, "output.x264_preset": "medium"}
+_LIGHT_PRESETS = {"fast": {}, "quality": {**_QUALITY, "guidance.augment.views": 4}}
+_SMALL_PRESETS = {
+    "fast": {},
+    "quality": {**_QUALITY, "guidance.augment.views": 8, "region.size": 272},
 }
-"""What ``quality`` changes in the own preset of a pack for laptops."""
 
 
 SELF = "self"
@@ -269,9 +270,9 @@ def preset_for(models: str | Path, name: str) -> Recipe:
 
     With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views.
     """
-    if (pack := str(models)) in _QUALITY and name in ("fast", "quality"):
-        better = {**_QUALITY[pack], "output.x264_preset": "medium"}
-        return with_values(load_preset(pack), better if name == "quality" else {})
+    own = {LIGHT_PACK: _LIGHT_PRESETS, SMALL_PACK: _SMALL_PRESETS}.get(str(models), {})
+    if name in own:
+        return with_values(load_preset(str(models)), own[name])
     preset = load_preset(name)
     method = "soundini" if preset.method == "auto" and str(models) != EMBEDDED else preset.method
     return with_values(preset, {"method": method, **preset_changes(models, name)})

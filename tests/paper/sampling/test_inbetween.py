@@ -4,7 +4,7 @@ import torch
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.paths import region_motion
-from soundini.paper.sampling.inbetween import Keyframes, inbetween
+from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.motion import carry_noise
 
 SIDE = 64
@@ -19,7 +19,7 @@ def pan(count, step):
 
 def between(pictures, rows, count, step=0, cover=None, sudden=()):
     cover = torch.ones_like(pictures[:, :1]) if cover is None else cover
-    keys = Keyframes(rows, pictures, cover, sudden)
+    keys = SampledKeyframes(rows, pictures, cover, sudden)
     return inbetween(keys, -torch.ones(count, 3, SIDE, SIDE), pan(count, step), DISFlow())
 
 

@@ -26,7 +26,7 @@ from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import flow_between_boxes, mask_to_model, to_model
 from soundini.paper.sampling.coherence import warp_sums
 from soundini.paper.sampling.dynamics import Dynamics
-from soundini.paper.sampling.inbetween import Keyframes, inbetween
+from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.methods import edit_window
 from soundini.paper.sampling.paste import paste_change, sharpened
 from soundini.paper.sampling.plan import Window, at_hits, plan_windows
@@ -201,7 +201,7 @@ class _Link:
     def _all_frames(self, sampled: Tensor) -> Tensor:
         hits = np.flatnonzero(self._dynamics.is_hit).tolist()
         pictures = torch.cat([self._anchor[:, :3], sampled])
-        keys = Keyframes(self._window.sampled, pictures, self._cover, hits)
+        keys = SampledKeyframes(self._window.sampled, pictures, self._cover, hits)
         return inbetween(keys, self._source, self._motion, self._sampler.pack.flow)
 
     def _pasted(self, i: int, picture: Tensor) -> Frame:

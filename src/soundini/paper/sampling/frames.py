@@ -21,7 +21,7 @@ from soundini.paper.flow.paths import region_motion
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.sampling.coherence import warp_sums
-from soundini.paper.sampling.inbetween import Keyframes, inbetween
+from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.methods import edit_window
 from soundini.paper.sampling.motion import EffectMotion
 from soundini.paper.sampling.paste import add_smooth_change, paste_change
@@ -129,7 +129,7 @@ class _WindowEditor:
         if self.sampler.starts_at_drawing:  # a small change, of which only the smooth part is used
             change = carry_smoothly(change, window.sampled, inputs.own_pairs())
         elif len(window.sampled) < len(window):
-            keys = Keyframes(window.sampled, x.clamp(-1, 1), keyframes.mask)
+            keys = SampledKeyframes(window.sampled, x.clamp(-1, 1), keyframes.mask)
             motion = region_motion(inputs.own_pairs(), inputs.source, inputs.mask)
             change = inbetween(keys, inputs.source, motion, pack.flow) - inputs.source
         effect = effect_pairs(inputs, pack.denoiser.unshuffle)

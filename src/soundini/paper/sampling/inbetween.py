@@ -20,7 +20,7 @@ _HANDOVER = 0.02
 
 
 @dataclass(frozen=True)
-class Keyframes:
+class SampledKeyframes:
     """The sampled frames of a window.
 
     Args:
@@ -36,7 +36,9 @@ class Keyframes:
     sudden: Collection[int] = ()
 
 
-def inbetween(keys: Keyframes, source: Tensor, motion: FlowPairs, flow: FlowEstimator) -> Tensor:
+def inbetween(
+    keys: SampledKeyframes, source: Tensor, motion: FlowPairs, flow: FlowEstimator
+) -> Tensor:
     """Return all edited frames of a window, ``[T, 3, H, W]``.
 
     A keyframe is split into a premultiplied layer and the share of the source that shows through it:

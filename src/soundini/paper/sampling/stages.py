@@ -33,7 +33,7 @@ _PRIOR_COST = 4.5
 
 
 @dataclass(frozen=True)
-class Stage:
+class SamplingStage:
     """Sampling at one size.
 
     Args:
@@ -50,11 +50,11 @@ class Stage:
         return height, width
 
 
-def stages_of(recipe: Recipe) -> list[Stage]:
+def stages_of(recipe: Recipe) -> list[SamplingStage]:
     """Share the steps of a recipe among its stages. Without ``sampling.coarse`` there is one."""
     sampling = recipe.sampling
     if not sampling.coarse:
-        return [Stage(recipe)]
+        return [SamplingStage(recipe)]
     growth = max(1.0, recipe.region.size / sampling.coarse)
     count = max(1, min(1 + math.ceil(math.log(growth, GROWTH)), sampling.steps // 3))
     shares = np.cumsum([0, *STEP_DECAY ** np.arange(count)])
@@ -71,7 +71,7 @@ def stages_of(recipe: Recipe) -> list[Stage]:
             # no step would remove the traces of a gradient in the last one
             guidance__until=max(recipe.guidance.until, last_level + 0.002),
         )
-        stages.append(Stage(own, scale, last_level))
+        stages.append(SamplingStage(own, scale, last_level))
     return stages
 
 

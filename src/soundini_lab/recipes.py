@@ -72,7 +72,7 @@ class PriorRecipe(CropRecipe):
     effects: dict[str, float] = Field(default_factory=dict)
     """Relative frequency of each class of effects. Empty for :data:`soundini_lab.composites.EFFECT_SHARES`."""
     holes: Share = 0.0
-    """Share of the crops that are photographs with a hole to fill, and no sound. ``paper-small`` relies on these."""
+    """Share of the crops that are photographs with a hole to fill, and no sound."""
     size: int | None = None
     """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
     min_crop: int = 0

@@ -11,7 +11,7 @@ from soundini.cli.options import Force, option, print_warning, shown
 from soundini.errors import MediaError, SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
-BICYCLE = "0.25,0.05,0.5,0.9"
+BICYCLE = "0.4,0.08,0.42,0.74"
 """A box around what burns in the demo's clip."""
 
 
@@ -116,7 +116,7 @@ def _has_clip() -> bool:
     from soundini.models.store import SMALL_PACK
     from soundini.paper.joint.paper import import_open_clip
 
-    print("\nNow the paper's method: guided diffusion with CLIP, in a minute or two.")
+    print("\nNow the paper's method: guided diffusion with CLIP, in a few minutes.")
     print("If CLIP is missing, it is downloaded first. Ctrl-C stops.", flush=True)
     try:
         import_open_clip()

@@ -159,6 +159,7 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
     assert (np.diff([stage.recipe.guidance.strength for stage in stages]) < 0).all()
 
 
+@pytest.mark.long
 def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path):
     place = {"mask": MaskRequest(box="24,8,48,48"), "models": "paper-small", "recipe": RECIPE}
 

@@ -202,7 +202,7 @@ class Examiner:
             figures |= self._by_clip(case, edited, masks)
         if set(variant.metrics) & {"warp", "outside"}:
             figures |= self._coherence(source, edited, masks)
-        shown = {"edited": few_frames(source, edited, masks)["edited"]}
+        shown = {"edited": few_frames(source, edited, masks)["edited"][::2]}
         return {name: figures[name] for name in variant.metrics} | {"shown": shown}
 
     def _meaning(

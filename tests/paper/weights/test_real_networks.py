@@ -159,7 +159,11 @@ def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(t
     things = ("flames", "ocean waves", "fog", "a street", "a grey wall", "a bicycle", "a blur")
     sentences = towers.embed_text([f"a photo of {thing}" for thing in things])
     coarse = load_preset("paper-small").replace(
-        region__size=64, region__feather=0, sampling__steps=16, sound__envelope="off"
+        region__size=64,
+        region__feather=0,
+        sampling__steps=16,
+        sound__envelope="off",
+        sampling__see=False,  # as in the paper: nothing of the bicycle stays
     )
 
     def seen(sound, **settings):

@@ -126,10 +126,10 @@ def serving(service, *arguments, **options):
 
 
 @contextmanager
-def commanded(folder, *arguments):
+def commanded(folder, *arguments, models="debug"):
     """The real command in a process, with its page: the process and its address."""
     command = [sys.executable, "-m", "soundini", "web", "--no-browser", "--port", "0"]
-    options = ["--folder", str(folder), "--models", "debug", *arguments]
+    options = ["--folder", str(folder), "--models", models, *arguments]
     with subprocess.Popen(
         [*command, *options], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as process:

@@ -58,7 +58,7 @@ def test_ones_own_machine_hardly_limits(tmp_path):
 
 
 def test_a_stop_before_everything_is_loaded_is_quiet(tmp_path):
-    with commanded(tmp_path / "web", "--models", "embedded") as (process, _):
+    with commanded(tmp_path / "web", models="embedded") as (process, _):
         process.send_signal(signal.SIGINT)
         _, err = process.communicate(timeout=60)
         assert (process.returncode, err) == (0, "")

@@ -168,7 +168,8 @@ def _run(argv: list[str]) -> int:
             command = parse(argv)
     except SystemExit as end:  # tyro has printed help, or an error
         return _fail(_first_error(errors.getvalue())) if end.code else 0
-    with redirect_stdout(sys.stderr if "--json" in argv else sys.stdout):
+    is_read_by_programs = "--json" in argv or argv[:1] == ["web"]  # whose first line is its address
+    with redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
         for warning in overridden(argv):
             print_warning(warning)
     return command.run()

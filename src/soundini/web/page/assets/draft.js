@@ -363,7 +363,7 @@ export const fieldsOf = (form, known) => {
     row: 0,
     frame: form.scope === "all" ? (open.layers[0]?.frame ?? first) : form.at,
     preset: form.preset,
-    audio: setIn(form.settings, "output.audio") ?? "auto",
+    audio: setIn(form.settings, "output.audio") ?? "guide",
     start,
     end: bound(form.end, rate),
     ...(known?.is_photograph && form.end ? { filmFrames: Math.round(bound(form.end, rate) * rate) } : {}),

@@ -74,7 +74,7 @@ def resized(pictures: torch.Tensor, size: tuple[int, int]) -> torch.Tensor:
 
 def pooled(pictures: torch.Tensor, size: int | tuple[int, int]) -> torch.Tensor:
     """Average ``[T, C, H, W]`` down to a size. Apple's GPU cannot where that does not divide theirs, so the CPU does."""
-    there = pictures if pictures.is_cuda else pictures.cpu()
+    there = pictures if pictures.is_cuda or pictures.is_meta else pictures.cpu()
     return F.adaptive_avg_pool2d(there, size).to(pictures.device)
 
 

@@ -1,6 +1,7 @@
 """A tiny pack with random weights, for running every part of the program within a second."""
 
 import torch
+import torch.nn.functional as F
 from torch import nn
 
 from soundini.models.pack import DEBUG_CLASSES
@@ -8,7 +9,6 @@ from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.flow.dis import DISFlow
-from soundini.paper.geometry import pooled
 from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
 from soundini.paper.packs.pack import ModelPack
 
@@ -21,7 +21,7 @@ class _TinyTower(nn.Module):
         self.out = nn.Linear(3 * 64, dim)
 
     def features(self, x: torch.Tensor) -> torch.Tensor:
-        return pooled(x, 8).flatten(1)
+        return F.adaptive_avg_pool2d(x, 8).flatten(1)
 
     def forward(self, x: torch.Tensor) -> torch.Tensor:
         return self.out(self.features(x))

@@ -36,16 +36,17 @@ def carry_noise(noise: Tensor, fresh: Tensor, pairs: FlowPairs) -> Tensor:
         ``noise``, ``fresh``: ``[T, 3, H, W]``; returns the same.
     """
     height, width = noise.shape[-2:]
+    places = torch.arange(height * width, device=noise.device)
     carried = [noise[:1]]
     for i in range(len(noise) - 1):
-        right, down = pairs.flow_bwd[i].round().long().cpu().numpy()
-        rows, columns = np.mgrid[:height, :width]
-        origins = np.ravel_multi_index((rows + down, columns + right), (height, width), "clip")
-        (visible,) = np.nonzero(pairs.visible_bwd[i].flatten().cpu().numpy() > 0.5)
-        used, first = np.unique(origins.ravel()[visible], return_index=True)
-        moved = fresh[i + 1 : i + 2].flatten(2).clone()
-        moved[..., visible[first]] = carried[-1].flatten(2)[..., used]
-        carried.append(moved.unflatten(2, (height, width)))
+        right, down = pairs.flow_bwd[i].round().long().flatten(1)
+        rows = (places // width + down).clamp(0, height - 1)
+        origins = rows * width + (places % width + right).clamp(0, width - 1)
+        nobody = torch.full_like(places, height * width).float()
+        takers = torch.where(pairs.visible_bwd[i].flatten() > 0.5, places.float(), nobody)
+        is_first = nobody.scatter_reduce(0, origins, takers, "amin")[origins] == places
+        moved = carried[-1].flatten(2)[..., origins].unflatten(2, (height, width))
+        carried.append(torch.where(is_first.view(height, width), moved, fresh[i + 1 : i + 2]))
     return torch.cat(carried)
 
 

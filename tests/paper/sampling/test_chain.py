@@ -191,3 +191,13 @@ def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, caps
     record = json.loads((tmp_path / "out.recipe.json").read_text())
     assert any(name.startswith("unet/") for name in record["models"]["sha256"])
     assert main(["preview", *asked, "--text", "moss", "-o", str(tmp_path / "strip.png")]) == 0
+
+
+def test_a_batch_samples_each_row(media, tmp_path, asked):
+    rows = [{"name": "heard"}, {"name": "told", "text": "moss"}]
+    batch = {"video": "in.mp4", "sound": "take.wav", "box": "24,8,48,48", "rows": rows}
+    batch |= {"models": "paper-small", "set": "region.size=32"}
+    (tmp_path / "batch.json").write_text(json.dumps(batch))
+    assert main(["batch", str(tmp_path / "batch.json")]) == 0
+    assert {path.stem for path in tmp_path.glob("*.mp4")} == {"in", "heard", "told"}
+    assert not torch.allclose(asked[0].sound_embeds[0], asked[-1].sound_embeds[0])

@@ -16,8 +16,8 @@ STIFFNESS = 0.07
 """Deviation of the Gaussian over which flow is averaged, as a fraction of the longer side."""
 TEXTURED = 0.03
 """Local contrast from which a picture tells its motion."""
-_FROM_AFAR = 0.02
-"""Weight of a frame's mean flow, which fills places that tell nothing."""
+_MEAN_WEIGHT = 0.02
+"""Weight of a frame's mean flow, which fills large areas without texture."""
 
 
 def smooth_flow(flow: Tensor, frames: Tensor, weight: Tensor) -> Tensor:
@@ -29,7 +29,7 @@ def smooth_flow(flow: Tensor, frames: Tensor, weight: Tensor) -> Tensor:
     weight = (weight + 0.01) * (contrast.mean(1, keepdim=True) / TEXTURED).clamp(1e-2, 1).square()
     known = torch.cat([flow * weight, weight], 1)
     spread = blurred(known, STIFFNESS * max(flow.shape[-2:]))
-    spread = spread + _FROM_AFAR * known.mean((2, 3), keepdim=True)
+    spread = spread + _MEAN_WEIGHT * known.mean((2, 3), keepdim=True)
     return spread[:, :2] / spread[:, 2:]
 
 

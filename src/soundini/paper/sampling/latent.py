@@ -104,7 +104,10 @@ class LatentWindow:
     def of(
         cls, pack: ModelPack, inputs: WindowInputs, recipe: Recipe, orientation: Facing
     ) -> LatentWindow:
-        """Lay the latent on keyframes as a tile."""
+        """Lay the latent on keyframes as a tile, of which L_flow compares the same places.
+
+        Keyframes with different kinds of sound are not compared, or the first sound would keep its look.
+        """
         seen = replace(orientation, far=max(orientation.far, SEEN_FAR), tile=SEEN_TILE)
         plane = TiledPlane.of(np.ones(inputs.mask.shape[-2:], np.float32), seen, (0, math.inf))
         canvas = PaintGround.of(
@@ -116,17 +119,6 @@ class LatentWindow:
         )
         assert pack.decoder is not None
         keyframes = TiledKeyframes(pack.decoder, canvas, orientation.grain)
-        return cls.carried_by(keyframes, pack, replace(inputs, is_material=True), recipe)
-
-    @classmethod
-    def carried_by(
-        cls, keyframes: Keyframes, pack: ModelPack, inputs: WindowInputs, recipe: Recipe
-    ) -> LatentWindow:
-        """Make the latent of keyframes that carry a tile along the flow, so that L_flow compares the same places of it.
-
-        Keyframes with different kinds of sound are not compared, or the first sound would keep its look.
-        """
-        assert pack.decoder is not None
         side = pack.decoder.side
         targets = inputs.sound_embeds
         alike = [
@@ -134,7 +126,7 @@ class LatentWindow:
             for i in range(len(targets) - 1)
         ]
         visible = inputs.mask.new_tensor(alike).view(-1, 1, 1, 1).expand(-1, 1, side, side)
-        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None)
+        inputs = replace(inputs, pairs=FlowPairs.still(visible), anchor=None, is_material=True)
         return cls.shown_by(keyframes, alike, pack, inputs, recipe)
 
     @classmethod

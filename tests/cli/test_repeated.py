@@ -3,6 +3,7 @@
 import pytest
 
 from soundini.base.settings_files import parse_json, parse_yaml
+from soundini.batch.file import read_batch
 from soundini.cli.repeated import overridden
 
 from .conftest import assert_refused
@@ -36,8 +37,24 @@ def test_what_may_be_repeated_gets_no_warning():
 
 @pytest.mark.parametrize(
     ("parse", "text"),
-    [(parse_yaml, "times: [1]\ntimes: [2]"), (parse_json, '{"times": 1, "times": 2}')],
+    [(parse_yaml, "seed: 1\nseed: 2"), (parse_json, '{"seed": "1", "seed": "2"}')],
 )
-def test_a_key_with_two_values_is_refused(parse, text):
-    with pytest.raises(ValueError, match="times is given twice"):
-        parse(text)
+def test_a_file_with_two_values_for_a_key_opens_and_names_both(parse, text, caplog):
+    assert parse(text) == {"seed": "2"}
+    assert caplog.messages == ["'seed' is given twice; '2' is used, and not '1'"]
+
+
+@pytest.mark.parametrize(
+    ("keys", "lost"),
+    [
+        ("mask: a.png\nregion: sky", ["'a.png'"]),
+        ("recipe: fast\npreset: quality", ["'fast'"]),
+        ("Sound: a.wav\nsound: b.wav", ["'a.wav'"]),
+        ("set: [seed=1, seed=2]", ["'1'"]),
+        ("set: seed=1\nmask: a.png\nrows: [{set: seed=2, region: sky}]", []),
+    ],
+)
+def test_a_batch_names_values_that_are_lost_within_a_row(tmp_path, keys, lost, caplog):
+    (tmp_path / "batch.yaml").write_text(f"video: a.mp4\n{keys}")
+    read_batch(tmp_path / "batch.yaml")
+    assert [message.split()[-1] for message in caplog.messages] == lost

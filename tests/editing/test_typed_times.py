@@ -80,3 +80,9 @@ def test_an_effect_fades_where_no_hit_is(effect, times, rows):
     edited = editor(frames, effect=effect, frame_rate=15, during=(0.4, 1.4), times=times).frames
     change = np.abs(edited.astype(int) - frames).mean((1, 2, 3))[rows]
     assert np.abs(np.diff(change)).max() < change.max() / 2
+
+
+def test_an_edit_of_arrays_warns_of_a_time_after_its_end():
+    editor = SoundEditor.from_pretrained()
+    with pytest.warns(UserWarning, match="from 5 s on is outside the edited part"):
+        editor(make.field()[None], effect="rain", during="0s-1s,5s-6s")

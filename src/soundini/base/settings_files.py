@@ -2,6 +2,7 @@
 
 import csv
 import json
+import logging
 import math
 import re
 import stat
@@ -13,6 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from soundini.errors import Message
+
+_LOG = logging.getLogger("soundini")
 
 MAX_JSON = 16 * 2**20
 """Bytes. The record of an edit with 100,000 mask pictures is smaller."""
@@ -53,17 +56,16 @@ def read_json(path: Path) -> Any:
 
 
 def parse_json(text: str) -> Any:
-    """Parse JSON, and raise a ``ValueError`` also if a key has two values."""
-    return _parsed(partial(json.loads, object_pairs_hook=_once_each), text)
+    return _parsed(partial(json.loads, object_pairs_hook=last_values), text)
 
 
-def _once_each(pairs: Sequence[tuple[Any, Any]]) -> dict[Any, Any]:
-    """Make a mapping in which no value is lost. Notes, whose keys begin with #, may repeat."""
+def last_values(pairs: Sequence[tuple[Any, Any]]) -> dict[Any, Any]:
+    """Make a mapping, and log a warning for each value that a later one replaces. Notes, whose keys begin with #, may repeat."""
     mapping = dict(pairs)
     for key, value in pairs if len(mapping) < len(pairs) else ():
         if mapping[key] != value and str(key)[:1] != "#":
-            raise ValueError(
-                Message("{key} is given twice; join its values, or delete one", {"key": key})
+            _LOG.warning(
+                "%.80r is given twice; %.80r is used, and not %.80r", key, mapping[key], value
             )
     return mapping
 
@@ -119,7 +121,7 @@ def parse_yaml(text: str) -> Any:
                         )
                     )
             super().construct_mapping(node, deep=True)  # checks the keys
-            return _once_each(self.construct_pairs(node, deep=True))
+            return last_values(self.construct_pairs(node, deep=True))
 
     def load(text: str) -> Any:
         try:

@@ -11,14 +11,14 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from pydantic import BeforeValidator, ConfigDict, Discriminator, Tag
 
-from soundini.base.settings_files import parse_json, parse_table, parse_yaml, read_text
+from soundini.base.settings_files import last_values, parse_json, parse_table, parse_yaml, read_text
 from soundini.batch.place import Place, output_path
 from soundini.config.presets import override, preset_names, preset_of
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
-from soundini.errors import ConfigError, Message, message_of
+from soundini.errors import ConfigError, Message
 from soundini.models.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
@@ -271,9 +271,7 @@ def _split_cell(row: dict[str, str]) -> dict[str, Any]:
 def _of_line(line: str) -> RowSettings | Message:
     try:
         content = parse_json(line)
-    except ValueError as error:
-        if "key" in message_of(error).values:
-            return message_of(error)
+    except ValueError:
         content = None
     if not isinstance(content, Mapping):
         return Message("is not a JSON object; write the row on one line in braces")
@@ -306,11 +304,13 @@ def _row_settings(
 
 def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str, Any]:
     """Accept the options of ``soundini edit`` as keys: put ``region`` into ``mask``, and ``gain`` into ``set``."""
-    keys = {
-        re.sub(r"[\s-]+", "_", str(name).strip().lower()): value
-        for name, value in keys.items()
-        if str(name)[:1] != "#"
-    }
+    keys = last_values(
+        [
+            (re.sub(r"[\s-]+", "_", str(name).strip().lower()), value)
+            for name, value in keys.items()
+            if str(name)[:1] != "#"
+        ]
+    )
     options = {n: s for n, s in (OF_MASK | OF_EDIT).items() if n not in model.model_fields}
     known = [*model.model_fields, *_MASK_KEYS, *options, "preset", "output"]
     if unknown := [name for name in keys if name not in known]:
@@ -319,10 +319,10 @@ def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str
             name=unknown[0],
             suggest=suggest(unknown[0], known),
         )
-    if "preset" in keys:
-        keys["recipe"] = keys.pop("preset")
+    renamed = [("recipe", keys.pop("preset"))] if "preset" in keys else []
     if where := {name: keys.pop(name) for name in _MASK_KEYS if name in keys}:
-        keys["mask"] = where
+        renamed.append(("mask", where))
+    keys = last_values([*keys.items(), *renamed])
     if "mask" in keys:
         keys["mask"] = [
             settings_from(mask, MaskRequest) if isinstance(mask, Mapping) else mask
@@ -332,6 +332,8 @@ def _normalized(keys: Mapping[str, Any], model: type[SoundSettings]) -> dict[str
     if values:
         named = [f"{name}={json.dumps(v)}" for name, v in values.items() if v is not None]
         keys["set"] = [*_as_list(keys.get("set", [])), *named]
+    assignments = (str(text).partition("=") for text in _as_list(keys.get("set", [])))
+    last_values([(name.strip(), value) for name, _, value in assignments])  # for its warnings
     return keys
 
 

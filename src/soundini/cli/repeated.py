@@ -21,8 +21,7 @@ _ONCE = {
     "--polygon": "paint several places into one --mask",
 }
 """Options that people may give twice to get both, and the way to do that."""
-_ADDED = {"object", "mask", "part"}
-"""Options of which every value counts."""
+_REPEATABLE = {"object", "mask", "part"}
 _SHORT = {"s": "sound", "m": "mask", "o": "output"}
 _OF_ONE_SOUND = {field.name for field in (*fields(MaskOptions), *fields(RecipeOptions))}
 _SETTING_OF = {flag: setting for setting, flag in FLAG_OF.items()}
@@ -62,7 +61,7 @@ def _repeated(arguments: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
         if is_set := name == "set":
             setting, _, value = value.partition("=")
             name = FLAG_OF.get(setting, "")
-        if value and name not in _ADDED:
+        if value and name not in _REPEATABLE:
             is_own = not setting.startswith(OF_ALL) if setting else name in _OF_ONE_SOUND
             option = f"--{name.replace('_', '-')}" if name else setting
             given[sound * is_own, option].append((sound, is_set, index, value))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import inspect
+import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial, wraps
@@ -17,6 +18,7 @@ from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arrays import array_reader, reading_region
+from soundini.editing.doubts import misses
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import mask_of, suited_region
@@ -281,6 +283,8 @@ class SoundEditor:
         device = self._device if settings.compute.device == "auto" else settings.compute.device
         where = yield from reading_region(frames, mask, asked, settings, reader, device)
         planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
+        for note in misses(planned):
+            warnings.warn(str(note), stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
             if warp_error is not None and isinstance(event, FrameDone):

@@ -17,7 +17,7 @@ def with_hole(
     Shape:
         ``picture``, ``other``: ``[S, S, 3]`` in [0, 1]; ``region``: ``[S, S]``.
     """
-    is_whole = rng.random() < 0.5
+    is_whole = rng.random() < 0.15
     hole = region if is_whole else region * _standing_out(picture, region, rng)
     texture = picture if rng.random() < 0.15 else other
     detail = rng.uniform(0.2, 1) * (texture - blur(texture, len(picture) / 8))

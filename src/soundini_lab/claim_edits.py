@@ -66,16 +66,11 @@ class BoxedClip:
 
 @dataclass(frozen=True)
 class MaskedClip:
-    """Files of frames and of their masks, known by their content. The masks mark objects.
-
-    Args:
-        is_inverted: whether the surroundings of the objects are edited instead.
-    """
+    """Files of frames and of their masks, known by their content. All objects of a mask are edited."""
 
     frames: tuple[Path, ...] = field(repr=False)
     masks: tuple[Path, ...] = field(repr=False)
     hashes: tuple[str, ...]
-    is_inverted: bool = False
 
     def read(self) -> tuple[np.ndarray, np.ndarray]:
         frames = [_narrowed(_read_picture(path)) for path in self.frames]
@@ -83,14 +78,12 @@ class MaskedClip:
             np.minimum(_read_picture(path).max(-1), 1, dtype=np.float32) for path in self.masks
         )
         masks = [_narrowed(mask).round() for mask in covered]
-        regions = [1 - mask for mask in masks] if self.is_inverted else masks
-        sizes = {one.shape[:2] for one in (*frames, *masks)}
-        if len(sizes) > 1 or not all(map(np.any, (*masks, *regions))):
+        if len({one.shape[:2] for one in (*frames, *masks)}) > 1 or not all(map(np.any, masks)):
             raise MediaError(
-                "{folder}: a mask is empty, full, or of another size than the frames; correct it, or remove the clip",
+                "{folder}: a mask is empty, or of another size than the frames; correct it, or remove the clip",
                 folder=self.masks[0].parent,
             )
-        return np.stack(frames), np.stack(regions)
+        return np.stack(frames), np.stack(masks)
 
 
 @dataclass(frozen=True)
@@ -126,10 +119,7 @@ CASES = _cases(_CLIPS)
 
 
 def davis_cases(folder: Path) -> list[Case]:
-    """Make a case of each clip that has masks, from every second frame at its start.
-
-    Objects burn, and water surrounds them: in the shape of a camel, nobody can name a sea.
-    """
+    """Make a case of each clip that has masks, from every second frame at its start."""
     clips = []
     for pictures in sorted(folder.glob("JPEGImages/480p/*/")):
         frames = sorted(path for path in pictures.glob("*.jpg") if not is_of_system(path))
@@ -137,8 +127,7 @@ def davis_cases(folder: Path) -> list[Case]:
         masks = [folder / "Annotations" / "480p" / pictures.name / f"{f.stem}.png" for f in frames]
         if len(frames) == FRAMES and all(map(Path.is_file, masks)):
             hashes = tuple(map(file_hash, (*frames, *masks)))
-            sound, _ = _TURNS[len(clips) % len(_TURNS)]
-            clips.append(MaskedClip(tuple(frames), tuple(masks), hashes, sound != "fire"))
+            clips.append(MaskedClip(tuple(frames), tuple(masks), hashes))
     if len(clips) < 2:
         raise MediaError(
             "{folder} has fewer than two clips of {count} frames with a mask each; name a folder with "

@@ -94,7 +94,6 @@ def test_clips_of_davis_come_with_the_mask_of_each_frame(davis):
     assert frames.shape == (3, 213, 320, 3)
     assert masks[:, 100].argmax(1).tolist() == [0, 7, 13]
     assert masks.max() == 1
-    assert np.array_equal(second.clip.read()[1], 1 - masks), "water surrounds the object"
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import argparse
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import cycle
 from pathlib import Path
@@ -46,17 +46,18 @@ def power_of(clip: Clip) -> np.ndarray:
     return clip.power(0, 1 + round(clip.seconds * RATE) // MEL.hop_length).T
 
 
+def class_totals(tagger: Tagger, clip: Clip) -> np.ndarray:
+    """Sum the shares of each class over a recording. As in an edit, loud moments count more."""
+    tags = tagger.tag(power_of(clip))
+    return tags.power**0.25 @ tagger.shares(tags)
+
+
 def tagger_judge(path: Path) -> Judge:
-    """Name effects by a tagger. As in an edit, loud moments count more."""
+    """Name effects by a tagger."""
     tagger = Tagger(path)
     names = sorted(set(tagger.effects))
     members = np.array(tagger.effects)[:, None] == names
-
-    def judge(clip: Clip) -> str:
-        tags = tagger.tag(power_of(clip))
-        return names[(tags.power**0.25 @ tagger.shares(tags) @ members).argmax()]
-
-    return judge
+    return lambda clip: names[(class_totals(tagger, clip) @ members).argmax()]
 
 
 def joint_judge(folder: Path) -> Judge:
@@ -158,6 +159,22 @@ def report(figures: Figures, mixed: Figures, storms: Figures) -> str:
     return markdown_table(rows)
 
 
+def errors(figures: Figures, path: Path) -> Iterator[str]:
+    """List the recordings that a tagger gets wrong, and count the classes to which each of the eight kinds is lost."""
+    tagger = Tagger(path)
+    lost = {kind: Counter[str]() for kind in KINDS}
+    for clip, taken in figures.taken[str(path)].items():
+        if taken not in figures.right[clip]:
+            totals = class_totals(tagger, clip) * (np.array(tagger.effects) == taken)
+            kind, name = figures.right[clip][0], tagger.classes[totals.argmax()]
+            yield f"{clip.origin} {clip.name}: {kind} is taken for {taken} ({name})"
+            if kind in lost:
+                lost[kind][name] += 1
+    for kind, counts in lost.items():
+        if counts:
+            yield f"{kind} is lost to: " + "; ".join(f"{c} {n}" for c, n in counts.most_common())
+
+
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(
@@ -185,9 +202,8 @@ def main() -> None:
     storms = Figures(judges, list(map(with_clap, rains, cycle(claps))))
     storms.right = {clip: ["thunderstorm"] for clip in storms.right}
     print(report(figures, mixed, storms))
-    for clip, taken in figures.taken[str(args.weights[-1])].items() if args.errors else ():
-        if taken not in figures.right[clip]:
-            print(f"{clip.origin} {clip.name}: {figures.right[clip][0]} is taken for {taken}")
+    if args.errors:
+        print(*errors(figures, args.weights[-1]), sep="\n")
 
 
 if __name__ == "__main__":

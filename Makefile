@@ -5,6 +5,8 @@ PYTHON ?= $(shell for p in python3.13 python3.12 python3.11 python3 python3.14; 
 	$$p -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null && echo $$p && break; done)
 BIN := $(VENV)/bin
 DEMO ?= demo
+# While this file is there, the web app imports nothing that pip may be unpacking.
+INSTALLING := $(VENV)/.installing
 PIP_FLAGS := --quiet --disable-pip-version-check --no-compile
 VERSIONS ?= --constraint constraints.txt
 # Compile what every command imports on all cores. pip would compile everything on one.
@@ -41,7 +43,7 @@ web: $(VENV)/.installed-light
 	@$(MAKE) --jobs 2 --keep-going serve $(VENV)/.installed-complete
 
 serve:
-	$(BIN)/soundini web
+	SOUNDINI_INSTALLING=$(INSTALLING) $(BIN)/soundini web
 
 # Pyright uses one core, so it runs beside the tests.
 test: $(VENV)/.installed-test $(PRETTIER_HOME)/.installed
@@ -112,7 +114,8 @@ $(VENV)/.installed-light: pyproject.toml constraints.txt requirements-light.txt 
 
 $(VENV)/.installed-complete: $(VENV)/.installed-light
 	@echo "Now installing PyTorch, for objects and the paper's method: about 6 GB on Linux. Drawing works without it; Ctrl-C stops."
-	@$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[web]'
+	@trap 'rm -f $(INSTALLING)' EXIT INT TERM HUP; touch $(INSTALLING); \
+		$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[web]'
 	@$(COMPILE)
 	@touch $@
 	@echo "The installation is complete."

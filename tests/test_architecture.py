@@ -143,6 +143,18 @@ def test_the_files_of_the_kit_form_no_circle():
     graphlib.TopologicalSorter(arrows).prepare()
 
 
+def scripts():
+    return sorted((SOURCE / "web/page/assets").glob("*.js"))
+
+
+def test_the_scripts_of_the_page_form_no_circle_and_are_all_used():
+    arrows = {
+        path.name: set(re.findall(r'"\./([\w-]+\.js)"', path.read_text())) for path in scripts()
+    }
+    assert set(chain.from_iterable(arrows.values())) == arrows.keys() - {"main.js"}
+    graphlib.TopologicalSorter(arrows).prepare()
+
+
 def test_the_package_has_few_entries():
     assert len([path for path in SOURCE.iterdir() if path.name != "__pycache__"]) <= 24
 
@@ -189,7 +201,7 @@ def test_few_names_cross_a_border(package, most):
 
 
 def test_files_hold_one_concept():
-    assert [p.name for p in all_trees() if lines([p]) > 600] == []
+    assert [p.name for p in (*all_trees(), *scripts()) if lines([p]) > 600] == []
     assert [p for p in all_trees() if p.name == "utils.py"] == []
 
 

@@ -53,6 +53,6 @@ def test_a_draft_from_before_effects_had_settings_opens(visit, media):
     visitor.page.evaluate("old => sessionStorage.setItem('soundini-draft', old)", json.dumps(draft))
     visitor.page.reload()
     visitor.drawn()
-    assert visitor.more("select").input_value() == "auto"
+    assert visitor.more("textarea").input_value() == ""
     visitor.go_to(1)
     assert visitor.page.evaluate(f"{DRAFT}.others[1].object") == "0.5000,0.5000@0"

@@ -25,6 +25,13 @@ def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tm
         assert "notes<b>.mp4: is not a video" in problem.inner_text()
         visitor.choose(kind, good)
         problem.wait_for(state="hidden")  # mended
+    visitor.heard()
+    for button in ("Close", "rain"):
+        visitor.drop(notes)
+        problem = visitor.page.locator(".problem[data-about=video]")
+        problem.wait_for()
+        visitor.click(button)
+        problem.wait_for(state="hidden")
 
 
 def test_what_is_missing_is_said_and_goes_when_it_is_there(visit, media):

@@ -2,11 +2,15 @@
 
 import subprocess
 import sys
+from fractions import Fraction
+from itertools import pairwise
 
 import pytest
 
 import media_factory as make
 from soundini.media.synthetic.sounds import crackle
+from soundini.media.video import Video
+from soundini.media.writer import VideoWriter
 from web_visitor import DRAFT, PLAYS
 
 SHOWN = "Number(document.querySelector('.stage .edited').dataset.frame)"
@@ -154,4 +158,28 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
     visitor.click("Show the whole video")
     handle = page.locator(".handle.to").bounding_box()
     assert handle["x"] - track["x"] < 0.2 * track["width"]
+    assert visitor.trouble == []
+
+
+def test_uneven_frames_are_at_their_own_times(visit, tmp_path):
+    """A second of 20 frames, and one of 5."""
+    times = [Fraction(n, 20) for n in (*range(20), *range(20, 41, 4))]
+    info = Video(make.write_video(tmp_path / "even.mp4", 2, fps=20)).info
+    with VideoWriter(tmp_path / "uneven.mp4", info) as writer:
+        for time, end in pairwise(times):
+            writer.write(make.field()[: info.height, : info.width].copy(), time, end - time)
+    visitor = visit()
+    page = visitor.page
+    visitor.choose("video", tmp_path / "uneven.mp4")
+    visitor.frame(0)
+    page.reload()
+    track = page.locator(".track")
+    track.click(position={"x": 0.55 * track.bounding_box()["width"], "y": 20})
+    assert page.evaluate(f"{DRAFT}.frame") == 20
+    visitor.until("Math.abs(document.querySelector('.stage .source').currentTime - 1.1) < 0.01")
+    visitor.click("Effect")
+    with page.expect_response("**/heard?*") as heard:
+        visitor.take("rain")
+    assert page.evaluate(f"{DRAFT}.span") == [1, 4]
+    assert heard.value.json()["seconds"] == pytest.approx(1, abs=0.01)
     assert visitor.trouble == []

@@ -5,7 +5,7 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
-from web_visitor import BEYOND, DRAFT, LONG, SCREENS
+from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, STROKE
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
 
@@ -103,6 +103,9 @@ def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
     visitor.click("Cancel", within=".describing")
     visitor.state("cancelled")
     visitor.set("sampling.steps=2", *BRIEF)
+    if screen == "desktop":  # the sound that came with an effect goes with it
+        visitor.click("Delete the chosen bar")
+        visitor.take("fire")
     visitor.click("gold")
     visitor.until("!document.querySelector('.stage .source').paused")
     visitor.drawn()
@@ -112,8 +115,57 @@ def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
         page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     assert played.value.ok
     assert played.value.request.post_data_json["description"] == "gold"
+    assert bool(played.value.request.post_data_json["sound"]) == (screen != "desktop")
     visitor.click("Pause")
     assert visitor.faults(axe) == []
     assert page.locator(".job").count() == 2
     assert page.evaluate(BEYOND) == []
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
+    visit, server, media, axe, screen
+):
+    visitor = visit(**SCREENS[screen]).bring(media).paint(*STROKE)
+    page = visitor.page
+    if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
+        paper_factory.import_tiny_clip(server.folder)
+    tiny = (*BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=11")
+    visitor.click("The paper's method")
+    visitor.set("sampling.steps=900", *tiny)
+    page.get_by_text("the paper's guided diffusion. It takes about").wait_for()
+    page.get_by_label("What should appear?").fill("lava")
+    visitor.click("Generate")
+    page.locator(".stage .forming").wait_for(timeout=LONG)
+    assert visitor.in_sight(".stage")
+    visitor.click("Another try")
+    page.locator(".job:last-child[data-state=cancelled]").wait_for()
+    visitor.click("Cancel", within=".making")
+    visitor.state("cancelled")
+    visitor.set("sampling.steps=2", *tiny)
+    visitor.click("Generate")
+    visitor.until(PLAYS)
+    visitor.drawn()
+    visitor.click("Pause")
+    page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
+    page.get_by_text("Not generated yet").wait_for()
+    assert not page.locator(".stage .edited").is_visible()
+    page.reload()
+    visitor.click("Undo")
+    visitor.drawn()
+    assert visitor.has_touch or visitor.faults(axe) == []
+    assert page.evaluate(BEYOND) == []
+
+    strip = page.locator(".strip").get_attribute("src")
+    visitor.click("Start over")
+    page.locator(".job-open").first.click()
+    visitor.click("Put its settings back")
+    visitor.drawn()
+    assert page.locator(".strip").get_attribute("src") == strip
+    for kind in ("film", "picture"):
+        with page.expect_download():
+            visitor.save(kind)
+    jobs = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
+    assert [job["form"]["seed"] for job in jobs] == [1, 1, 0]
     assert visitor.trouble == []

@@ -45,6 +45,8 @@ def downloaded(visitor, path):
 
 def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor = visit(has_examples=True, **screen)
+    visitor.until("document.querySelector('.showcase img')?.naturalWidth > 100")
+    assert visitor.in_sight(".example:has-text('paper')")
     visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
     visitor.until("document.querySelector('.example img').naturalWidth > 100")
     is_sound(visitor, axe)
@@ -77,10 +79,16 @@ def test_rain_stops_and_then_a_bang_comes_with_its_fireball(visit, screen, axe, 
     second = page.locator(".track").bounding_box()["width"] / 4
     visitor.drag(".is-open .bar-end", -3 * second)
     visitor.go_to(15)
-    visitor.click("Effect")
     visitor.take("explosion")
+    visitor.click("Undo")
+    assert page.evaluate(f"[{DRAFT}.heardAs, {DRAFT}.others]") == ["rain", []]
+    visitor.click("Redo")
     visitor.go_to(0)
-    visitor.drag(".is-open .bar-body", 0.5 * second, at=0.7)
+    visitor.settled()
+    assert float(page.locator(".hit").get_attribute("aria-valuenow")) == pytest.approx(
+        1.5, abs=0.06
+    )
+    visitor.drag(".is-open .bar-body", 0.7 * second, at=0.7)
     visitor.until(f"Math.abs({DRAFT}.span[0] - 2) < 0.03")
     assert page.evaluate(f"[{DRAFT}.end, {DRAFT}.others[0].span]") == [
         None,
@@ -110,6 +118,9 @@ def test_rain_stops_and_then_a_bang_comes_with_its_fireball(visit, screen, axe, 
     assert min(tenths[5], tenths[30]) > 20 * tenths[12:29].max()
     visitor.click("Delete the chosen bar")
     visitor.until(f"{DRAFT}.heardAs === 'rain' && !{DRAFT}.others.length")
+    visitor.drop(make.write_sound(tmp_path / "song.wav", music(1.0).samples, 44_100))
+    visitor.until(f"{DRAFT}.sound?.label === 'song.wav'")
+    assert page.evaluate(f"[{DRAFT}.span, {DRAFT}.others[0].heardAs]") == [None, "rain"]
 
 
 def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
@@ -128,11 +139,14 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     page.on("request", lambda asked: asked.url.endswith("/download") and downloads.append(asked))
     visitor.choose("video", make.write_video(tmp_path / "ball.mp4", frames, fps=6))
     visitor.frame(0)
+    page.route("**/sam", lambda route: route.fulfill(json={"state": "installing"}))
     visitor.click("Choose a thing")
+    page.get_by_text("still being installed").wait_for()
+    page.unroute_all(behavior="ignoreErrors")
     page.get_by_text("156 MB from huggingface.co").wait_for()
     visitor.click("Not now")
     held = []
-    page.route("**/outlines", lambda route: held.append(route))
+    page.route("**/picks", lambda route: held.append(route))
     visitor.tap(0.3, 0.6)
     visitor.until_painted((0.3, 0.6))  # roughly, before the exact outline is there
     page.unroute_all(behavior="ignoreErrors")
@@ -140,11 +154,17 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     visitor.until_painted((0.3, 0.6))
     assert visitor.painted((0.7, 0.6), (0.5, 0.1)) == [0, 0]
     is_sound(visitor, axe)
+    assert not page.get_by_role("button", name="Eraser").count()
     visitor.click("burns")
     page.locator(".bar-name").get_by_text("fire · one thing").wait_for()
     visitor.drawn()
     page.get_by_role("button", name="Lost from 1.0 to 2.0 s").click()
     page.get_by_text("It is lost here").wait_for()
+    visitor.drop(make.write_image(tmp_path / "mask.png", make.disc_mask((height, width))))
+    page.get_by_text("This bar follows a thing").wait_for()
+    visitor.click("Close")
+    visitor.tap(0.5, 0.1)
+    page.get_by_text("so nothing changed").wait_for()
     visitor.tap(0.75, 0.6)
     page.locator(".regions").wait_for(state="hidden")
     visitor.until(f"{DRAFT}.object.includes(';') && !document.querySelector('.unfollowed')")
@@ -166,14 +186,18 @@ def test_a_song_gets_a_style_and_begins_where_it_is_chosen(visit, screen, axe, t
     visitor.drawn()
     visitor.go_to(6)
     visitor.drawn()
+    page.evaluate("scrollTo(0, 0)")
+    assert all(map(visitor.in_sight, (".styles", ".controls .clock")))
     held = []
     page.route("**/plays?*", lambda route: held.append(route))
-    visitor.click("neon", within=".effect-settings")
+    visitor.click("neon", within=".styles")
     page.locator(".is-stale").wait_for()
     page.locator(".stage-status").get_by_text("Drawing…").wait_for()
+    visitor.go_to(9)
+    assert not page.locator(".stage .edited").is_visible()  # it is of another time
     page.unroute_all(behavior="ignoreErrors")
-    visitor.click("pulse", within=".effect-settings")
-    page.locator(".is-stale").wait_for(state="detached")
+    visitor.click("pulse", within=".styles")
+    visitor.drawn()
     assert page.evaluate(f"{DRAFT}.effectSettings") == {"style": "pulse"}
 
     strip = page.locator(".recording")

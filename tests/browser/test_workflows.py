@@ -23,7 +23,7 @@ def made(media, output, mask):
         sound=str(media[1]),
         output=output,
         mask=mask,
-        recipe=load_preset("fast").model_copy(update={"seed": 5}),
+        recipe=load_preset("fast").model_copy(update={"seed": 5, "method": "drawn"}),
         end="0.5s",
     )
     hashes = {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in request.inputs}
@@ -124,6 +124,7 @@ def test_the_story(visit, media, axe, tmp_path):
     see_the_edit(visitor, media, axe)
     choose_a_part(visitor)
     visitor.set(*SLOW)
+    visitor.page.get_by_text("the download is sampled").wait_for()
     edit_with_interruptions(visitor)
     compare(visitor)
     assert visitor.page.evaluate(BEYOND) == []
@@ -155,8 +156,8 @@ def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, medi
     visitor.state("interrupted")
     visitor.until_painted((0.5, 0.55))
     visitor.page.get_by_text("Nothing is lost").first.wait_for()
-    visitor.click("Resume", within=".making")
-    visitor.state("done")
+    with visitor.page.expect_download(timeout=3 * LONG):
+        visitor.click("Resume", within=".making")
     visitor.players()
 
 
@@ -167,6 +168,8 @@ def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
     visitor = visit().bring(media)
     visitor.choose("recipe", recipe)
     visitor.until(f"{DRAFT}.end === 0.5 && {DRAFT}.seed === 5")
+    assert visitor.page.get_by_label("Sound of the result").input_value() == "auto"
+    assert "method=drawn" in visitor.more("textarea").input_value().split()
     visitor.until_painted((0.5, 0.34))
     assert visitor.painted((0.5, 0.34), (0.12, 0.75)) == [255, 0]
     visitor.choose("recipe", elsewhere)

@@ -1,6 +1,7 @@
 """A description is sampled once, by a tiny CLIP with random weights, and CLIP is only downloaded on request."""
 
 import io
+import sys
 import threading
 import time
 from contextlib import closing
@@ -11,14 +12,17 @@ from PIL import Image
 
 import media_factory as make
 import paper_factory
+from soundini.base.installed import can_run_network
+from soundini.cli import main
 from soundini.errors import ConfigError, ModelError
 from soundini.media.synthetic.sounds import crackle
+from soundini.media.video import Video
 from soundini.paper.weights import fetching
 from soundini.web.form import EditForm
-from soundini.web.limits import OWN_MACHINE
+from soundini.web.limits import OWN_MACHINE, MissingError
 from soundini.web.service import EditService
 
-from .conftest import ME, YOU, frames_of, serving, wait
+from .conftest import ME, YOU, follow, frames_of, serving, wait
 
 BRIEF = ("sampling.steps=2", "region.size=64", "guidance.augment.views=1")
 
@@ -152,3 +156,69 @@ def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(se
     assert wait(service, ME, preview).state == "done"
     whole = service.submit(ME, wordless.model_copy(update={"material": preview}))
     assert wait(service, ME, whole).state == "done"
+
+
+@pytest.mark.long
+def test_a_thing_turns_into_gold_without_a_sound(service, form, home, tmp_path):
+    paper_factory.import_tiny_clip(home)
+    gold = {"sound": "", "description": "gold", "object": "0.3,0.3,0.4,0.5@0", "at": 0, "end": "3"}
+    form = form.model_copy(update=gold)
+    few = {"scope": "eight", "settings": (*BRIEF, 'sound.loudest_at="0"')}
+    made = wait(service, ME, service.submit(ME, form.model_copy(update=few)))
+    assert made.state == "done", made.error
+    job = wait(service, ME, service.submit(ME, form.model_copy(update={"material": made.id})))
+    film = service.result(ME, job.id).video
+    assert np.abs(frames_of(film)[0] - make.field().astype(int)).max() > 50
+    assert not Video(film).info.has_audio
+    recipe = str(service.result(ME, job.id).recipe)
+    assert main(["edit", "--recipe", recipe, "-o", str(tmp_path / "again.mp4")]) == 0
+
+
+def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monkeypatch):
+    marker = tmp_path / ".installing"
+    marker.touch()
+    monkeypatch.setenv("SOUNDINI_INSTALLING", str(marker))
+    with monkeypatch.context() as patch:
+        patch.setitem(sys.modules, "soundini.paper.weights.importing", None)
+        assert (service.clip.view().state, service.sam.view().state) == ("installing",) * 2
+        assert not can_run_network()
+        sampled = form.model_copy(update={"description": None})
+        assert service.estimate(ME, sampled).is_sampled
+        assert "still being installed" in str(wait(service, ME, service.submit(ME, sampled)).error)
+    marker.unlink()
+    assert (service.clip.view().state, service.sam.view().state) == ("missing",) * 2
+
+
+@pytest.mark.long
+def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    tiny = (*BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=2")
+    asked = {
+        "sound": "",
+        "generate": True,
+        "settings": tiny,
+        "start": "1",
+        "box": (0.2, 0.2, 0.6, 0.6),
+    }
+    form = EditForm.model_validate(
+        {**dict(form), **asked, "also": [{"effect": "rain"}], "layer": "mov"}
+    )
+    with pytest.raises(ConfigError, match="make it first"):
+        next(service.play(ME, form))
+    with pytest.raises(ConfigError, match="do not go into one edit"):
+        service.submit(
+            ME, EditForm.model_validate({**dict(form), "also": [{"description": "ice"}]})
+        )
+    *steps, job = follow(service, ME, service.submit(ME, form))
+    assert (job.state, job.label) == ("done", "field.mp4 + lava"), job.error
+    assert {step.preview_frame for step in steps} == {None, 3, 9}
+    played = dict(service.play(ME, form, job=job.id))
+    assert list(played) == [4, 5, 6, 7, 8, 9, 1, 2, 3]
+    saved = service.thumbnail(ME, job.id, index=3).astype(int)
+    error = np.abs(np.asarray(Image.open(io.BytesIO(played[4]))) - saved).mean()
+    assert error < 0.5 * np.abs(saved - make.field()).mean()
+    with pytest.raises(MissingError):
+        next(service.play(YOU, form, job=job.id))
+    recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
+    restored = service.restored(YOU, recipe).form
+    assert (restored.generate, restored.description, restored.preset) == (True, "lava", "fast")

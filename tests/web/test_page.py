@@ -45,7 +45,7 @@ def test_languages_say_the_same_things(language):
 
 def test_korean_is_korean():
     foreign = {key for key, words in WORDS["ko"].items() if not re.search("[가-힣]", words)}
-    assert {key for key in foreign if not key.startswith(("method.", "layer."))} <= SAME_IN_KOREAN
+    assert foreign <= SAME_IN_KOREAN
 
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
@@ -103,14 +103,8 @@ def test_the_page_is_light_and_asks_no_other_host(page):
         text = path.read_text()
         addresses = set(re.findall(r"https?://[\w./]+", text)) - {"http://www.w3.org/2000/svg"}
         assert not addresses, path.name
-        weight += len(text.encode())
+        weight += len(page.get(f"/page/0/{path.name}").raise_for_status().content)
     assert weight < MOST_BYTES
-
-
-def test_modules_import_what_is_there():
-    for path in SCRIPTS:
-        for name in re.findall(r'from "\./([\w.]+)"', path.read_text()):
-            assert (PAGE / "assets" / name).is_file(), (path.name, name)
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ from soundini.web.views import OverlayProgress
 
 from .conftest import ME, QUICK, YOU, running, wait
 
-KNOWN = {"fire", "rain", "sea", "snow_wind", "thunderstorm", "underwater"}
+KNOWN = {"fire", "rain", "sea", "snow_wind", "thunderstorm", "underwater", "music", "paper"}
 
 
 def test_a_strip_shows_the_video_from_left_to_right(service, form_for, media):
@@ -103,7 +103,7 @@ def test_examples_are_brought_once_and_are_edited(service_in, visitor):
     for name in example_names():
         form = service.try_example(ME, name)
         assert form == service.try_example(ME, name)
-        assert form.heard_as == name
+        assert (form.heard_as, form.generate) == (("", True) if name == "paper" else (name, False))
         assert 0.5 < service.hear(ME, form.model_copy(update={"heard_as": ""})).seconds < 3
     with pytest.raises(MissingError):
         service.try_example(ME, "../fire")

@@ -1,14 +1,22 @@
 """Ask which optional packages are installed, without importing them."""
 
+import os
 from importlib import metadata
 from importlib.util import find_spec
+from pathlib import Path
+
+
+def is_installing() -> bool:
+    """Return whether ``make web`` still installs torch. What is imported half unpacked stays broken until Python ends."""
+    marker = os.environ.get("SOUNDINI_INSTALLING")
+    return marker is not None and Path(marker).is_file()
 
 
 def can_run_network() -> bool:
     """Return whether torch and a recent enough transformers are installed, which follow objects."""
-    if not (find_spec("torch") and find_spec("transformers")):
+    if is_installing() or not (find_spec("torch") and find_spec("transformers")):
         return False
     try:
         return int(metadata.version("transformers").partition(".")[0]) >= 5
-    except metadata.PackageNotFoundError:  # pip is still unpacking it, beside ``make web``
+    except metadata.PackageNotFoundError:  # pip is still unpacking it
         return False

@@ -223,7 +223,7 @@ class EditOptions:
             "sound": "name a sound: --sound fire.wav (or --sound self for the video's own), or an effect: --effect fire",
             "output": "name the output: -o out.mp4",
         }
-        if settings["recipe"].effect.name:
+        if settings["recipe"].effect.name or settings["recipe"].guidance.words:
             del remedies["sound"]
         for name, remedy in remedies.items():
             if not settings.get(name):
@@ -263,7 +263,8 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
             effect = AddedSound(**given, recipe=recipe_of_next_sound(settings["recipe"]))
             effects.append(effect)
         effects[number] = effect.model_copy(update={"recipe": override(effect.recipe, own)})
-        if not (effect.sound or effects[number].recipe.effect.name):
+        recipe = effects[number].recipe
+        if not (effect.sound or recipe.effect.name or recipe.guidance.words):
             raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
     return effects
 

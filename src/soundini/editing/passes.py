@@ -290,6 +290,8 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
         return replace(track, meant=meant, is_said=True)
     if sound.sound is None:
+        if recipe.guidance.words and pack.models in LAPTOP_PACKS:  # words replace what is heard
+            return listen(sound, None)
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
     listener = pack.listener
     known = all_effects().keys() & (listener.effects if listener else ())

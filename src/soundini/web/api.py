@@ -41,6 +41,7 @@ from soundini.web.views import (
     JsonRecord,
     Marks,
     OverlayProgress,
+    PickView,
     Price,
     Restored,
 )
@@ -150,6 +151,11 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         if view:
             return file_reply(service.playable(owner, file_id))
         return file_reply(service.uploads.find(owner, file_id).path)
+
+    @router.get("/files/{file_id}/times", tags=["files"])
+    def times(owner: Owner, file_id: str) -> tuple[float, ...]:
+        """List the second at which each frame begins and the last one ends; nothing if they are evenly spaced."""
+        return service.frame_times(owner, file_id)
 
     @router.get("/files/{file_id}/frames/{index}.png", tags=["files"], response_class=Response)
     def frame(
@@ -275,6 +281,11 @@ def _add_model_routes(router: APIRouter, service: EditService) -> None:
 
 
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
+    @router.post("/picks", tags=["looking first"])
+    def pick(owner: Owner, form: EditForm) -> PickView:
+        """Find the thing that the last mark of ``object`` means. After other marks, it is one like that of the first."""
+        return PickView(mark=service.pick(owner, form))
+
     @router.post("/outlines", tags=["looking first"], response_class=Response)
     def outline(owner: Owner, form: EditForm) -> Response:
         """Show the ``object`` of a form in frame ``at``: a small grey picture, white inside.
@@ -373,6 +384,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         ] = None,
         step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
         draft: Draft = False,
+        job: Annotated[str, Query(description="Play this finished job of the form.")] = "",
     ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
@@ -380,7 +392,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         """
         return await _streamed(
-            service.play(owner, form, side, step, draft=draft),
+            service.play(owner, form, side, step, draft=draft, job=job),
             lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
             "application/octet-stream",
         )
@@ -506,9 +518,11 @@ def _add_result_routes(router: APIRouter, service: EditService) -> None:
         return recipe_reply(service.recipe(owner, job_id), f"{name}.recipe.json")
 
     @router.get("/jobs/{job_id}/frame.png", tags=["results"], response_class=Response)
-    def frame(owner: Owner, job_id: str) -> Response:
-        """Get the middle frame of the edited video."""
-        return picture_reply(service.thumbnail(owner, job_id))
+    def frame(
+        owner: Owner, job_id: str, index: Annotated[int | None, Query(ge=0)] = None
+    ) -> Response:
+        """Get a frame of the edited video, by default the middle one."""
+        return picture_reply(service.thumbnail(owner, job_id, index=index))
 
     @router.get("/jobs/{job_id}/thumbnail.jpg", tags=["results"], response_class=Response)
     def thumbnail(

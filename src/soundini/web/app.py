@@ -3,6 +3,7 @@
 import hashlib
 import json
 import logging
+import re
 import signal
 import socket
 import webbrowser
@@ -157,8 +158,13 @@ def _page(language: str) -> str:
 
 @cache
 def _assets() -> dict[str, bytes]:
+    """Read the files of the page without indentation and lines of comment. Their lines keep their numbers."""
     files = (_PAGE / "assets").iterdir()
-    return {file.name: file.read_bytes() for file in files if file.is_file()}
+    return {
+        file.name: re.sub(rb"(?m)^ *(// .*)?", b"", file.read_bytes())
+        for file in files
+        if file.is_file()
+    }
 
 
 @cache

@@ -7,13 +7,25 @@ import threading
 from contextlib import closing
 from urllib.parse import urlsplit
 
+from soundini.base.installed import is_installing
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.store import OBJECTS, converted_file, find_entry
+from soundini.request.edit import EditRequest, is_sampled
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
 
 _LOG = logging.getLogger("soundini.web")
+
+
+def refuse_while_installing(request: EditRequest) -> None:
+    """Refuse an edit that would import torch before all of it is there."""
+    if is_installing() and any(
+        is_sampled(recipe, request.models) or recipe.guidance.words for recipe in request.recipes
+    ):
+        raise ModelError(
+            "this needs torch, which is still being installed; try again in a few minutes"
+        )
 
 
 class SharedModel:
@@ -62,6 +74,8 @@ class SharedModel:
         self._stop.set()
 
     def _state(self) -> ClipState:
+        if is_installing():
+            return "installing"
         if self._entry.name == OBJECTS:
             from soundini.scene.objects.following import can_run_network
 

@@ -16,7 +16,6 @@ from soundini.masks.masks import read_mask_image
 from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest
 from soundini.web.form import EditForm
 from soundini.web.jobs import OUTPUT
@@ -53,7 +52,7 @@ def edit_request(
         video=files[form.video].path,
         output=folder / OUTPUT,
         layer=folder / f"edit.{form.layer}" if form.layer and form.scope == "all" else None,
-        models=LIGHT_PACK if form.is_described else models,
+        models=form.pack(models),
         start=form.start,
         end=form.end,
         also=tuple(others),

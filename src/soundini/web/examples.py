@@ -2,8 +2,8 @@
 
 import io
 import threading
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Generator, Sequence
+from contextlib import closing, suppress
 from pathlib import Path
 
 from soundini.errors import MediaError
@@ -12,10 +12,14 @@ from soundini.web.form import EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
 
+Play = Callable[[EditForm], Generator[tuple[int, bytes], None, None]]
+
 _SECONDS = 2
 _SYNTHESISING = threading.Lock()
 _SCENES = {"street": (140, 186), "cellar": (214, 242)}
 """Scenes of the clip: the first frame of each, and one past the last."""
+PAPER = "paper"
+"""The example in which a fire is to be generated."""
 _EXAMPLES = {
     "fire": ("cellar", "0.695,0.44,0.925,0.44,0.925,0.77,0.70,0.74"),
     "rain": ("street", ""),
@@ -23,6 +27,8 @@ _EXAMPLES = {
     "thunderstorm": ("street", ""),
     "sea": ("street", "0.0,0.46,1,0.46,1,1,0,1"),
     "underwater": ("street", ""),
+    "music": ("street", ""),
+    PAPER: ("cellar", "0.4,0.08,0.82,0.08,0.82,0.82,0.4,0.82"),
 }
 """For each effect: the scene, and the polygon to edit, in shares of the frame. Without one, the whole frame is edited."""
 _ANY_EFFECT = "music"
@@ -79,11 +85,13 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     made = folder / "examples"
     made.mkdir(exist_ok=True)
     clip = made / f"{scene}.mp4"
-    sound = synthetic_sound(name, _SECONDS, folder)
+    sound = synthetic_sound("fire" if name == PAPER else name, _SECONDS, folder)
     mask = made / f"{name}.png"
     if not clip.exists():
         _write_clip(scene, clip)
     form = EditForm(video=keep("video", clip), sound=keep("sound", sound), heard_as=name)
+    if name == PAPER:
+        form = form.model_copy(update={"heard_as": "", "description": "", "generate": True})
     if not polygon:
         return form.model_copy(update={"whole_frame": True})
     info = Video(clip).info
@@ -92,20 +100,48 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     return form.model_copy(update={"masks": (painted,)})
 
 
-def write_film(source: Path, pictures: Iterable[bytes], path: Path) -> None:
-    """Write pictures of the frames of a film as a film.
+def write_picture(source: Path, form: EditForm, play: Play, path: Path) -> None:
+    """Write the middle frame of an example's edit. What is still to be generated shows the noise that it begins with."""
+    import numpy as np
+    from PIL import Image
 
-    Args:
-        pictures: JPEGs, one for each frame of ``source``.
-    """
+    from soundini.base.files import write_whole
+    from soundini.masks.shapes import shape_mask
+    from soundini.media.video import Video
+
+    with Video(source) as reader:
+        middle = len(reader) // 2
+        (frame,) = reader.frames(middle, middle + 1)
+    if form.generate:
+        height, width, _ = frame.rgb.shape
+        noise = np.random.default_rng(0).integers(256, size=(height // 6, width // 6, 3))
+        coarse = Image.fromarray(noise.astype(np.uint8)).resize((width, height))
+        mask = shape_mask("polygon", _EXAMPLES[PAPER][1], (height, width))
+        weight = Image.fromarray((160 * mask).astype(np.uint8))
+        data = io.BytesIO()
+        Image.composite(coarse, Image.fromarray(frame.rgb), weight).save(data, "JPEG")
+        write_whole(path, data.getvalue())
+        return
+    offset = f"sound.offset={-float(frame.time):.3f}"
+    one = {"start": str(middle), "end": str(middle + 1), "at": middle, "settings": (offset,)}
+    with closing(play(form.model_copy(update=one))) as pictures:
+        write_whole(path, next(pictures)[1])
+
+
+def write_film(source: Path, form: EditForm, play: Play, path: Path) -> None:
+    """Write an example's edit as it is played."""
     import numpy as np
     from PIL import Image
 
     from soundini.media.video import Video
     from soundini.media.writer import VideoWriter
 
-    with Video(source) as reader, VideoWriter(path, reader.info) as writer:
-        for frame, picture in zip(reader.frames(), pictures, strict=True):
+    with (
+        closing(play(form)) as pictures,
+        Video(source) as reader,
+        VideoWriter(path, reader.info) as writer,
+    ):
+        for frame, (_, picture) in zip(reader.frames(), pictures, strict=True):
             rgb = np.asarray(Image.open(io.BytesIO(picture)))
             writer.write(rgb, frame.time, frame.duration)
 

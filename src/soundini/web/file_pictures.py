@@ -5,7 +5,7 @@ from __future__ import annotations
 import tempfile
 import threading
 from collections.abc import Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
 _PARSED_SIDE = 512
 """Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
+_EVEN = 0.001
+"""Seconds by which evenly spaced frames may be off, as in files that count milliseconds."""
 _LONGEST_KEPT = 10
 """Seconds of the longest synthetic sound without hits. All visitors share these on disk."""
 _KEPT_FINDERS = 16
@@ -99,6 +101,16 @@ class FilePictures:
         with self._loading:
             _ = self._network and self._network.sam
 
+    def frame_times(self, owner: str, file_id: str) -> tuple[float, ...]:
+        """Return the second at which each frame begins and the last one ends, or nothing if the frame rate says it all."""
+        file, facts = self.uploads.find(owner, file_id), self.uploads.facts(owner, file_id)
+        with in_labels({file.path: file.label}):
+            return (
+                ()
+                if facts.is_photograph
+                else _uneven_times(file.path, facts.frame_rate, facts.seconds)
+            )
+
     def frame(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``."""
         frames = self.uploads.facts(owner, file_id).frames
@@ -170,6 +182,17 @@ class FilePictures:
         for place, picture in enumerate(reader.near(moments)):
             strip[:, place * width : (place + 1) * width] = shrunk(picture, height, width)
         return strip
+
+
+@lru_cache(8)
+def _uneven_times(path: Path, frame_rate: float, seconds: float) -> tuple[float, ...]:
+    from soundini.media.video import Video
+
+    with Video(path) as reader:
+        times = [float(time) for time in reader.times()]
+    if all(abs(time - n / frame_rate) <= _EVEN for n, time in enumerate(times)):
+        return ()
+    return *times, seconds if seconds > times[-1] else times[-1] + 1 / frame_rate
 
 
 def shrunk(picture: np.ndarray, height: int, width: int) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Annotated, Literal
 
@@ -12,7 +13,7 @@ from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.edit import preset_for
 from soundini.web.limits import Limits, about
 
@@ -65,6 +66,7 @@ class FurtherSound(Section):
     during: str = Field(default="", max_length=20_000)
     description: str | None = Field(default=None, max_length=500)
     material: FileId | Literal[""] = ""
+    generate: bool = False
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
     """Settings of the section ``sound``, and those of its effect."""
 
@@ -79,7 +81,8 @@ class EditForm(Section):
     video: FileId | Literal[""] = ""
     """The uploaded video; required when the edit is submitted."""
     sound: FileId | Literal["self", ""] = ""
-    """The uploaded sound (or video with sound), or ``self`` for the video's own; required too, unless there is an ``effect``."""
+    """The uploaded sound (or video with sound), or ``self`` for the video's own; required too, unless there is an ``effect``, or
+    words in the ``description``."""
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     """Painted keyframes; no two of one frame."""
     box: tuple[Place, Place, Place, Place] | None = None
@@ -117,6 +120,8 @@ class EditForm(Section):
     """Words for a picture that ``paper-cpu`` samples in place of an effect. If they are empty, it shows the sound."""
     material: FileId | Literal[""] = ""
     """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled."""
+    generate: bool = False
+    """Sample the frames themselves for the ``description``, by the paper's method with ``paper-small``, and no material."""
     strength: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect, as ``effect.amount``: 0.5 gives half the flames."""
     start: Bound | None = None
@@ -179,6 +184,15 @@ class EditForm(Section):
         return any(alone.description is not None for alone in (self, *self.also))
 
     @property
+    def is_generated(self) -> bool:
+        """Whether any of its sounds asks for the paper's method."""
+        return any(alone.generate for alone in (self, *self.also))
+
+    def pack(self, usual: str) -> str:
+        """Return the models that it needs on a server that usually has others."""
+        return SMALL_PACK if self.is_generated else LIGHT_PACK if self.is_described else usual
+
+    @property
     def files(self) -> list[str]:
         """Ids of all files in the form."""
         named = [self.video]
@@ -204,13 +218,20 @@ class EditForm(Section):
 
 
 def refuse_gaps(form: EditForm) -> None:
-    """Refuse a form that lacks a video or a sound."""
+    """Refuse a form that lacks a video or a sound, or that no one pack can do."""
     with about("video"):
         if not form.video:
             raise ConfigError("choose a video first")
     with about("sound"):
-        if not all(alone.sound or alone.effect for alone in form.each):
+        if not all(alone.sound or alone.effect or alone.description for alone in form.each):
             raise ConfigError("choose a sound first, or the video's own")
+    with about("description"):
+        if any(alone.generate and alone.description is None for alone in form.each):
+            raise ConfigError("give a description to generate; an empty one stands for the sound")
+        if len({alone.generate for alone in form.each if alone.description is not None}) > 1:
+            raise ConfigError(
+                "a material and the paper's method do not go into one edit; download one, and edit that video"
+            )
 
 
 def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
@@ -221,9 +242,7 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
                 "{text!r}: settings of compute are the server's to choose", text=assignment
             )
     is_described = form.description is not None
-    recipe = override(
-        preset_for(LIGHT_PACK if is_described else models, form.preset), form.settings
-    )
+    recipe = override(preset_for(form.each[0].pack(models), form.preset), form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
     if is_described:
@@ -235,12 +254,16 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
     return recipe
 
 
-def part_times(form: EditForm, facts: VideoFacts) -> tuple[float, float]:
-    """Return when the part begins and ends, in seconds, to within a frame."""
+def part_times(
+    form: EditForm, facts: VideoFacts, times: Sequence[float] = ()
+) -> tuple[float, float]:
+    """Return when the part begins and ends, in seconds, to within a frame. Uneven frames need their ``times``."""
     start = parse_moment(form.start or "0")
     end = None if form.end is None else parse_moment(form.end)
 
     def seconds(moment: Fraction | int) -> float:
+        if times and isinstance(moment, int):
+            return times[min(moment, len(times) - 1)]
         rate = facts.frame_rate if isinstance(moment, int) else 1.0
         return min(float(moment) / rate, facts.seconds)
 

@@ -48,7 +48,9 @@ def run_job(
     if form.scope != "all":
         edit = yield from preparing_preview(request, form, models)
         edit = with_materials(edit, materials)
-        keeper = None if form.description is None else MaterialKeeper(folder / MATERIAL)
+        keeper = (
+            None if form.description is None or form.generate else MaterialKeeper(folder / MATERIAL)
+        )
         if keeper is not None and edit.passes[0].replaces_material:
             keeper.keep(np.empty(0, np.float32))
         yield from _with_source(edit, run_edit(edit, keeper), folder)
@@ -126,7 +128,11 @@ def _position_of(edit: FileEdit, number: int) -> WindowShown:
         box.width / info.width,
         box.height / info.height,
     )
-    middle = window.sampled[len(window.sampled) // 2]
+    recipes = [p.recipe for p in edit.passes for _ in range(p.windows)]
+    before = windows[number - 1] if window.index and recipes[number].window.chained else None
+    is_linked = before is not None and before.stop > window.start  # its first keyframe is done
+    sampled = window.sampled[is_linked:]
+    middle = sampled[len(sampled) // 2]
     return WindowShown(edit.frames[window.start + middle], place)
 
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import math
 import time
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
@@ -32,6 +34,8 @@ PAINTING = (0.07, 0.23)
 VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
+PIXEL_PRODUCTS = 0.003
+"""Time of a pixel of a keyframe in a step of ``paper-small``, beside its views."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
 _TIMED_PRODUCTS = 16
@@ -52,6 +56,7 @@ class Pace:
         self._waiting = 1.0
         self._correction = 1.0
         self._described: float | None = None
+        self._generated = 1.0
         self._played: tuple[float, float] | None = None
 
     def calibrate(self, pack: Pack) -> None:
@@ -122,6 +127,21 @@ class Pace:
     def learn_describing(self, promised: float, seconds: float) -> None:
         """Correct that estimate by half of its error, of which the rest may be chance. The models stay loaded."""
         self._described = (self._described or 1.0) * (seconds / promised) ** 0.5
+
+    def generating(self, recipe: Recipe, part: tuple[float, float], frame_rate: float) -> float:
+        """Estimate the seconds in which ``paper-small`` samples the keyframes of a sound. Hits and cuts add some."""
+        spans = parse_during(recipe.sound.during) or (part,)
+        lengths = (round((min(b, part[1]) - max(a, part[0])) * frame_rate) for a, b in spans)
+        keyframes = sum(math.ceil((n - 1) / recipe.window.stride) + 1 for n in lengths if n > 0)
+        step = (
+            VIEW_PRODUCTS * recipe.guidance.augment.views + PIXEL_PRODUCTS * recipe.region.size**2
+        )
+        products = LOADING_PRODUCTS + keyframes * steps_of(recipe) * step
+        threads = max(1, self._threads) ** THREADS_POWER
+        return self._generated * products * _product_seconds()[0] / threads
+
+    def learn_generating(self, promised: float, seconds: float) -> None:
+        self._generated *= (seconds / promised) ** 0.5
 
 
 def _product_seconds() -> tuple[float, float]:

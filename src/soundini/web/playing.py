@@ -25,11 +25,13 @@ from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
+from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.part import FootageKey
 from soundini.scene.mattes import KEYFRAME_STEP
+from soundini.web.downloads import refuse_while_installing
 from soundini.web.footage import FadedMattes, reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
@@ -241,6 +243,7 @@ class FramePlayer:
     def _plan(self, played: Played) -> PlayedEdit:
         request = play_request(played.request, played.materials)
         pack = self._light_pack(played.request) if played.form.is_described else None
+        refuse_while_installing(request)
         with self._working:
             pack = pack or self._models.open(request)
             return self._edits.plan(
@@ -283,6 +286,15 @@ class FramePlayer:
                     if is_usual and done % KEYFRAME_STEP == 0 and (seen := is_seen[:done].sum()):
                         self._observe(*(spent / seen * seen_in_all / len(edit.passes)).tolist())
                     yield numbers[event.index], _jpeg(event.rgb)
+
+
+def film_frames(film: Path, first: int, at: int, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
+    """Yield the frames of a finished edit like :meth:`FramePlayer.play`. It begins with frame ``first`` of its video."""
+    with Video(film, side=fineness.side) as reader:
+        start = at - first if 0 <= at - first < len(reader) else 0
+        for part in filter(None, (range(start, len(reader)), range(start))):
+            for frame in islice(reader.frames(part.start, part.stop), 0, None, fineness.step):
+                yield first + frame.index, _jpeg(frame.rgb)
 
 
 def _clocks() -> np.ndarray:

@@ -14,7 +14,7 @@ from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.models.store import LIGHT_PACK
+from soundini.models.store import LAPTOP_PACKS, SMALL_PACK
 from soundini.request.edit import SELF, AddedSound, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
@@ -74,8 +74,9 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     """
     settings = read_request(path)
     recipe = settings["recipe"]
-    is_described = settings.get("models") == LIGHT_PACK != models and recipe.method != "drawn"
-    models = LIGHT_PACK if is_described else models
+    used = settings.get("models", models)
+    is_described = used in LAPTOP_PACKS and used != models and recipe.method != "drawn"
+    models = used if is_described else models
     presets = {name: differing(recipe, preset_for(models, name)) for name in preset_names()}
     description = recipe.guidance.text if is_described else None
     preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
@@ -105,7 +106,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     values["dilate"] = max(-_MAX_DILATION, min(_MAX_DILATION, recipe.region.dilate))
     if values["dilate"] != recipe.region.dilate:
         left_out.append("region.dilate")
-    if settings.get("models", models) != models:
+    if used != models:
         left_out.append("models")
     also = [
         _further_sound(AddedSound.model_validate(stored), recipe, find)
@@ -120,6 +121,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
         "video": video,
         "sound": sound,
         "description": description,
+        "generate": is_described and used == SMALL_PACK,
         "preset": preset,
         "settings": changed,
         "start": settings.get("start"),

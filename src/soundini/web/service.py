@@ -13,29 +13,29 @@ from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
 from filelock import FileLock
 
-from soundini.base.files import home_folder, take_lock, write_error, write_whole
+from soundini.base.files import home_folder, take_lock, write_error
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
-from soundini.request.edit import NO_SOUND, SELF, EditRequest, preset_for
+from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
-from soundini.web.downloads import SharedModel
-from soundini.web.examples import bring_example
+from soundini.web.downloads import SharedModel, refuse_while_installing
+from soundini.web.examples import bring_example, write_film, write_picture
 from soundini.web.file_pictures import FilePictures, shrunk
 from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
-from soundini.web.uploads import ID, StoredFile, Uploads, owner_folder
+from soundini.web.uploads import ID, StoredFile, Uploads, clean_label, owner_folder
 from soundini.web.views import (
     Following,
     Heard,
@@ -59,6 +59,7 @@ if TYPE_CHECKING:
     from soundini.web.things import Trace
 
 
+_UNDESCRIBED = {"description": None, "generate": False}
 _EXAMPLES_OWNER = "examples"
 """Owner of the files from which pictures of examples are drawn."""
 
@@ -108,8 +109,10 @@ class EditService(FilePictures):
         """Return the facts of a form's video, the seconds at which the part begins and ends, and the settings."""
         with about("video"):
             facts = self.uploads.facts(owner, form.video)
+            is_in_frames = any(bound and bound.isdigit() for bound in (form.start, form.end))
+            times = self.frame_times(owner, form.video) if is_in_frames else ()
         with about("start"):
-            part = part_times(form, facts)
+            part = part_times(form, facts, times)
         with about("settings"):
             return facts, part, recipe_of(form, self.limits, self.models)
 
@@ -135,10 +138,15 @@ class EditService(FilePictures):
         frames = max(1, round((end - begin) * facts.frame_rate))
         pixels = facts.width * facts.height
         seconds = self._pace.seconds(recipe, frames, pixels, form, self._unfollowed(owner, form))
-        if form.description is not None and not form.material:
+        if form.is_generated:
+            recipes = [self._read(owner, alone)[2] for alone in form.each if alone.generate]
+            each = (self._pace.generating(one, (begin, end), facts.frame_rate) for one in recipes)
+            seconds = (seconds or 0.0) + sum(each)
+        elif form.description is not None and not form.material:
             painting = (seconds or 0.0) if form.scope == "all" else 0.0
             seconds = painting + self._pace.describing(recipe)
-        return Price(frames=frames, part_seconds=end - begin, seconds=seconds)
+        samples = is_sampled(recipe, self.models) and not form.is_described
+        return Price(frames=frames, part_seconds=end - begin, seconds=seconds, is_sampled=samples)
 
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
@@ -168,7 +176,7 @@ class EditService(FilePictures):
         """Analyse the sound along the part of the video, and recognise its ``kinds``. The form needs no mask."""
         from soundini.web.sound_analysis import analyse_sound
 
-        refuse_gaps(form.model_copy(update={"effect": ""}))
+        refuse_gaps(form.model_copy(update={"effect": "", **_UNDESCRIBED}))
         facts, part, recipe = self._read(owner, self._with_end(owner, form))
         own = form.sound == SELF
         with about("sound"):
@@ -183,7 +191,7 @@ class EditService(FilePictures):
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
         from soundini.web.overlays import OverlayState, drop_old, overlay_name, write_overlay
 
-        plain = {"sound": SELF, "scope": "all", "layer": None, "description": None}
+        plain = {"sound": SELF, "scope": "all", "layer": None, **_UNDESCRIBED}
         refuse_gaps(form.model_copy(update=plain))
         form = self._with_end(owner, form).model_copy(update=plain)
         frames = self.estimate(owner, form).frames
@@ -257,6 +265,12 @@ class EditService(FilePictures):
         with in_labels(self._labels(owner, form)):
             return np.rint(255 * self._trace(owner, form).matte(form.at)).astype(np.uint8)
 
+    def pick(self, owner: str, form: EditForm) -> str | None:
+        """Return the mark to put in place of the last one of a form's object, which is a click; None if no thing is there."""
+        with in_labels(self._labels(owner, form)), about("object"):
+            self.warm_network()
+            return self._player.things.mark_for(self._part(owner, form)[0], form.object or "")
+
     def play(
         self,
         owner: str,
@@ -265,6 +279,7 @@ class EditService(FilePictures):
         step: int = 1,
         *,
         draft: bool = False,
+        job: str = "",
     ) -> Generator[tuple[int, bytes], None, None]:
         """Draw the frames of an edit for playing, see :meth:`soundini.web.playing.FramePlayer.play`.
 
@@ -274,10 +289,16 @@ class EditService(FilePictures):
             side: most pixels of a side, if frames are to be smaller than usual.
             step: draw only every so many frames.
             draft: wait neither for a part that takes long to :meth:`read`, nor for objects to be followed.
+            job: a finished job of this form, whose film is played instead.
         """
-        from soundini.web.playing import MAX_SIDE, Fineness, drop_old
+        from soundini.web.playing import MAX_SIDE, Fineness, drop_old, film_frames
 
         fineness = Fineness(min(side or MAX_SIDE, MAX_SIDE), step)
+        if job:
+            film = self.result(owner, job).video
+            _, first, _ = self._part(owner, form)[1]
+            yield from film_frames(film, first, form.at, fineness)
+            return
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
             folder = owner_folder(self.folder, owner) / "plays" / played.name(fineness.side)
             if not folder.exists():
@@ -357,7 +378,7 @@ class EditService(FilePictures):
                     continue
                 with suppress(MissingError):
                     found[number] = self.queue.find(owner, alone.material).folder / MATERIAL
-                if (path := found[number]) is None or not path.is_file():
+                if (path := found[number]) is None or not path.is_file() or alone.generate:
                     raise no_material()
         return found
 
@@ -384,37 +405,21 @@ class EditService(FilePictures):
 
     def example_picture(self, name: str) -> Path:
         """Return a picture of an example's edit. It is drawn once."""
-        form = self.try_example(_EXAMPLES_OWNER, name)
-        path = self.folder / "examples" / f"{name}.jpg"
-        with self._drawing:
-            if not path.exists():
-                facts = self.uploads.facts(_EXAMPLES_OWNER, form.video)
-                middle = facts.frames // 2
-                one = {
-                    "start": str(middle),
-                    "end": str(middle + 1),
-                    "settings": (f"sound.offset={-middle / facts.frame_rate:.3f}",),
-                }
-                form = form.model_copy(update=one)
-                with closing(self._play_example(form, middle)) as pictures:
-                    write_whole(path, next(pictures)[1])
-        return path
+        return self._example(name, "jpg")[0]
 
     def example_films(self, name: str) -> tuple[Path, Path]:
         """Return the film of an example's edit, which is drawn once, and its source."""
-        from soundini.web.examples import write_film
+        return self._example(name, "mp4")
 
+    def _example(self, name: str, suffix: str) -> tuple[Path, Path]:
         form = self.try_example(_EXAMPLES_OWNER, name)
         source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
-        path = self.folder / "examples" / f"{name}.mp4"
+        path = self.folder / "examples" / f"{name}.{suffix}"
         with self._drawing:
             if not path.exists():
-                with closing(self._play_example(form, 0)) as pictures:
-                    write_film(source, (picture for _, picture in pictures), path)
+                write = write_film if suffix == "mp4" else write_picture
+                write(source, form, partial(self.play, _EXAMPLES_OWNER), path)
         return path, source
-
-    def _play_example(self, form: EditForm, first: int) -> Generator[tuple[int, bytes], None, None]:
-        return self.play(_EXAMPLES_OWNER, form.model_copy(update={"at": first}))
 
     def submit(self, owner: str, form: EditForm) -> str:
         """Queue an edit and return the job's id."""
@@ -429,6 +434,8 @@ class EditService(FilePictures):
             with about("sound"):
                 if alone.sound not in (SELF, NO_SOUND):
                     label += f" + {self.uploads.find(owner, alone.sound).label}"
+                elif alone.description and not alone.sound:
+                    label += f" + {clean_label(alone.description)}"
             if name := recipe.effect.name:
                 with about("effect"):
                     find_effect(name)
@@ -440,13 +447,15 @@ class EditService(FilePictures):
         self.uploads.refuse_full()
         return self.queue.enter(owner, form, label)
 
-    def thumbnail(self, owner: str, job_id: str, height: int | None = None) -> np.ndarray:
-        """Return the middle frame of a finished edit, ``uint8 [H, W, 3]``, by default in full size."""
+    def thumbnail(
+        self, owner: str, job_id: str, height: int | None = None, index: int | None = None
+    ) -> np.ndarray:
+        """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size."""
         from soundini.media.video import Video
 
         with Video(self.result(owner, job_id).video) as reader:
-            middle = len(reader) // 2
-            (frame,) = reader.frames(middle, middle + 1)
+            index = len(reader) // 2 if index is None else min(index, len(reader) - 1)
+            (frame,) = reader.frames(index, index + 1)
         if height is None:
             return frame.rgb
         full_height, full_width, _ = frame.rgb.shape
@@ -510,6 +519,10 @@ class EditService(FilePictures):
             materials = self._materials(job.owner, form)
             describes = form.description is not None and not form.material and form.scope != "all"
             promised = self._pace.describing(request.recipe) if describes else 0.0
+            learn = self._pace.learn_describing
+            if form.is_generated:
+                promised = self.estimate(job.owner, form).seconds if form.scope == "all" else 0.0
+                learn = self._pace.learn_generating
             asked = time.monotonic()
             self._pace.calibrate(self._open(request))
             # previews take most of their time to read the whole part
@@ -525,8 +538,8 @@ class EditService(FilePictures):
                         facts = self.uploads.facts(job.owner, form.video)
                         pixels = facts.width * facts.height
                         self._pace.learn(request.recipe, frames, pixels, spent, form)
-                    if isinstance(event, FileDone) and promised:
-                        self._pace.learn_describing(promised, time.monotonic() - asked)
+                    if isinstance(event, FileDone) and promised and job.is_unbroken:
+                        learn(promised, time.monotonic() - asked)
                     if isinstance(event, FileDone):
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)
@@ -539,6 +552,7 @@ class EditService(FilePictures):
         return ModelCache()
 
     def _open(self, request: EditRequest) -> Pack:
+        refuse_while_installing(request)
         with self._loading:
             return self._models.open(request)
 

@@ -15,7 +15,8 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import size_within
 from soundini.config.recipe import RegionConfig
-from soundini.masks.objects import SHORTEST_LOSS, following_marks, parse_marks
+from soundini.errors import ConfigError
+from soundini.masks.objects import SHORTEST_LOSS, Mark, following_marks, parse_marks
 from soundini.masks.requested import refine_masks
 from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
@@ -24,7 +25,7 @@ from soundini.scene.footage import Footage, footage_reader
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.edges import plain_matte
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of
-from soundini.scene.objects.prompts import Prompt
+from soundini.web.clicks import mark_for
 from soundini.web.latest import Latest
 from soundini.web.views import Following
 
@@ -134,7 +135,7 @@ class Things:
         self._models = models
         self._picking = threading.Lock()
         self._following = threading.Lock()
-        self._picks = Latest[np.ndarray](_KEPT)
+        self._picks = Latest[tuple[np.ndarray, np.ndarray]](_KEPT)
         self._traces = Latest[Trace](_KEPT)
 
     def trace(self, info: VideoInfo, key: FootageKey, marks: str) -> Trace:
@@ -153,9 +154,7 @@ class Things:
             for frame in {mark.point.moment for mark in parsed}:
                 if isinstance(frame, int):
                     own = [mark for mark in parsed if mark.point.moment == frame]
-                    prompts = tuple(mark.prompt(0) for mark in own)
-                    picked = partial(self._pick, info, frame, prompts)
-                    odds = self._picks.get((info.path, frame, prompts, is_exact), picked)
+                    odds = self._picked(info, frame, own)[1]
                     trace.add(frame, partial(np.asarray, odds))
             return trace
 
@@ -167,13 +166,39 @@ class Things:
         trace = self._traces.peek((key, marks, load_network() is not None))
         return trace is not None and trace.is_done and not trace.is_gone()
 
-    def _pick(self, info: VideoInfo, frame: int, prompts: Sequence[Prompt]) -> np.ndarray:
-        with open_again(info, side=READ_SIDE) as reader:
-            pictures = [each.rgb for each in reader.frames(frame, frame + 1)]
-        if not pictures or not any(prompt.adds for prompt in prompts):
-            return np.full((1, 1), -np.inf, np.float32)
-        seeker = seeker_of(load_network(), matte_source(self._models).parts)
-        return seeker.pick(pictures[0], prompts).odds
+    def mark_for(self, info: VideoInfo, marks: str) -> str | None:
+        """Return the mark that the last of some marks means, see :func:`soundini.web.clicks.mark_for`."""
+        size = info.height, info.width
+
+        def look(text: str) -> tuple[np.ndarray, np.ndarray]:
+            own = parse_marks(text, size)[0]
+            picture, odds = self._picked(info, int(own[0].point.moment or 0), own)
+            return picture, plain_matte(odds, (picture.shape[0], picture.shape[1])) > 0.5
+
+        parsed = parse_marks(marks, size)[0]
+        if not parsed or not isinstance(parsed[-1].point.moment, int):
+            raise ConfigError("click the thing that is to be followed first")
+        earlier = (mark for mark in parsed[:-1] if mark.adds and isinstance(mark.point.moment, int))
+        with self._picking:
+            # Of a thing that was named in another way, the click is all that is known.
+            return mark_for(parsed[-1], next(earlier, parsed[-1] if ";" in marks else None), look)
+
+    def _picked(
+        self, info: VideoInfo, frame: int, marks: Sequence[Mark]
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Return a frame, and the log odds of what its marks name."""
+        network = load_network()
+        prompts = tuple(mark.prompt(0) for mark in marks)
+
+        def pick() -> tuple[np.ndarray, np.ndarray]:
+            with open_again(info, side=READ_SIDE) as reader:
+                pictures = [each.rgb for each in reader.frames(frame, frame + 1)]
+            if not pictures or not any(prompt.adds for prompt in prompts):
+                return np.zeros((1, 1, 3), np.uint8), np.full((1, 1), -np.inf, np.float32)
+            seeker = seeker_of(network, matte_source(self._models).parts)
+            return pictures[0], seeker.pick(pictures[0], prompts).odds
+
+        return self._picks.get((info.path, frame, prompts, network is None), pick)
 
     def follow(self, trace: Trace, footage: Footage) -> Iterator[Following]:
         """Follow an object through its part, unless that was done. Stop iterating to cancel; what is done is kept."""

@@ -349,6 +349,9 @@ def _video(path: Path, limits: Limits) -> VideoFacts:
         _check_seconds(path, info.duration, limits.video_seconds, "video")
     frames = len(video)
     seconds = info.duration or frames / info.frame_rate
+    with suppress(MediaError):  # an edit says which frame is damaged
+        if max(video.times(), default=0) >= seconds:  # files of uneven frames may state too little
+            seconds = max(seconds, video.end)
     _check_seconds(path, seconds, limits.video_seconds, "video")
     return VideoFacts(
         width=info.width,

@@ -12,7 +12,7 @@ from soundini.web.form import EditForm, Scope
 
 FileKind = Literal["video", "sound", "mask", "recipe"]
 JobState = Literal["queued", "running", "interrupted", "done", "failed", "cancelled"]
-ClipState = Literal["ready", "missing", "downloading", "failed", "forbidden"]
+ClipState = Literal["ready", "missing", "downloading", "failed", "forbidden", "installing"]
 ENDED: tuple[JobState, ...] = ("interrupted", "done", "failed", "cancelled")
 """States in which a job neither waits nor runs."""
 
@@ -153,6 +153,15 @@ class Price(JsonRecord):
     """Length of the part."""
     seconds: float | None
     """Estimated seconds of the edit on this machine; None before anything is measured."""
+    is_sampled: bool = False
+    """Whether the edit samples effects that playing only draws."""
+
+
+class PickView(JsonRecord):
+    """The thing at a click."""
+
+    mark: str | None
+    """What to write in ``object`` in place of the click; null if no thing is there."""
 
 
 class HandleView(JsonRecord):
@@ -202,7 +211,8 @@ class ClipView(JsonRecord):
     """A model that the server downloads on request: CLIP for a ``description``, or SAM for an ``object``."""
 
     state: ClipState
-    """``failed`` if the last download did; ``forbidden`` if it is missing, and larger than the limit ``models_mib``."""
+    """``failed`` if the last download did; ``forbidden`` if it is missing, and larger than the limit ``models_mib``;
+    ``installing`` while ``make web`` installs torch."""
     bytes: int
     """Size of its download."""
     share: float
@@ -228,7 +238,7 @@ class ExampleView(JsonRecord):
     """An example to try."""
 
     name: str
-    """The class of its sound, which is synthesised."""
+    """The class of its sound, which is synthesised, or ``paper`` for a fire that is to be generated."""
 
 
 class Summary(JsonRecord, Generic[Words]):

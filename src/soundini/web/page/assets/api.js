@@ -51,7 +51,7 @@ export const url = {
   video: (job) => `${API}/jobs/${job}/video?view=true`,
   source: (job) => `${API}/jobs/${job}/source?view=true`,
   download: (job) => `${API}/jobs/${job}/video?download=true`,
-  picture: (job) => `${API}/jobs/${job}/frame.png`,
+  picture: (job, index = null) => `${API}/jobs/${job}/frame.png${index === null ? "" : `?index=${index}`}`,
   layer: (job) => `${API}/jobs/${job}/layer`,
   recipe: (job) => `${API}/jobs/${job}/recipe`,
   thumbnail: (job, height = 120) => `${API}/jobs/${job}/thumbnail.jpg?height=${height}`,
@@ -84,8 +84,10 @@ export const streamLines = async (path, form, take, signal) => {
 };
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
-export const streamFrames = async (form, { side, step }, draft, take, signal) => {
-  const reader = (await open(`/plays?${new URLSearchParams({ side, step, draft })}`, form, signal)).body.getReader();
+export const streamFrames = async (form, { side, step, job = "" }, draft, take, signal) => {
+  const reader = (
+    await open(`/plays?${new URLSearchParams({ side, step, draft, job })}`, form, signal)
+  ).body.getReader();
   let rest = new Uint8Array(0);
   for (;;) {
     const { done, value } = await reader.read();

@@ -1,8 +1,9 @@
 // Ask before the server downloads a model, and show how much of it has arrived.
 import { get, post, remove } from "./api.js";
-import { make, sentence, text } from "./dom.js";
+import { debounce, make, sentence, text } from "./dom.js";
 
 const LOOK_AGAIN = 500; // milliseconds between two looks at the download
+const INSTALLING = 2000; // and at the installation
 
 // Return an element, `look`, which says in it what is missing, and `need`, which also asks. `arrived` is called after a download.
 export const askingFor = (name, arrived) => {
@@ -32,11 +33,23 @@ export const askingFor = (name, arrived) => {
     else say("");
     return model.state === "ready" ? arrived() : undefined;
   };
+  // Look until PyTorch is installed, and then go on with what was asked.
+  let isWanted = false;
+  const lookLater = debounce(async () => {
+    const model = await get(`/${name}`).catch(() => null);
+    if (model?.state === "installing") return lookLater();
+    say("");
+    return (await look(isWanted)) && isWanted && arrived();
+  }, INSTALLING);
   // Both return whether the model is there.
   const look = (asks = false) =>
     attempt(async () => {
       const model = await get(`/${name}`);
-      if (model.state === "forbidden") say(text(`model.forbidden_${name}`), decline);
+      if (model.state === "installing") {
+        isWanted ||= asks;
+        say(text("model.installing"), decline);
+        lookLater();
+      } else if (model.state === "forbidden") say(text(`model.forbidden_${name}`), decline);
       else if (model.state === "downloading" && asks && bar.hidden) wait();
       else if (asks && ["missing", "failed"].includes(model.state))
         say(text(`model.ask_${name}`, { ...model, size: megabytes(model) }), agree, decline);

@@ -33,14 +33,15 @@ const playAt = (audio, due) => {
 // Play the sounds of the result from a second of the video on. The video plays its own.
 export const sound = (time) => {
   const each = rows();
-  const hasNew = ["auto", "guide", "mix"].includes(draft.audio);
+  const hasNew = !["source", "none"].includes(draft.audio);
   const hasOwn = ["source", "mix"].includes(draft.audio) || (hasNew && soundRows().some(isOwn));
   audios.forEach((audio, i) => {
-    const isHeard = hasNew && each[i]?.sound && !isOwn(each[i]) && !isMute(each[i]);
+    const isHeard = hasNew && each[i]?.sound?.id && !isOwn(each[i]) && !isMute(each[i]);
     playAt(audio, isHeard ? soundAt(time, each[i], audio.duration) : null);
   });
-  const fillsPause = draft.audio === "auto" && audios.every(({ paused }) => paused);
-  source.muted = soundRows().length > 0 && !hasOwn && !fillsPause;
+  const fillsPause = ["auto", "synthetic"].includes(draft.audio) && audios.every(({ paused }) => paused);
+  const isReplaced = soundRows().some((row) => row.sound.id || !hasNew);
+  source.muted = isReplaced && !hasOwn && !fillsPause;
 };
 export const start = () => {
   const each = rows();

@@ -1,12 +1,12 @@
 // Each effect is a bar below the pictures of the video, to move and to trim. Its sound and its hits move with it.
+import { addBar } from "./adding.js";
 import {
-  addRow,
   barOf,
   change,
   draft,
   dropRow,
+  isFull,
   isOwn,
-  MOST_ROWS,
   openRow,
   originOf,
   partEnd,
@@ -24,10 +24,9 @@ import * as lane from "./lane.js";
 import { namesIn } from "./layers.js";
 import { refit } from "./synthetic.js";
 import { repair } from "./things.js";
-import { now } from "./timeline.js";
+import { now } from "./playback.js";
 import { layOut, secondsIn, watchView } from "./view.js";
 
-const NEW_SECONDS = 3;
 const SHORTEST = 0.2; // seconds
 const DRAGGED = 3; // pixels from which a press moves a bar
 const SNAP = 8; // pixels within which an edge goes to the playhead, or to the edge of another bar
@@ -113,7 +112,10 @@ const newLane = (place) => {
 const nameOf = (row, heard) => {
   if (!row.sound) return text("bar.empty");
   const effect = /^\w+$/.test(row.heardAs) ? row.heardAs : likeliest(heard)[0];
-  const what = row.description === null ? effect && soundName(effect) : row.description || text("describe.title");
+  const what =
+    row.description === null
+      ? effect && soundName(effect)
+      : row.description || text(row.generate ? "paper.title" : "describe.title");
   const parts = namesIn(row.layers[0]).map((name) => text(`part.${name}`));
   const where = row.object ? text("thing.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
   return [what || row.sound.label, where].filter(Boolean).join(" · ");
@@ -175,22 +177,17 @@ const show = () => {
     element.append(lanes.at(-1).element);
   }
   all.forEach((row, place) => fill(lanes[place], row, place));
-  addButton.disabled = all.filter(({ sound, object }) => sound || object).length >= MOST_ROWS;
+  addButton.disabled = isFull();
   dropButton.disabled = all.length === 1 && !draft.sound && !draft.span && !draft.object;
 };
 
-// A new bar begins at the playhead, or early enough to be seen.
-const add = () => {
-  const begin = Math.max(partStart(), Math.min(now(), partEnd() - 1));
-  addRow([Number(begin.toFixed(3)), Number((begin + NEW_SECONDS).toFixed(3))]);
-};
 const drop = () => {
   dropRow();
   lanes[draft.row].body.focus({ preventScroll: true });
 };
 export const addButton = make(
   "button",
-  { type: "button", class: "small add", title: text("bar.add_info"), onclick: add },
+  { type: "button", class: "small add", title: text("bar.add_info"), onclick: addBar },
   icon(ICONS.add),
   make("span", {}, text("bar.add")),
 );

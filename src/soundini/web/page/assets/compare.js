@@ -44,7 +44,7 @@ const compare = async (kind) => {
     forms.push({
       ...(await wholeForm("frame", changes)),
       seed,
-      ...(["auto", "soundini"].includes(draft.method) ? { method: "drawn" } : {}),
+      method: "drawn",
     });
   await submit(forms);
 };
@@ -64,7 +64,9 @@ export const element = make(
   make("span", { class: "hint" }, text("result.compare")),
   ...Object.keys(KINDS).map(option),
 );
-const appear = () => (element.hidden = !draft.video || !isPlayed(draft) || draft.description !== null);
+const appear = () =>
+  (element.hidden =
+    !draft.video || !isPlayed(draft) || draft.description !== null || rows().some((row) => row.generate));
 watch(null, appear);
 export const start = appear;
 

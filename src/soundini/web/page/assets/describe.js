@@ -1,20 +1,22 @@
-// Describe it: a picture is sampled for some words, or for the sound itself. That is a job, whose material is then played like an
-// effect. The first time, the server needs CLIP, and the visitor is asked before it is downloaded.
+// Sample a picture for some words, or for the sound itself. That is a job. It makes a material, which is then played like an effect,
+// or it generates the film by the paper's method. The first time, the visitor is asked before the server downloads CLIP.
 import { post } from "./api.js";
 import { askingFor } from "./asking.js";
-import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
-import { duration, make, sentence, text } from "./dom.js";
-import { BUSY, cancel, find, isReady, phase, stopping, submit, watchJobs } from "./jobs.js";
-import { seenFrame } from "./lane.js";
-import { place } from "./layers.js";
-import { drawLive } from "./live.js";
-import { takeSynthetic } from "./media.js";
-import { complain, problemOf } from "./problems.js";
 import { allowSounds } from "./audios.js";
+import * as region from "./choosing.js";
+import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
+import { debounce, duration, make, sentence, text } from "./dom.js";
+import { isRecording, NO_SOUND } from "./effects.js";
+import { fingerprint, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
+import { BUSY, cancel, find, phase, stopping, submit, watchJobs } from "./jobs.js";
+import { seenFrame } from "./lane.js";
+import { isWanted, place, wholeForm } from "./layers.js";
+import { drawLive } from "./live.js";
+import { goTo, playBar } from "./playback.js";
+import { complain, problemOf } from "./problems.js";
 import { forming } from "./stage.js";
-import { goTo, playBar } from "./timeline.js";
 
-const PLAIN_SOUND = "snow_wind"; // the effect whose synthetic sound is brought if there is none
+const SETTLE = 200; // milliseconds after a change, in which another may follow
 const SAMPLED = 8; // frames
 let isStarting = false;
 let needsWords = false;
@@ -26,7 +28,7 @@ const words = make("input", {
   enterkeyhint: "go",
   "aria-label": text("describe.words"),
 });
-const begin = make("button", { type: "submit", class: "strong" }, text("describe.make"));
+const begin = make("button", { type: "submit", class: "strong" });
 const hint = make("p", { class: "hint" });
 const clip = askingFor("clip", () => draft.description !== null && attempt(sample));
 const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
@@ -36,7 +38,7 @@ const progress = make("div", { class: "describing", hidden: true }, bar, doing, 
 const problem = problemOf("description", ["description", "material", "sound"]);
 export const element = make(
   "form",
-  { class: "describe", hidden: true, "aria-label": text("describe.title") },
+  { class: "describe", hidden: true },
   make("div", { class: "describe-words" }, words, begin),
   hint,
   clip.element,
@@ -44,16 +46,26 @@ export const element = make(
   problem,
 );
 
-const busyJob = () => (BUSY.includes(find(draft.material)?.state) ? find(draft.material) : null);
+const busyJob = () => (BUSY.includes(jobOf(draft)?.state) ? jobOf(draft) : null);
+// Return whether these words were tried with this seed.
+const isTried = () => words.value.trim() === draft.description && (generatedJob()?.state ?? "failed") !== "failed";
+const advice = () => {
+  if (isReady(draft)) return text(draft.generate ? "paper.made" : "describe.made");
+  if (!draft.generate) return price && !busyJob()?.eta_seconds ? text("describe.takes", { time: duration(price) }) : "";
+  const takes = text("paper.takes", { time: price ? duration(price) : text("paper.minutes") });
+  return draft.object || draft.layers.length || busyJob() ? takes : `${takes} ${text("paper.where")}`;
+};
 const show = () => {
   element.hidden = draft.description === null;
+  element.ariaLabel = text(draft.generate ? "paper.title" : "describe.title");
   const job = element.hidden ? null : busyJob();
-  begin.disabled = Boolean(job) || isStarting;
+  begin.disabled = (Boolean(job) && !draft.generate) || isStarting;
+  const action = text(!draft.generate ? "describe.make" : isTried() ? "paper.again" : "paper.make");
+  if (begin.textContent !== action) begin.textContent = action;
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
-  const isMade = find(draft.material)?.state === "done";
-  hint.textContent = isMade ? text("describe.made") : price ? text("describe.takes", { time: duration(price) }) : "";
-  hint.hidden = Boolean(job?.eta_seconds) || !hint.textContent;
-  progress.hidden = !job;
+  hint.textContent = element.hidden ? "" : advice();
+  hint.hidden = !hint.textContent;
+  progress.hidden = !job || draft.generate; // that of a whole film is shown by the download
   if (job?.step) bar.value = job.step / job.steps;
   else bar.removeAttribute("value");
   if (job) doing.textContent = phase(job);
@@ -97,18 +109,32 @@ const formToSample = async () => {
   };
 };
 let awaited = ""; // the job that was begun here
+let generating = ""; // and the last one of the paper's method, which the next one stops
+const generate = async (description) => {
+  if (!isWanted(draft)) return complain("description", text("need.bar"));
+  const earlier = busyJob() ?? find(generating);
+  change(isTried() ? { seed: draft.seed + 1 } : { description });
+  region.choose(false);
+  goTo(draft.frame);
+  const from = fingerprint();
+  [generating] = await submit([await wholeForm("all", {}, isWanted)]);
+  awaited = generating;
+  noteGenerated(generating, from);
+  return BUSY.includes(earlier?.state) && cancel(earlier.id);
+};
 const sample = async () => {
   const description = words.value.trim();
+  if (draft.generate) return generate(description);
   const { video, sound } = draft;
   goTo(marksOf(draft)[0]?.frame ?? seenFrame());
   [awaited] = await submit([{ ...(await formToSample()), description }]);
-  const stays = draft.video === video && draft.sound === sound && draft.description !== null;
+  const stays = draft.video === video && draft.sound === sound && draft.description !== null && !draft.generate;
   if (!stays) return cancel(awaited);
   change({ description, material: awaited });
   return follow();
 };
 const follow = () => {
-  const job = find(draft.material);
+  const job = jobOf(draft);
   if (job?.id === awaited && !BUSY.includes(job.state)) {
     awaited = "";
     if (job.state === "done") playBar();
@@ -118,7 +144,11 @@ const follow = () => {
 };
 const makePicture = async () => {
   complain("description", "");
-  if (needsWords && !words.value.trim()) return complain("description", text("describe.needs_words"));
+  if (needsWords && !words.value.trim())
+    return complain(
+      "description",
+      text(draft.generate || !draft.sound?.id ? "paper.needs_words" : "describe.needs_words"),
+    );
   isStarting = true;
   show();
   const isThere = await clip.need();
@@ -132,22 +162,26 @@ element.addEventListener("submit", (event) => {
   allowSounds(); // within the click, so that Safari plays them afterwards
   makePicture();
 });
+words.addEventListener("input", show);
 stop.addEventListener("click", () => attempt(() => cancel(draft.material)));
 
-const prepare = async () => {
+const prepare = debounce(async () => {
   if (draft.description === null || !draft.video) return;
-  clip.look();
-  price = (await post("/price", await formToSample()).catch(() => null))?.seconds ?? null;
+  const form = draft.generate ? wholeForm("all", {}, isWanted) : formToSample();
+  price = (await form.then((asked) => post("/price", asked)).catch(() => null))?.seconds ?? null;
   show();
-};
-// Choose a description in place of an effect. The picture of a material is made at once.
-export const choose = async (material = "") => {
+}, SETTLE);
+// Choose a description in place of an effect. The picture of a material is made at once. A synthetic sound belongs to the effect
+// that it came with, and stays only to guide the paper's method.
+export const choose = (material = "", generate = false, joined = false) => {
   allowSounds();
-  const isNew = draft.description !== material;
-  if (!draft.sound) await takeSynthetic(PLAIN_SOUND, { heardAs: "", description: material });
-  else if (draft.description === null || (material && isNew)) change({ ...NO_EFFECT, description: material });
+  const isNew =
+    draft.description === null || generate !== draft.generate || (material && material !== draft.description);
+  const keepsSound = generate ? draft.sound : isRecording(draft.sound);
+  const silent = keepsSound ? {} : { sound: NO_SOUND, loop: false, offset: 0, points: [] };
+  if (isNew) change({ ...NO_EFFECT, ...silent, description: material, generate }, joined);
   element.scrollIntoView({ block: "nearest" });
-  if (!material) words.focus();
+  if (!material) (generate && !needsWords ? begin : words).focus();
   else if (isNew || !(busyJob() || isReady(draft))) makePicture();
 };
 // Speech and silence have no picture of their own.
@@ -162,10 +196,12 @@ const showWords = (names = []) => {
   if (isLeft) cancel(before);
   before = draft.material;
   words.value = draft.description ?? "";
+  if (draft.description !== null) clip.look();
   show();
 };
 watch(["description", "material"], showWords);
-watch(["description", "preset", "settings"], prepare);
+watch(["description", "preset", "settings", "video", "start", "end", "span", "filmFrames", "object"], prepare);
+watch(["generate"], () => (price = null));
 watchJobs(follow);
 export const start = () => {
   showWords();

@@ -50,6 +50,7 @@ export const ICONS = {
   loop: "M17 3l3 3-3 3M4 11V9a3 3 0 0 1 3-3h13M7 21l-3-3 3-3M20 13v2a3 3 0 0 1-3 3H4",
   close: "M6 6l12 12M18 6 6 18",
   compare: "M4 5h16v14H4zM12 2v20M4 15l4-4 4 4",
+  generate: "M10 6l2 6 6 2-6 2-2 6-2-6-6-2 6-2zM18 3v6M15 6h6",
   add: "M12 5v14M5 12h14",
   back: "M19 12H5M11 6l-6 6 6 6",
   full: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",

@@ -1,15 +1,13 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
 import { post, Problem, url } from "./api.js";
-import { draft, facts, partSeconds, soundRows, watch } from "./draft.js";
+import { draft, facts, framesBefore, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { bell } from "./done.js";
 import {
   away,
-  BUSY,
   cancel,
   fileNameOf,
   find,
-  isReady,
   jobs,
   phase,
   refresh,
@@ -19,6 +17,7 @@ import {
   submit,
   watchJobs,
 } from "./jobs.js";
+import { generatedFilm, isGenerated, isReady } from "./generated.js";
 import { isPlayed, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
@@ -73,7 +72,7 @@ menu.addEventListener("keydown", (event) => {
   menu.firstChild.focus();
 });
 
-const save = (job, kind) => {
+const save = (job, kind, index = null) => {
   const [warning] = job.summary.warnings;
   offer(
     warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
@@ -82,14 +81,15 @@ const save = (job, kind) => {
     "open",
   );
   make("a", {
-    href: KINDS[kind].address(job.id),
+    href: KINDS[kind].address(job.id, index),
     download: kind === "picture" ? `${fileNameOf(job)}.png` : "",
   }).click();
 };
 const missing = () => {
   if (!draft.video) return ["video", text("need.video")];
   if (!soundRows().length) return ["sound", text("need.sound")];
-  if (!soundRows().every(isReady)) return ["description", text("need.picture")];
+  const unmade = soundRows().find((row) => !isReady(row));
+  if (unmade) return ["description", text(unmade.generate ? "need.generated" : "need.picture")];
   if (!soundRows().some(isPlayed)) return ["timeline", text("need.bar")];
   const bad = draft.settings.split("\n").find((line) => line.trim() && !line.includes("="));
   return bad ? ["settings", text("need.settings", { line: bad })] : null;
@@ -111,6 +111,8 @@ const take = async (kind) => {
     const lacks = missing();
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
+    if (generatedFilm() && !layer)
+      return save(generatedFilm(), kind, Math.max(0, draft.frame - framesBefore(partStart())));
     const form = { ...(await wholeForm(scope)), layer };
     const made = jobs.find((job) => job.state === "done" && isSame(job.form, form));
     if (made) return save(made, kind);
@@ -135,10 +137,10 @@ const show = () => {
   }
   for (const [id, kind] of awaited) {
     const job = find(id);
-    if (!job || BUSY.includes(job.state)) continue;
+    if (!["done", "failed"].includes(job?.state)) continue; // a stopped one may be resumed
     awaited.delete(id);
-    if (job?.state === "done") save(job, kind);
-    if (job?.state === "failed")
+    if (job.state === "done") save(job, kind);
+    if (job.state === "failed")
       complain(job.field, job.error) || refuse(text("job.failed", { error: sentence(job.error) }));
   }
   const made = jobs.filter(({ id, scope }) => scope === "all" || awaited.has(id));
@@ -157,7 +159,13 @@ const show = () => {
   stop.disabled = stopping.has(job.id) || Date.now() < settled;
   if (Date.now() < settled) setTimeout(show, SETTLE);
   stop.textContent = text(`action.${action}`);
-  stop.onclick = () => (busy ? cancel(job.id) : resume(job.id));
+  stop.onclick = () => {
+    if (busy) return cancel(job.id);
+    // It may have been begun in another tab. What is generated is looked at first.
+    if (!awaited.has(job.id) && (job.form.layer || !isGenerated(job.form)))
+      awaited.set(job.id, job.form.layer ?? "film");
+    return resume(job.id);
+  };
 };
 watchJobs(show);
 
@@ -166,11 +174,14 @@ const showPrice = debounce(async () => {
   asking?.abort();
   if (!facts()) return;
   for (const price of Object.values(prices)) price.textContent = "";
+  if (!soundRows().every(isReady)) return;
   asking = new AbortController();
   try {
     const { seconds } = await post("/price", await wholeForm("all"), asking.signal);
     if (seconds === null) setTimeout(showPrice, MODELS_LOAD);
-    else prices.film.textContent = text("save.price", { length: brief(partSeconds()), time: duration(seconds) });
+    else
+      for (const kind of generatedFilm() ? ["mov", "webm"] : ["film"])
+        prices[kind].textContent = text("save.price", { length: brief(partSeconds()), time: duration(seconds) });
   } catch {
     // the download itself reports the problem
   }

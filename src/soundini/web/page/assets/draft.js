@@ -1,8 +1,10 @@
 // The current choices, and their history. Each tab has its own draft and keeps it after a reload. A new tab starts with the latest one.
+import { loadTimes, toFrames, toSeconds } from "./frames.js";
+
 const STORE = "soundini-draft";
 const NOTHING = {
   video: null, // {id, label, facts}
-  sound: null, // {id, label}; the id is "self" for the video's own
+  sound: null, // {id, label}; the id is "self" for the video's own, and empty for words alone
   filmFrames: 125, // of a photograph's film
   frame: 0,
   span: null, // [begin, end] of the bar, in seconds of the video; its end may be null; null for all of the part
@@ -20,13 +22,13 @@ const NOTHING = {
   feather: "",
   dilate: 0,
   seed: 0,
-  method: "auto",
   heardAs: "",
   effectSettings: {}, // those of the effect's own that are changed, by name
   place: "", // where the effect stands, as the setting effect.place
   times: null, // seconds of the video at which it hits; null for those that are heard
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
   material: "", // the job that samples it
+  generate: false, // whether the paper's method samples the frames for it, and no material
   words: "",
   settings: "",
   others: [], // the rows that are not open
@@ -37,10 +39,18 @@ const NOTHING = {
 // A row is a bar of the timeline: a sound, when and where it acts, and how. The fields of the open row are the draft's own.
 const ROW = [
   ...["sound", "loop", "offset", "points", "strength", "span", "object"],
-  ...["layers", "track", "heardAs", "effectSettings", "place", "times", "description", "material"],
+  ...["layers", "track", "heardAs", "effectSettings", "place", "times", "description", "material", "generate"],
 ];
 // What a row holds of its effect, before one is chosen.
-export const NO_EFFECT = { heardAs: "", effectSettings: {}, place: "", times: null, description: null, material: "" };
+export const NO_EFFECT = {
+  heardAs: "",
+  effectSettings: {},
+  place: "",
+  times: null,
+  description: null,
+  material: "",
+  generate: false,
+};
 export const MOST_ROWS = 8;
 const rowOf = (fields) => Object.fromEntries(ROW.map((name) => [name, fields[name]]));
 
@@ -65,11 +75,14 @@ const withObject = (row) => {
   if (!thing) return row;
   return { ...row, object: `${thing.point.map((share) => share.toFixed(4))}@${thing.frame}`, layers: [], track: false };
 };
+// The page has no field for the method, so that of a recipe is shown among the settings.
+const methodLines = (method = "auto") => (method === "auto" ? [] : [`method=${method}`]);
 const stored = () => {
   try {
-    const { whole, ...kept } = JSON.parse(sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE) ?? "{}");
+    const { whole, method, ...kept } = JSON.parse(sessionStorage.getItem(STORE) ?? localStorage.getItem(STORE) ?? "{}");
     // Drafts from before effects had settings name the method that was the default then.
-    if (!kept.effectSettings && kept.method === "soundini") kept.method = "auto";
+    if (kept.effectSettings || method !== "soundini")
+      kept.settings = [kept.settings, ...methodLines(method)].filter(Boolean).join("\n");
     kept.others = (kept.others ?? []).map((row) => withObject({ ...rowOf(NOTHING), ...row }));
     if (!whole) return withObject({ ...NOTHING, ...kept });
     past.push({ before: { layers: kept.layers ?? [] }, names: "layers", time: 0 }); // from an earlier release, which had a tick for the whole frame
@@ -139,6 +152,15 @@ export const forget = () => change({ ...NOTHING });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);
+const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings", "filmFrames"];
+// Return all that the pictures of some rows depend on. Opening another row changes nothing.
+export const madeFrom = (some) =>
+  JSON.stringify([
+    draft.video?.id,
+    some.map((row) => rowOf({ ...row, sound: row.sound.id })),
+    SHARED.map((name) => draft[name]),
+  ]);
+export const isFull = () => rows().filter((row) => row.sound || row.object).length >= MOST_ROWS;
 const setRows = (all, row, joined = false) =>
   change({ ...all[row], others: all.filter((_, i) => i !== row), row }, joined);
 // Open a new row. A row that has no sound yet does not stay beside it, unless a thing is chosen in it.
@@ -170,17 +192,17 @@ export const facts = () => {
 export const partStart = () => draft.start ?? 0;
 export const partEnd = () => draft.end ?? facts()?.seconds ?? 0;
 export const partSeconds = () => Math.max(0, partEnd() - partStart());
-export const timeOf = (frame) => (facts() ? frame / facts().frame_rate : 0);
-export const frameAt = (time) => {
-  const known = facts();
-  return known ? Math.min(known.frames - 1, Math.max(0, Math.round(time * known.frame_rate))) : 0;
-};
-export const lastFrame = () =>
-  facts() ? Math.max(frameAt(partStart()), Math.ceil(partEnd() * facts().frame_rate - 0.001) - 1) : 0;
+export const timeOf = (frame) => (facts() ? toSeconds(draft.video, frame) : 0);
+// Return the frame that begins nearest to a second, or with `Math.floor` the one that is seen then.
+export const frameAt = (time, round = Math.round) =>
+  facts() ? Math.min(facts().frames - 1, Math.max(0, round(toFrames(draft.video, time)))) : 0;
+export const framesBefore = (time) => Math.ceil(toFrames(draft.video, time) - 0.001);
+export const lastFrame = () => (facts() ? Math.max(frameAt(partStart()), framesBefore(partEnd()) - 1) : 0);
+watch(["video"], () => loadTimes(draft.video));
 
 // Return the seconds at which the bar of a row begins and ends within the part.
 export const barOf = ({ span }) => [Math.max(span?.[0] ?? 0, partStart()), Math.min(span?.[1] ?? Infinity, partEnd())];
-export const isInPart = (row) => !row.span || barOf(row)[1] - barOf(row)[0] >= timeOf(1);
+export const isInPart = (row) => !row.span || barOf(row)[1] - barOf(row)[0] >= 1 / (facts()?.frame_rate ?? Infinity);
 export const isOwn = ({ sound }) => sound?.id === "self";
 // Return the second of the video at which the sound of a row would begin.
 export const originOf = (row) => (isOwn(row) ? 0 : (row.span?.[0] ?? partStart()) + row.offset);
@@ -204,7 +226,7 @@ export const marksOf = ({ object }) =>
   (object ? object.split(";") : [])
     .map((mark) => ({
       text: mark,
-      frame: frameAt(bound(mark.split("@")[1]?.trim(), facts()?.frame_rate) ?? partStart()),
+      frame: frameAt(bound(mark.split("@")[1]?.trim(), draft.video) ?? partStart()),
     }))
     .filter(({ frame }) => frame >= frameAt(partStart()) && frame <= lastFrame());
 export const objectOf = (row) =>
@@ -240,20 +262,21 @@ export const soundSettings = ({ loop, offset, points, effectSettings }) => [
   ...(points.length ? [`${POINTS}=${points.map(([time, added]) => `${time}s:${added}`)}`] : []),
 ];
 // Return the fields of a form that say what a row shows.
-export const effectFields = ({ heardAs, place, times, span, description, material }) => ({
+export const effectFields = ({ heardAs, place, times, span, description, material, generate }) => ({
   during: span ? `${span[0]}s-${span[1] === null ? "" : `${span[1]}s`}` : "",
   heard_as: heardAs,
   place,
   times: times === null ? "auto" : String(times) || "none",
   description,
   material,
+  generate,
 });
 // The video's own sound is not mixed with itself.
 const audio = () => (draft.audio === "mix" && soundRows().some(isOwn) ? "guide" : draft.audio);
 // Return the fields of a form for the frames between two seconds.
 export const partBounds = (begin, end) => ({
   start: String(frameAt(begin)),
-  end: String(Math.max(frameAt(begin) + 1, Math.ceil(end * facts().frame_rate - 0.001))),
+  end: String(Math.max(frameAt(begin) + 1, framesBefore(end))),
 });
 // Return the API's form for one row. `where` holds the fields for its place, see `place` in layers.js.
 export const formOf = (scope, where = {}, row = draft) => ({
@@ -274,14 +297,14 @@ export const formOf = (scope, where = {}, row = draft) => ({
   feather: draft.feather === "" ? null : Number(draft.feather),
   dilate: draft.dilate,
   seed: draft.seed,
-  method: draft.method,
+  method: "auto",
   scope,
   at: Math.min(lastFrame(), Math.max(frameAt(partStart()), draft.frame)),
 });
 
-const bound = (moment, rate) => {
+const bound = (moment, video) => {
   if (moment === null || moment === undefined) return null;
-  return moment.endsWith("s") ? Number(moment.slice(0, -1)) : Number(moment) / rate;
+  return moment.endsWith("s") ? Number(moment.slice(0, -1)) : toSeconds(video, Number(moment));
 };
 
 const setIn = (settings, name) =>
@@ -330,7 +353,7 @@ const rowFields = (form, first, known) => {
   const layers = form.masks.map(({ frame, file }) => ({ frame, base: file, items: shapes }));
   if (!layers.length && shapes.length) layers.push({ frame: first, base: null, items: shapes });
   return {
-    sound: form.sound ? { id: form.sound, label: "" } : null,
+    sound: form.sound || form.description ? { id: form.sound, label: "" } : null,
     object: form.object ?? "",
     layers,
     track: form.track ?? layers.length > 1,
@@ -341,6 +364,7 @@ const rowFields = (form, first, known) => {
     times: timesIn(form.times ?? "auto"),
     description: form.description ?? null,
     material: form.material ?? "",
+    generate: form.generate,
     loop: setIn(form.settings, "sound.loop") === "true",
     offset: Number(setIn(form.settings, "sound.offset") ?? 0),
     points: (setIn(form.settings, POINTS) || "")
@@ -350,10 +374,10 @@ const rowFields = (form, first, known) => {
   };
 };
 // Convert a form to the fields of a draft. Its sounds have no labels yet. Each stretch of a sound becomes a bar.
-export const fieldsOf = (form, known) => {
-  const rate = known?.frame_rate ?? 25;
-  const start = bound(form.start, rate);
-  const first = Math.round((start ?? 0) * rate);
+export const fieldsOf = (form, video) => {
+  const known = video?.facts;
+  const [start, end] = [bound(form.start, video), bound(form.end, video)];
+  const first = Math.round(toFrames(video, start ?? 0));
   const [open, ...others] = [form, ...(form.also ?? [])].flatMap((one) =>
     spansIn(one.during ?? "").map((span) => ({ ...rowFields(one, first, known), span })),
   );
@@ -363,17 +387,17 @@ export const fieldsOf = (form, known) => {
     row: 0,
     frame: form.scope === "all" ? (open.layers[0]?.frame ?? first) : form.at,
     preset: form.preset,
-    audio: setIn(form.settings, "output.audio") ?? "guide",
+    audio: setIn(form.settings, "output.audio") ?? "auto",
     start,
-    end: bound(form.end, rate),
-    ...(known?.is_photograph && form.end ? { filmFrames: Math.round(bound(form.end, rate) * rate) } : {}),
+    end,
+    ...(known?.is_photograph && form.end ? { filmFrames: Math.round(toFrames(video, end)) } : {}),
     feather: form.feather === null ? "" : String(form.feather),
     dilate: form.dilate,
     seed: form.seed,
-    method: form.method,
     words: "",
     settings: form.settings
       .filter((line) => !/^(output\.audio|sound\.(loop|offset|envelope_points)|effect\.settings\.[^=]*)=/.test(line))
+      .concat(form.scope === "all" ? methodLines(form.method) : [])
       .join("\n"),
   };
 };

@@ -1,9 +1,11 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
 import { streamFrames } from "./api.js";
-import { draft, facts, frameAt, lastFrame, partSeconds, partStart, soundRows, watch } from "./draft.js";
+import { choosing, watchChoosing } from "./choosing.js";
+import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import * as following from "./following.js";
+import { generatedFilm } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
 import { complain } from "./problems.js";
@@ -44,7 +46,6 @@ const listeners = [];
 let stream = null; // {abort, level, arrivals, last}
 let pending = false; // whether drawing starts in a moment
 let exhausted = false; // whether the server has no more frames for these settings
-let held = false; // while a region is chosen
 let playing = null; // the frame that plays
 let level = SHARP; // at which drawing kept up last
 let latency = LEAST_LATENCY; // seconds until the first frame of a stream
@@ -66,10 +67,10 @@ export const watchEdit = (work) => listeners.push(work);
 const report = (frame) => listeners.forEach((work) => work(frame));
 export const isDrawing = () => pending || stream !== null;
 // Return whether the first frame of the edit is still to come.
-export const isStarting = () => held || pending || stream?.arrivals.length === 0;
+export const isStarting = () => choosing || pending || stream?.arrivals.length === 0;
 // Return whether the visitor waits for frames, or for an outline.
 export const isBehind = () =>
-  held ||
+  choosing ||
   (isDrawing() &&
     countFrom(playing ?? draft.frame, isDrawn) <
       Math.min(frameCount(), playing === null ? 1 : RESERVE * facts().frame_rate));
@@ -104,7 +105,7 @@ const keep = (number, jpeg, itsLevel) => {
 };
 const drawFrom = async (frame, itsLevel) => {
   stop();
-  if (!facts() || !readyRows().length || held) return report(null);
+  if (!facts() || !readyRows().length || choosing) return report(null);
   const asked = performance.now();
   const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
   stream = mine;
@@ -122,9 +123,11 @@ const drawFrom = async (frame, itsLevel) => {
     report(number);
   };
   try {
-    const form = await wholeForm("all");
+    const film = generatedFilm();
+    const form = film?.form ?? (await wholeForm("all"));
+    const how = { ...LEVELS[itsLevel], job: film?.id };
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
-    if (stream === mine) await streamFrames({ ...form, at }, LEVELS[itsLevel], true, take, mine.abort.signal);
+    if (stream === mine) await streamFrames({ ...form, at }, how, true, take, mine.abort.signal);
     if (stream === mine)
       exhausted =
         partSeconds() > 2 * KEPT ? !mine.arrivals.length : itsLevel === SHARP || countFrom(at, isDrawn) < frameCount();
@@ -197,11 +200,7 @@ export const rest = () => {
   if (playing !== null) drawSoon();
   playing = null;
 };
-export const hold = (wanted) => {
-  held = wanted;
-  if (held) stop();
-  else drawSoon();
-};
+watchChoosing(() => (choosing ? stop() : drawSoon()));
 
 const drawSoon = debounce(() => {
   pending = false;
@@ -209,10 +208,9 @@ const drawSoon = debounce(() => {
   else if (playing === null && stream && stream.level !== SHARP) stop();
   report(null);
 }, SETTLE);
-// Draw all frames again after a change of the edit. Opening another row changes nothing.
-const SHARED = ["preset", "start", "end", "feather", "dilate", "seed", "words", "settings", "filmFrames"];
-const madeFrom = () => JSON.stringify([draft.video?.id, readyRows(), SHARED.map((name) => draft[name])]);
-let drawnFrom = madeFrom();
+// Draw all frames again after a change of the edit.
+const shownEdit = () => generatedFilm()?.id ?? madeFrom(readyRows());
+let drawnFrom = shownEdit();
 const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
 const drawAgain = (names = []) => {
   stop();
@@ -222,13 +220,13 @@ const drawAgain = (names = []) => {
   unknown.clear();
   failures = 0;
   exhausted = false;
-  pending = Boolean(facts() && readyRows().length && !held);
+  pending = Boolean(facts() && readyRows().length && !choosing);
   report(null);
   drawSoon();
 };
 const drawIfChanged = (names) => {
-  if (String(names) === "frame" || madeFrom() === drawnFrom) return;
-  drawnFrom = madeFrom();
+  if (String(names) === "frame" || shownEdit() === drawnFrom) return;
+  drawnFrom = shownEdit();
   drawAgain(names);
 };
 watch(null, drawIfChanged);

@@ -1,21 +1,22 @@
 // What the open bar can be: an effect, a material, or whatever is described.
+import { atPlayhead } from "./adding.js";
+import { choosing } from "./choosing.js";
 import { change, draft, facts, NO_EFFECT, watch } from "./draft.js";
 import { icon, ICONS, make, text } from "./dom.js";
 import * as describe from "./describe.js";
 import { showSettingsOf } from "./effect-settings.js";
-import { effects, isSynthetic, soundName } from "./effects.js";
+import { effects, isRecording, soundName } from "./effects.js";
 import { takeSynthetic } from "./media.js";
-import { isChoosing } from "./regions.js";
 import { effectTile, markChosen, tile, tileGroup } from "./tiles.js";
-import { playBar } from "./timeline.js";
+import { playBar } from "./playback.js";
 
 const MATERIALS = ["gold", "chrome", "water", "ice"];
 
-export const chooseEffect = (name) => {
-  if (draft.sound && !isSynthetic(draft.sound))
-    return name !== draft.heardAs && change({ ...NO_EFFECT, heardAs: name });
-  if (!isChoosing()) playBar(); // within the click, or Safari would refuse the sound
-  return (!draft.sound || name !== draft.heardAs) && takeSynthetic(name);
+// `joined` makes it one step of the history with the bar that was added for it.
+export const chooseEffect = (name, joined = false) => {
+  if (isRecording(draft.sound)) return name !== draft.heardAs && change({ ...NO_EFFECT, heardAs: name });
+  if (!choosing) playBar(); // within the click, or Safari would refuse the sound
+  return (!draft.sound || name !== draft.heardAs) && takeSynthetic(name, joined);
 };
 const isChosen = () => Boolean(draft.heardAs) || draft.description !== null;
 const asHeard = make(
@@ -47,8 +48,10 @@ const show = () => {
   element.hidden = !facts() || !grid.children.length;
   const chosen = draft.sound && draft.description === null ? draft.heardAs || heard : "";
   const material = draft.description === null || MATERIALS.includes(draft.description) ? draft.description : "";
-  const isOwn = Boolean(draft.sound) && !isSynthetic(draft.sound);
-  markChosen(grid, ({ dataset }) => dataset.effect === chosen || dataset.material === material);
+  const isOwn = isRecording(draft.sound);
+  markChosen(grid, ({ dataset }) =>
+    draft.generate ? "paper" in dataset : dataset.effect === chosen || dataset.material === material,
+  );
   for (const button of grid.children) {
     const { effect, material: words } = button.dataset;
     button.lastChild.hidden = !isOwn || (isUndrawn ? words !== "" : effect !== heard);
@@ -72,20 +75,16 @@ export const markHeard = (name, sure, undrawn) => {
 watch(["video"], show);
 // Show the effects that these classes of sound name.
 export const start = (classes) => {
+  const described = (words, generate) => () => atPlayhead((joined) => describe.choose(words, generate, joined));
+  add(tile(text("paper.title"), swatch("words", icon(ICONS.generate)), described("", true)), { paper: "" });
   for (const { name } of effects.filter((effect) => classes.includes(effect.name)))
     add(
-      effectTile(soundName(name), () => chooseEffect(name), name),
+      effectTile(soundName(name), () => atPlayhead((joined) => chooseEffect(name, joined)), name),
       { effect: name },
     );
   for (const material of MATERIALS)
-    add(
-      tile(text(`material.${material}`), swatch(material), () => describe.choose(material)),
-      { material },
-    );
-  add(
-    tile(text("describe.title"), swatch("words", icon(ICONS.rename)), () => describe.choose()),
-    { material: "" },
-  );
+    add(tile(text(`material.${material}`), swatch(material), described(material)), { material });
+  add(tile(text("describe.title"), swatch("words", icon(ICONS.rename)), described("")), { material: "" });
   element.append(describe.element);
   describe.start();
   show();

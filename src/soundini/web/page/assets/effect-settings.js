@@ -73,6 +73,7 @@ const reset = make(
   text("effect.reset"),
 );
 const title = make("h2", {});
+export const styleTiles = make("div", { class: "styles" });
 const fields = make("div", { class: "fields" });
 const strength = make("input", {
   type: "range",
@@ -121,7 +122,7 @@ const showValues = () => {
   strength.value = draft.strength;
   factor.textContent = `× ${draft.strength}`;
   reset.hidden = !Object.keys(draft.effectSettings).length && !draft.place;
-  element.hidden = !draft.video || !draft.sound;
+  element.hidden = styleTiles.hidden = !draft.video || !draft.sound;
 };
 export const showSettingsOf = (name) => {
   if (name !== shown) {
@@ -135,7 +136,8 @@ export const showSettingsOf = (name) => {
     controls = own.flat();
     const [tiles, others] = own.map((some) => some.map(([field]) => field));
     title.textContent = effectOf(name) ? text("effect.settings", { name: soundName(name) }) : text("step_effect");
-    fields.replaceChildren(...tiles, strengthField, ...others);
+    styleTiles.replaceChildren(...tiles);
+    fields.replaceChildren(strengthField, ...others);
     tinted(element, name);
   }
   showValues();

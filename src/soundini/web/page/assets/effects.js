@@ -20,5 +20,7 @@ export const tinted = (element, name) => {
 };
 
 export const isSynthetic = (sound) => Boolean(sound?.label.endsWith("(synthetic).wav"));
+export const isRecording = (sound) => Boolean(sound?.id) && !isSynthetic(sound);
+export const NO_SOUND = { id: "", label: text("sound.none") }; // of a bar that has only words
 // A synthetic sound has nothing to play once all of its hits are deleted.
 export const isMute = ({ sound, heardAs, times }) => isSynthetic(sound) && Boolean(heardAs) && times?.length === 0;

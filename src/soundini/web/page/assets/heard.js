@@ -26,7 +26,7 @@ export const heardOf = (row) => {
 };
 const listen = async (row) => {
   const request = requestOf(row);
-  if (answers.has(request)) return;
+  if (!row.sound.id || answers.has(request)) return;
   answers.set(request, null);
   if (answers.size > KEPT) answers.delete(answers.keys().next().value);
   const own = { sound: row.sound.id, since: barOf(row)[0] - originOf(row) };

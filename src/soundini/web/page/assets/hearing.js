@@ -67,7 +67,7 @@ const say = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = draft.description || (classes.includes(draft.heardAs) && soundName(draft.heardAs));
   const is = name && text("heard.is", { name: heard.undrawn || soundName(name), share: Math.round(100 * share) });
-  const line = meant ? text("heard.now", { name: meant }) : heard ? is : draft.sound ? text("heard.listening") : "";
+  const line = meant ? text("heard.now", { name: meant }) : heard ? is : draft.sound?.id ? text("heard.listening") : "";
   if (said.textContent !== line) said.textContent = line;
   if (!heard || draft.heardAs || draft.description !== null) ask("");
   else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toDescribe);
@@ -109,9 +109,9 @@ const show = () => {
   const answer = answerFor(draft);
   const heard = heardOf(draft);
   element.hidden = !draft.video;
-  element.ariaBusy = String(Boolean(draft.sound) && !answer);
+  element.ariaBusy = String(Boolean(draft.sound?.id) && !answer);
   panel.markHeard(likeliest(heard)[0], heard?.sure ?? true, Boolean(heard?.undrawn));
-  describe.setNeedsWords((likeliest(heard)[0] === "none" && !heard.undrawn) || isSynthetic(draft.sound));
+  describe.setNeedsWords((likeliest(heard)[0] === "none" && !heard.undrawn) || !draft.sound?.id);
   say(heard);
   warn(answer && heard);
   advise();

@@ -1,8 +1,8 @@
 // The hits or beats that the effect follows, as markers on its bar. They can be moved, added and deleted.
-import { barOf, change, draft, facts, frameAt, timeOf, watch } from "./draft.js";
+import { barOf, change, draft, facts, frameAt, framesBefore, timeOf, watch } from "./draft.js";
 import { icon, ICONS, make, seconds, text } from "./dom.js";
 import { refit } from "./synthetic.js";
-import { now } from "./timeline.js";
+import { now } from "./playback.js";
 import { shareOf, timeAt, watchView } from "./view.js";
 
 const DRAGGED = 3; // pixels from which a press moves a marker
@@ -17,7 +17,7 @@ const allTimes = () => draft.times ?? used ?? [];
 const inBar = () => allTimes().filter((time) => time > barOf(draft)[0] - SAME && time < barOf(draft)[1]);
 // A hit is at the beginning of a frame of the bar.
 const snapped = (time) => {
-  const [first, stop] = barOf(draft).map((edge) => Math.ceil(edge * facts().frame_rate - 0.001));
+  const [first, stop] = barOf(draft).map(framesBefore);
   const frame = Math.min(stop - 1, Math.max(first, frameAt(time)));
   return Math.ceil(1000 * timeOf(frame) - 1e-6) / 1000;
 };
@@ -66,8 +66,8 @@ element.addEventListener("dblclick", ({ target }) => target !== element && drop(
 export const addAt = (event) => add(timeAt(event, element));
 element.addEventListener("keydown", (event) => {
   const time = timeOfMarker(event.target);
-  const step = event.shiftKey ? 1 : 1 / facts().frame_rate;
-  const moved = { ArrowLeft: time - step, ArrowRight: time + step }[event.key];
+  const step = (way) => (event.shiftKey ? time + way : timeOf(frameAt(time) + way));
+  const moved = { ArrowLeft: step(-1), ArrowRight: step(1) }[event.key];
   const neighbour = { ArrowUp: event.target.previousSibling, ArrowDown: event.target.nextSibling }[event.key];
   if (moved !== undefined) replace(time, snapped(moved));
   else if (neighbour !== undefined) chosen = timeOfMarker(neighbour ?? event.target);

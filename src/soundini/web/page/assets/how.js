@@ -54,15 +54,13 @@ const preset = (name) => text(`preset.${name}`);
 
 const loop = make("input", { type: "checkbox", onchange: () => change({ loop: loop.checked }) });
 shows.push(["loop", () => (loop.checked = draft.loop)]);
-const oneOf = (name, values, words) => {
-  const select = make(
-    "select",
-    { onchange: () => change({ [name]: select.value }) },
-    ...values.map((value) => make("option", { value }, words(value))),
-  );
-  shows.push([name, () => (select.value = draft[name])]);
-  return select;
+const audio = make("select", { onchange: () => change({ audio: audio.value }) });
+const showAudio = () => {
+  const values = new Set(["guide", "source", "mix", "auto", "none", draft.audio]);
+  audio.replaceChildren(...[...values].map((value) => make("option", { value }, text(`audio.${value}`))));
+  audio.value = draft.audio;
 };
+shows.push(["audio", showAudio]);
 
 const quality = choice("preset", "look.preset", ["fast", "quality"], preset);
 quality.title = text("look.preset_info");
@@ -91,12 +89,6 @@ const more = make(
     ),
     field("dilate", plain("dilate", { type: "number", min: "-512", max: "512", step: "1" }, number(0, -512, 512))),
     make("label", { class: "field check" }, loop, make("span", {}, text("look.loop"))),
-    field(
-      "method",
-      oneOf("method", ["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"], (value) =>
-        text(`method.${value}`),
-      ),
-    ),
   ),
   field(
     "settings",
@@ -106,11 +98,7 @@ const more = make(
       (entered) => entered,
     ),
   ),
-  problemOf(
-    "settings",
-    ["settings", "preset", "strength", "dilate", "feather", "seed", "method"],
-    () => (more.open = true),
-  ),
+  problemOf("settings", ["settings", "preset", "strength", "dilate", "feather", "seed"], () => (more.open = true)),
   problemOf("part", ["start", "end", "video"], () => (more.open = true)),
 );
 
@@ -118,12 +106,7 @@ export const element = make(
   "section",
   { class: "panel how", "aria-label": text("step_look") },
   videoPill,
-  make(
-    "div",
-    { class: "fields" },
-    quality,
-    choice("audio", "look.audio", ["guide", "source", "mix", "none"], (value) => text(`audio.${value}`)),
-  ),
+  make("div", { class: "fields" }, quality, field("audio", audio)),
   more,
 );
 for (const [name, show] of shows) watch([name], show);

@@ -18,10 +18,8 @@ const hidden = new Set(); // deleted, but this can still be undone
 export const stopping = new Set();
 
 export const watchJobs = (work) => listeners.push(work);
-const notify = () => listeners.forEach((work) => work());
+export const notify = () => listeners.forEach((work) => work());
 export const find = (id) => jobs.find((job) => job.id === id) ?? null;
-// Return whether a row can be played: its effect is drawn, or the picture of its description is made.
-export const isReady = (row) => row.description === null || find(row.material)?.state === "done";
 export const current = () => find(shown);
 // Group all previews of one frame. Every other edit is a group of its own.
 export const sheetKey = (job) => (job.scope === "frame" ? `${job.form.video} ${job.form.at}` : job.id);
@@ -32,7 +30,7 @@ const stem = (name) => name.replace(/\.\w{2,5}$/, "");
 export const titleOf = ({ label, form }) => {
   const [video, ...sounds] = label.split(" + ");
   const called = [form, ...(form.also ?? [])]
-    .filter(({ sound }) => sound && sound !== "self")
+    .filter(({ sound, description }) => (sound || description) && sound !== "self")
     .map(
       ({ heard_as: name, description }, i) =>
         description || (/^\w+$/.test(name) ? soundName(name) : stem(sounds[i] ?? "")),

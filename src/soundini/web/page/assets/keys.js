@@ -1,16 +1,17 @@
 // Keys as in a video editor: Space or K plays and pauses, J and L move by a second, I and O set the part, arrows move by a frame,
 // and M adds a marker.
-import { draft, facts, partEnd, partStart, timeOf } from "./draft.js";
+import { draft, facts, frameAt, partEnd, partStart, timeOf } from "./draft.js";
 import { addHere } from "./hits.js";
-import { goTo, setPart, toggle } from "./timeline.js";
+import { goTo, toggle } from "./playback.js";
+import { setPart } from "./timeline.js";
 
-const second = () => Math.round(facts().frame_rate);
+const leap = (way) => goTo(draft.frame + (frameAt(timeOf(draft.frame) + way) - draft.frame || way));
 const WORK = {
   " ": toggle,
   k: toggle,
   m: addHere,
-  j: () => goTo(draft.frame - second()),
-  l: () => goTo(draft.frame + second()),
+  j: () => leap(-1),
+  l: () => leap(1),
   i: () => setPart(timeOf(draft.frame), Math.max(partEnd(), timeOf(draft.frame + 1))),
   o: () => setPart(Math.min(partStart(), timeOf(draft.frame)), timeOf(draft.frame + 1)),
   arrowleft: () => goTo(draft.frame - 1),

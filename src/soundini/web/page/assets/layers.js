@@ -3,7 +3,7 @@
 import { upload, url } from "./api.js";
 import { change, draft, effectFields, facts, formOf, isInPart, objectOf, rows, soundSettings } from "./draft.js";
 import { isMute } from "./effects.js";
-import { isReady } from "./jobs.js";
+import { isReady } from "./generated.js";
 import { partsOf } from "./parts.js";
 
 const COLOUR = "#ff5a1f";
@@ -26,11 +26,11 @@ export const layerAt = (frame, layers = draft.layers) => {
   return onlyParts(layers) ? { ...layer, frame, items: layer.items.map((item) => ({ ...item, frame })) } : layer;
 };
 
-// Set or remove the layer of a frame. It takes the place of a thing.
+// Set or remove the layer of a frame.
 const putLayer = (frame, layer) => {
   const others = draft.layers.filter((other) => other.frame !== frame);
   const layers = [...others, ...(layer ? [{ ...layer, frame }] : [])].sort((one, other) => one.frame - other.frame);
-  change({ layers, object: "", track: draft.track && layers.length > 0 });
+  change({ layers, track: draft.track && layers.length > 0 });
 };
 // Add a part of the scene, a stroke or a shape. A mask that follows the motion gets a keyframe where it is painted again.
 export const addItem = (frame, item) => {
@@ -180,13 +180,13 @@ export const place = async (row = draft) => {
   return masks.length ? { masks, track } : {};
 };
 // Return whether a row is in the edit.
-export const isPlayed = (row) =>
-  Boolean(row.sound) && isReady(row) && isInPart(row) && Boolean(!row.object || objectOf(row));
+export const isWanted = (row) => Boolean(row.sound) && isInPart(row) && Boolean(!row.object || objectOf(row));
+export const isPlayed = (row) => isWanted(row) && isReady(row);
 const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, heard_as: "" } : {});
 // Return the form of the edit by all rows that can be played. `changes` apply to the open row.
-export const wholeForm = async (scope, changes = {}) => {
+export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
-  const [first = draft, ...others] = all.filter(isPlayed);
+  const [first = draft, ...others] = all.filter(counts);
   const also = [];
   for (const row of others) {
     const { masks = [], region = null, object = null, track = null } = await place(row);

@@ -34,7 +34,7 @@ const frameOf = (file, index) => {
 
 // Return the mask of a job at a frame, or null if it is unknown.
 const maskOf = async (form, facts, frame) => {
-  const layer = layerAt(frame, fieldsOf(form, facts).layers);
+  const layer = layerAt(frame, fieldsOf(form, { id: form.video, facts }).layers);
   if (!layer || (form.track && layer.frame !== frame)) return null;
   const canvas = document.createElement("canvas");
   [canvas.width, canvas.height] = [facts.width, facts.height];
@@ -56,7 +56,7 @@ export const drawLive = async (canvas, job) => {
     [canvas.width, canvas.height] = [frame.naturalWidth, frame.naturalHeight];
   const laid = document.createElement("canvas");
   [laid.width, laid.height] = [canvas.width, canvas.height];
-  if (preview && job.form.object && job.form.description !== null) {
+  if (preview && job.form.object && job.form.description !== null && !job.form.generate) {
     // It shows only the thing, enlarged.
     const scale = Math.min(laid.width / preview.width, laid.height / preview.height) * INSET;
     laid.getContext("2d").drawImage(preview, 0, 0, scale * preview.width, scale * preview.height);

@@ -5,10 +5,12 @@ import * as compare from "./compare.js";
 import { spoken } from "./done.js";
 import { make, text } from "./dom.js";
 import * as download from "./download.js";
+import { draft } from "./draft.js";
 import * as edit from "./edit.js";
 import * as effectPanel from "./effect-panel.js";
 import * as effectSettings from "./effect-settings.js";
 import * as following from "./following.js";
+import { loadTimes } from "./frames.js";
 import * as heard from "./heard.js";
 import * as gallery from "./gallery.js";
 import * as hearing from "./hearing.js";
@@ -17,14 +19,18 @@ import { redoButton, undoButton } from "./history.js";
 import { refresh } from "./jobs.js";
 import "./keys.js";
 import * as media from "./media.js";
+import * as playback from "./playback.js";
 import * as reading from "./reading.js";
 import * as result from "./result.js";
 import * as regions from "./regions.js";
 import * as tiles from "./tiles.js";
 import * as stage from "./stage.js";
+import * as status from "./status.js";
 import * as timeline from "./timeline.js";
 import * as toast from "./toast.js";
+import * as welcome from "./welcome.js";
 
+await loadTimes(draft.video);
 const page = document.getElementById("page");
 const anew = make("button", { type: "button", class: "link", onclick: media.startOver }, text("anew"));
 document.getElementById("top-actions").append(undoButton, redoButton, media.recipeButton, anew);
@@ -33,7 +39,7 @@ page.replaceChildren(
     "div",
     { class: "work" },
     media.notice,
-    media.welcome,
+    welcome.element,
     result.element,
     timeline.theatre,
     timeline.element,
@@ -45,6 +51,7 @@ page.replaceChildren(
     download.element,
     media.element,
     effectPanel.element,
+    effectSettings.styleTiles,
     effectSettings.element,
     how.element,
     compare.element,
@@ -54,7 +61,22 @@ page.replaceChildren(
   spoken,
   make("div", { class: "drop-veil", "aria-hidden": "true" }, text("drop.here")),
 );
-for (const part of [media, result, stage, regions, timeline, bars, audios, tiles, how, download, compare]) part.start();
-for (const work of [hearing, heard, reading, following, edit]) work.start();
+for (const part of [
+  media,
+  welcome,
+  result,
+  stage,
+  regions,
+  playback,
+  timeline,
+  bars,
+  audios,
+  tiles,
+  how,
+  download,
+  compare,
+])
+  part.start();
+for (const work of [hearing, heard, reading, following, edit, status]) work.start();
 refresh();
 media.lookAfter();

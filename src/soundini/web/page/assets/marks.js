@@ -22,10 +22,11 @@ const show = (marks) => {
 const ask = debounce(async (mine) => {
   if (asking !== mine) return;
   if (isStarting()) return ask(mine); // the server would follow a mask through the video before it draws
-  const sound = draft.others.slice(0, draft.row).filter(isPlayed).length;
+  const isDrawn = (row) => isPlayed(row) && !row.generate;
+  const sound = draft.others.slice(0, draft.row).filter(isDrawn).length;
   const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
-  const marks = await wholeForm("all")
+  const marks = await wholeForm("all", {}, isDrawn)
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
     .catch(() => NONE);
   if (asking !== mine) return;

@@ -1,14 +1,16 @@
 // Receive videos, sounds, masks and recipes that are dropped, chosen or recorded, and examples.
-import { get, post, Problem, upload, url } from "./api.js";
+import { get, post, Problem, upload } from "./api.js";
 import { addRow, change, draft, facts, fieldsOf, forget, MOST_ROWS, NO_EFFECT, put, undo, watch } from "./draft.js";
 import { brief, icon, ICONS, make, text } from "./dom.js";
-import { isSynthetic, soundName, tinted } from "./effects.js";
+import { isSynthetic, NO_SOUND } from "./effects.js";
+import { loadTimes } from "./frames.js";
+import { isGenerated, noteGenerated } from "./generated.js";
+import { jobs } from "./jobs.js";
 import { setBase } from "./layers.js";
-import { player } from "./player.js";
-import { problemOf } from "./problems.js";
+import { closing, problemOf } from "./problems.js";
 import { allowSounds } from "./audios.js";
-import { synthetic } from "./synthetic.js";
-import { play, playEdit } from "./timeline.js";
+import { spanFor, synthetic } from "./synthetic.js";
+import { play, playEdit } from "./playback.js";
 import { offer, withdraw } from "./toast.js";
 
 const ACCEPT = {
@@ -56,7 +58,7 @@ const pill = (kind) => {
   const actions = make("div", { class: "pill-actions" }, stop);
   const element = make("div", { class: "pill", "data-kind": kind }, button, actions, problem);
   const complain = (words) => {
-    problem.textContent = words;
+    problem.replaceChildren(words, closing(problem));
     problem.hidden = !words;
     if (words) problem.scrollIntoView({ block: "nearest" });
   };
@@ -74,7 +76,8 @@ const pills = { video: pill("video"), sound: pill("sound") };
 // Settings that a new sound starts with.
 const NEW_SOUND = { ...NO_EFFECT, offset: 0, points: [], loop: false };
 // The picture of some words suits any sound.
-const keptWords = () => (draft.description ? { description: draft.description, material: draft.material } : {});
+const keptWords = ({ description, material, generate } = draft) =>
+  description || generate ? { description, material, generate } : {};
 
 // Cancel running uploads of these kinds, because the latest choice counts.
 const coming = {};
@@ -88,12 +91,22 @@ const claim = (...kinds) => {
   return mine.signal;
 };
 export const notice = make("p", { class: "notice", role: "status", hidden: true });
-let wrong = false; // whether it reports a problem, which the next file removes
+let wrong = false; // whether it reports a problem, which the next change removes
 const say = (words, ...more) => {
   wrong = false;
   notice.replaceChildren(words, ...more);
   notice.hidden = !words;
 };
+const sayWrong = (words) => {
+  say(words, closing(notice));
+  wrong = true;
+};
+// What was wrong with a file is forgotten when the visitor goes on, but not because another file of the same drop arrives.
+watch(null, (names) => {
+  if (underway.size || String(names) === "frame" || names.includes("filmFrames")) return;
+  for (const { problem } of Object.values(pills)) problem.hidden = true;
+  if (wrong) say("");
+});
 
 const own = make(
   "button",
@@ -149,7 +162,7 @@ record.addEventListener("click", async () => {
 
 // Speech is kept under the new sound, unless only one of the two was asked for.
 const audioFor = ({ facts: { has_sound: hasSound } }) =>
-  ["guide", "mix"].includes(draft.audio) ? (hasSound ? "mix" : "guide") : draft.audio;
+  ["auto", "guide", "mix"].includes(draft.audio) ? (hasSound ? "mix" : "guide") : draft.audio;
 // A new video keeps the sounds and settings, but not the masks.
 // A video that was made here restores its settings, unless the visitor wants to edit it further.
 const took = {
@@ -173,16 +186,23 @@ const took = {
     });
     return undefined;
   },
-  sound: (file) => change({ sound: { id: file.id, label: file.label }, ...NEW_SOUND, ...keptWords() }),
+  sound: (file) => setSound(file),
+  bar: (file) => {
+    const isNew = !lacksSound();
+    if (isNew) addRow();
+    setSound(file, isNew);
+  },
 };
+const setSound = ({ id, label }, joined) => change({ sound: { id, label }, ...NEW_SOUND, ...keptWords() }, joined);
+const lacksSound = () => !draft.sound || (!draft.sound.id && (draft.generate || !draft.description));
 // Take a sound that the server synthesises for an effect.
-export const takeSynthetic = async (name, effect = { heardAs: name }) => {
+export const takeSynthetic = async (name, joined) => {
   const signal = claim("sound");
   const { row } = draft;
   try {
-    const fields = await synthetic(name, { ...draft, times: null }, signal);
+    const fields = await synthetic(name, { ...draft, times: null, span: spanFor(name, draft) }, signal);
     pills.sound.complain("");
-    if (draft.row === row) change({ ...NEW_SOUND, ...fields, ...effect });
+    if (draft.row === row) change({ ...NEW_SOUND, ...fields, heardAs: name }, joined);
   } catch (problem) {
     if (!signal.aborted) pills.sound.complain(problem.message);
   }
@@ -224,7 +244,8 @@ const bring = (kind, file) => {
   const work = send(kind, file).finally(() => underway.delete(work));
   underway.add(work);
 };
-const send = async (kind, file) => {
+const send = async (use, file) => {
+  const kind = use === "bar" ? "sound" : use;
   if (kind === "picture" && !(await isMask(file))) return askAbout(file);
   if (kind === "recipe" || kind === "mask" || kind === "picture") return open(kind, file);
   const shown = pills[kind];
@@ -244,8 +265,9 @@ const send = async (kind, file) => {
       (share) => signal.aborted || shown.busy(share, file.name),
       signal,
     );
+    if (kind === "video") await loadTimes(stored);
     if (signal.aborted) return undefined;
-    await took[kind](stored, signal);
+    await took[use](stored, signal);
     if (waiting && waiting === draft.waiting) await restore(waiting, signal);
   } catch (problem) {
     if (!signal.aborted) shown.complain(problem.message);
@@ -285,11 +307,11 @@ const open = async (kind, file) => {
   say("");
   try {
     const stored = await upload(kind === "recipe" ? kind : "mask", file, file.name);
-    if (kind !== "recipe") setBase(draft.frame, stored.id);
-    else await restore(stored.id, new AbortController().signal);
+    if (kind === "recipe") await restore(stored.id, new AbortController().signal);
+    else if (draft.object) sayWrong(text("thing.no_mask"));
+    else setBase(draft.frame, stored.id);
   } catch (problem) {
-    say(problem.message);
-    wrong = true;
+    sayWrong(problem.message);
   }
 };
 
@@ -326,11 +348,14 @@ const restore = async (recipe, signal, film = null) => {
 };
 export const restoreForm = async (form, signal = claim("video", "sound")) => {
   const video = form.video ? await get(`/files/${form.video}`, signal) : null;
-  const fields = fieldsOf(form, video?.facts);
+  await loadTimes(video);
+  const fields = fieldsOf(form, video);
+  const labels = { self: text("sound.own_label"), "": NO_SOUND.label };
   for (const { sound } of [fields, ...fields.others])
-    if (sound)
-      sound.label = sound.id === "self" ? text("sound.own_label") : (await get(`/files/${sound.id}`, signal)).label;
+    if (sound) sound.label = labels[sound.id] ?? (await get(`/files/${sound.id}`, signal)).label;
   change({ ...fields, video: video ?? draft.video, sound: fields.sound ?? draft.sound });
+  const made = isGenerated(form) && jobs.find((job) => JSON.stringify(job.form) === JSON.stringify(form));
+  if (made?.scope === "all") noteGenerated(made.id);
 };
 
 export const startOver = () => {
@@ -345,7 +370,8 @@ export const startOver = () => {
 export const lookAfter = async () => {
   const here = await Promise.all(
     draft.others.map(
-      ({ sound }) => !sound || sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404),
+      ({ sound }) =>
+        !sound?.id || sound.id === "self" || get(`/files/${sound.id}`).catch(({ status }) => status !== 404),
     ),
   );
   if (here.includes(false)) put({ others: draft.others.filter((row, i) => here[i]), row: 0 });
@@ -354,7 +380,7 @@ export const lookAfter = async () => {
     ["sound", { sound: null }],
   ]) {
     const held = draft[kind];
-    if (!held || held.id === "self") continue;
+    if (!held?.id || held.id === "self") continue;
     try {
       await get(`/files/${held.id}`);
     } catch (problem) {
@@ -374,11 +400,10 @@ const guess = (file, event) => {
   if (file.type.startsWith("audio/") || (!file.type && SOUNDS.test(file.name))) return "sound";
   return event.dataTransfer.files.length === 1 && event.target.closest?.("[data-kind=sound]") ? "sound" : "video";
 };
-// Several sounds become several rows.
-const bringSounds = async (files) => {
+// Each sound gets a row of its own, but for one that is dropped on the sound of the open row.
+const bringSounds = async (files, replaces) => {
   for (const file of files) {
-    if (file !== files[0]) addRow();
-    bring("sound", file);
+    bring(replaces && file === files[0] ? "sound" : "bar", file);
     await arrived();
   }
 };
@@ -392,60 +417,28 @@ addEventListener("drop", (event) => {
   document.body.classList.remove("is-over");
   const files = [...event.dataTransfer.files].map((file) => [guess(file, event), file]);
   const of = (wanted) => files.filter(([kind]) => kind === wanted).map(([, file]) => file);
-  const most = MOST_ROWS - draft.others.length;
+  const replaces = Boolean(event.target.closest?.("[data-kind=sound]"));
+  const most = Math.max(0, MOST_ROWS - draft.others.length - !(replaces || lacksSound()));
   const unused = [...of("video").slice(0, -1), ...of("sound").slice(most)];
   if (unused.length) say(text("drop.unused", { most: MOST_ROWS, names: unused.map(({ name }) => name).join(", ") }));
-  bringSounds(of("sound").slice(0, most));
+  bringSounds(of("sound").slice(0, most), replaces);
   for (const [kind, file] of files) {
     if (kind === "sound" || unused.includes(file)) continue;
     if (kind) bring(kind, file);
-    else {
-      say(text("drop.unknown", { name: file.name }));
-      wrong = true;
-    }
+    else sayWrong(text("drop.unknown", { name: file.name }));
   }
 });
 
-// The first view: a place to drop a video, and examples.
-const examples = make("div", { class: "examples" });
-const showExamples = async () => {
-  const there = await get("/examples").catch(() => []);
-  if (there.length && !facts()) playShowcase(there[0].name);
-  examples.replaceChildren(
-    ...there.map(({ name }) => {
-      const result = make("img", {
-        src: url.examplePicture(name),
-        alt: "",
-        loading: "lazy",
-        onerror: () => result.replaceWith(icon(ICONS.sound)),
-      });
-      const card = make(
-        "button",
-        {
-          type: "button",
-          class: "example",
-          onclick: async () => {
-            card.disabled = true;
-            allowSounds();
-            const signal = claim("video", "sound");
-            try {
-              await restoreForm(await post(`/examples/${name}`, null, signal), signal);
-              put({ frame: Math.floor(facts().frames / 2) }); // all example sounds are heard there
-              playEdit();
-            } catch (problem) {
-              if (!signal.aborted) say(problem.message);
-              wrong = true;
-            }
-            card.disabled = false;
-          },
-        },
-        result,
-        make("span", {}, soundName(name)),
-      );
-      return tinted(card, name);
-    }),
-  );
-  examples.parentElement.hidden = !there.length;
+export const takeExample = async (name) => {
+  allowSounds();
+  const signal = claim("video", "sound");
+  try {
+    await restoreForm(await post(`/examples/${name}`, null, signal), signal);
+    put({ frame: Math.floor(facts().frames / 2) }); // all example sounds are heard there
+    if (!draft.generate) playEdit();
+  } catch (problem) {
+    if (!signal.aborted) sayWrong(problem.message);
+  }
 };
 watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
 const dropTitle = make("strong", {});
@@ -456,34 +449,7 @@ const dropHere = make(
   dropTitle,
   make("span", {}, text("video.hint")),
 );
-const first = make("div", { class: "first" }, dropHere);
-// In the first view, the edit of an example is playing over its source.
-const showcase = make("div", { class: "showcase", hidden: true });
-const WIPED = 35; // percent of it that show the source
-const playShowcase = (name) => {
-  const [screen] = player(url.exampleFilm(name, "source"), url.exampleFilm(name, "edit"), true, WIPED);
-  for (const film of screen.querySelectorAll("video")) {
-    film.muted = true;
-    film.addEventListener("loadedmetadata", () => film.play().catch(() => {}), { once: true });
-  }
-  const waiting = make("p", { class: "stage-hint", role: "status" }, text("example.drawing"));
-  for (const event of ["loadedmetadata", "error"])
-    screen.querySelector(".of-edit").addEventListener(event, () => waiting.remove());
-  showcase.replaceChildren(screen, waiting);
-  showcase.hidden = false;
-};
-export const welcome = make(
-  "section",
-  { class: "welcome", "aria-label": text("video.title") },
-  make("div", { class: "opening" }, showcase, first),
-  make(
-    "div",
-    { class: "try" },
-    make("h2", {}, text("example.title")),
-    make("p", { class: "hint" }, text("example.hint")),
-    examples,
-  ),
-);
+export const first = make("div", { class: "first" }, dropHere);
 export const recipeButton = make(
   "button",
   { type: "button", class: "link", title: text("recipe.hint"), onclick: () => choose("recipe") },
@@ -493,9 +459,6 @@ export const recipeButton = make(
 
 const show = () => {
   const known = facts();
-  const held = welcome.contains(document.activeElement);
-  welcome.hidden = Boolean(known);
-  if (known) showcase.replaceChildren(); // stops its films
   pills.video.element.hidden = !known;
   (known ? pills.video.actions : first).append(pills.video.stop); // also of the first video
   (known ? pills.video.element : first).append(pills.video.problem);
@@ -515,11 +478,17 @@ const show = () => {
   pills.video.button.title = text("video.other");
   pills.sound.name.textContent = draft.sound?.label ?? text("sound.title");
   pills.sound.more.textContent =
-    pills.sound.sent || text(isSynthetic(draft.sound) ? "sound.synthetic" : draft.sound ? "sound.other" : "sound.hint");
+    pills.sound.sent ||
+    text(
+      isSynthetic(draft.sound) || draft.sound?.id === ""
+        ? "sound.synthetic"
+        : draft.sound
+          ? "sound.other"
+          : "sound.hint",
+    );
   pills.sound.element.classList.toggle("is-held", Boolean(draft.sound));
   own.hidden = !known?.has_sound;
   own.setAttribute("aria-pressed", String(draft.sound?.id === "self"));
-  if (known && held) play.focus();
   document.body.classList.toggle("has-video", Boolean(known));
 };
 watch(["video", "sound", "others", "filmFrames"], show);
@@ -530,7 +499,4 @@ export const element = make(
   pills.sound.element,
   ...Object.values(choosers),
 );
-export const start = () => {
-  show();
-  showExamples();
-};
+export const start = show;

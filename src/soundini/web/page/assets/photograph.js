@@ -2,7 +2,7 @@
 import { draft, facts, put, soundRows, watch } from "./draft.js";
 
 const SILENT = 5; // seconds of a film without a sound
-const lengths = new Map(); // seconds of sounds, by their ids
+const lengths = new Map([["", SILENT]]); // seconds of sounds, by their ids
 
 const fit = () => {
   const longest = draft.video?.facts;

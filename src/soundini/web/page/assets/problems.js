@@ -1,6 +1,6 @@
 // Show each problem next to its field until the field is changed.
 import { watch } from "./draft.js";
-import { make, sentence } from "./dom.js";
+import { icon, ICONS, make, sentence, text } from "./dom.js";
 
 const places = new Map();
 const OF = {
@@ -12,6 +12,12 @@ const OF = {
 };
 const placeOf = (field) => Object.keys(OF).find((name) => OF[name].includes(field)) ?? field;
 
+export const closing = (line) =>
+  make(
+    "button",
+    { type: "button", class: "tool close", "aria-label": text("action.close"), onclick: () => (line.hidden = true) },
+    icon(ICONS.close),
+  );
 // Make the line for problems with a field. Changing one of `fields` hides it, and `open` unfolds its surroundings.
 export const problemOf = (name, fields, open = () => {}) => {
   const line = make("p", { class: "problem", role: "alert", hidden: true, "data-about": name });
@@ -25,7 +31,7 @@ export const complain = (field, words) => {
   const place = places.get(placeOf(field));
   if (!place) return false;
   place.open();
-  place.line.textContent = sentence(words);
+  place.line.replaceChildren(sentence(words), closing(place.line));
   place.line.hidden = !words;
   if (words) place.line.scrollIntoView({ block: "nearest" });
   return true;

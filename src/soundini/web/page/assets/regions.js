@@ -1,12 +1,11 @@
 // Choose where the open bar acts: on a thing, on a part of the scene, or where it is painted. Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
-import { hold } from "./edit.js";
+import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as following from "./following.js";
 import { addItem, clear, dropPart, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { screen } from "./stage.js";
 import * as things from "./things.js";
-import { pause } from "./timeline.js";
 import { button as zoomButton, zoomByKey, zoomTo } from "./zoom.js";
 
 const DRAGGED = 8; // pixels from which a press draws a box around a thing
@@ -17,7 +16,6 @@ let stroke = null; // {tool, width, points} while the pointer is down
 let cursor = null;
 let byKeys = false;
 let notice = ""; // about the last click
-let choosing = false;
 
 const mask = make("canvas", { class: "mask", "aria-hidden": "true" });
 const shade = make("canvas", { class: "mask-shade", "aria-hidden": "true" });
@@ -59,22 +57,20 @@ const follow = make(
   { type: "button", class: "small", title: text("mask.track_info"), onclick: () => change({ track: !draft.track }) },
   text("mask.track"),
 );
-export const leave = () => {
-  choose(false);
-  button.focus({ preventScroll: true });
-};
+const leave = () => choose(false);
+const toolGroup = make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton));
 const hint = make("p", { class: "region-hint", role: "status" });
 const chosen = make("div", { class: "row chosen", role: "group", "aria-label": text("part.chosen") });
 export const element = make(
   "div",
   { class: "regions", hidden: true },
-  make("div", { class: "row said" }, hint, chosen),
+  make("div", { class: "row said" }, hint, chosen, things.fates),
   make(
     "div",
     { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
     size,
     follow,
-    make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton)),
+    toolGroup,
     clearButton,
     zoomButton,
     make("button", { type: "button", class: "small", onclick: leave }, text("paint.done")),
@@ -94,21 +90,17 @@ export const button = make(
   icon(ICONS.choose),
   make("span", {}, text("paint.where")),
 );
-export const isChoosing = () => choosing;
-export const choose = (on) => {
-  if (on) {
-    pause();
-    things.prepare();
-  } else zoomTo(1);
-  choosing = on;
+watchChoosing(() => {
+  const hadFocus = [element, above].some((part) => part.contains(document.activeElement));
+  if (!choosing) zoomTo(1);
+  if (!choosing && hadFocus) button.focus({ preventScroll: true });
   notice = "";
-  button.setAttribute("aria-pressed", String(on));
-  document.body.classList.toggle("is-choosing", on);
-  element.hidden = mask.hidden = shade.hidden = above.hidden = !on;
-  hold(on);
+  button.setAttribute("aria-pressed", String(choosing));
+  document.body.classList.toggle("is-choosing", choosing);
+  element.hidden = mask.hidden = shade.hidden = above.hidden = !choosing;
   redraw();
   showTools();
-};
+});
 
 // Darken everything outside the mask, and draw a white edge around it. A tint would look like fire.
 const darken = () => {
@@ -174,12 +166,12 @@ const click = async (first, last) => {
   say(text("thing.looking"));
   let isFound = false;
   const show = (thing) => {
-    guessed = isFound ? null : thing?.picture;
+    guessed = isFound ? null : thing;
     redraw();
   };
   if (!isBox) things.guess(from).then(show);
   try {
-    say((await things.take(isBox ? box : from)) ? "" : text("part.none"));
+    say((await things.take(isBox ? box : from)) ? "" : text(draft.object ? "thing.none" : "part.none"));
   } catch (error) {
     say(sentence(error.message));
   }
@@ -194,7 +186,7 @@ const finish = () => {
   const item = stroke;
   stroke = null;
   if (item?.tool === "choose") click(item.points[0], item.points.at(-1));
-  else if (item) addItem(draft.frame, item);
+  else if (item && !draft.object) addItem(draft.frame, item);
   aim();
 };
 const inside = (place) => place.map((at, i) => Math.min(Math.max(Math.round(at), 0), i ? mask.height : mask.width));
@@ -273,6 +265,8 @@ const advice = (layer) => {
 };
 const showTools = () => {
   const layer = layerAt(draft.frame);
+  toolGroup.hidden = Boolean(draft.object); // paint cannot be followed with it
+  if (draft.object) tool = "choose";
   for (const [name, toolsButton] of tools) toolsButton.setAttribute("aria-pressed", String(name === tool));
   screen.classList.toggle("is-painting", choosing && tool !== "choose");
   size.hidden = !paints();
@@ -298,12 +292,12 @@ const showVideo = () => {
 watch(["video"], showVideo);
 watch(["frame", "layers", "track", "object"], (names) => {
   notice = "";
+  showTools();
   if (String(names) === "frame" && (onlyParts() || draft.object)) redrawSoon();
   else redraw();
 });
 following.watchFollowing(() => choosing && !isOutlined && following.knownNow()(draft.frame) && redrawSoon());
 export const start = () => {
-  chosen.after(things.fates);
   element.append(things.asking);
   screen.append(mask, shade, above);
   showVideo();

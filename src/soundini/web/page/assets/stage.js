@@ -29,7 +29,7 @@ const { handle: wipe, line: wipeLine, button: compareButton } = wipeOf(screen);
 export { compareButton };
 screen.append(source, picture, edited, spot, wipeLine, wipe, forming);
 
-// Show the edit of a frame. Until it is drawn, the previous picture stays, dimmed, or the source plays.
+// Show the edit of a frame. Until it is drawn, its previous picture stays, dimmed, or the source is seen.
 let requested = 0;
 let painted = 0;
 let shown = null; // the picture on the canvas
@@ -42,7 +42,7 @@ export const showEdit = async (frame) => {
   const drawn = pictureOf(frame);
   if (!drawn) {
     painted = mine;
-    if (!isDrawing() || !source.paused) delete edited.dataset.frame;
+    if (!isDrawing() || !source.paused || edited.dataset.frame !== String(frame)) delete edited.dataset.frame;
     return showWipe();
   }
   const bitmap = drawn.jpeg === shown?.jpeg ? null : await createImageBitmap(drawn.jpeg).catch(() => null);
@@ -66,16 +66,19 @@ const exactFrame = debounce(() => {
   if (!draft.video || !source.paused) return;
   const wanted = url.frame(draft.video.id, draft.frame);
   picture.alt = text("paint.picture", { frame: draft.frame });
-  if (picture.getAttribute("src") === wanted) picture.hidden = false;
+  if (picture.getAttribute("src") === wanted) picture.hidden = !picture.complete;
   else picture.src = wanted;
 }, 120);
-picture.addEventListener("load", () => (picture.hidden = !source.paused));
+const isOfFrame = () => picture.getAttribute("src") === url.frame(draft.video?.id, draft.frame);
+picture.addEventListener("load", () => (picture.hidden = !source.paused || !isOfFrame()));
+for (const event of ["seeking", "seeked", "emptied"])
+  source.addEventListener(event, () => source.classList.toggle("is-seeking", source.seeking));
 const showFrame = () => {
   if (!draft.video) return;
   if (source.paused) {
     const time = timeOf(draft.frame + 0.5);
     if (source.readyState > 0 && Math.abs(source.currentTime - time) > 0.001) source.currentTime = time;
-    if (picture.getAttribute("src") !== url.frame(draft.video.id, draft.frame)) picture.hidden = source.readyState > 1;
+    if (!isOfFrame()) picture.hidden = true;
     showEdit(draft.frame);
   } else picture.hidden = true;
   exactFrame();

@@ -4,7 +4,11 @@ import { barOf, changeRow, draft, placed, rows } from "./draft.js";
 import { isSynthetic } from "./effects.js";
 
 const LONGEST = { repeated: 10, hitting: 120 }; // seconds
+const LEADS = { explosion: 0.2, impact: 0.2, shatter: 0.2 }; // seconds of silence before the first hit
 
+// Return the bar of a row for an effect. An empty one moves, so that the first hit is where it was added.
+export const spanFor = (name, { sound, span }) =>
+  sound || !span ? span : span.map((edge) => edge && edge - Math.min(span[0], LEADS[name] ?? 0));
 // Return the fields of a row with a synthetic sound that begins with its bar. Without hits of the visitor's, it is repeated.
 export const synthetic = async (name, row, signal) => {
   const [begin, end] = barOf(row);

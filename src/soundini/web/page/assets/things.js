@@ -1,7 +1,7 @@
 // Click a thing, and choose what happens to it. Clicks on other frames correct it there.
-import { outline, roughOutline } from "./api.js";
+import { outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
-import { change, draft, facts, formOf, marksOf, objectOf, openRow, watch } from "./draft.js";
+import { change, draft, formOf, framesBefore, marksOf, objectOf, openRow, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import * as describe from "./describe.js";
 import { redraw as drawAgain } from "./edit.js";
@@ -9,14 +9,14 @@ import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
 import { addPart, dropPart, namesIn } from "./layers.js";
 import { partsOf, SURFACES } from "./parts.js";
-import { choose, leave } from "./regions.js";
-import { goTo } from "./timeline.js";
+import { choose, choosing, watchChoosing } from "./choosing.js";
+import { goTo } from "./playback.js";
 
 const KEPT = 12;
 const outlines = new Map(); // by their requests
 let isRepaired = false; // whether the next click ends the choice
 
-// Return the picture of a thing in a frame, opaque inside, and its box in shares of the frame. Null if it is not seen there.
+// Return the picture of a thing in a frame, opaque inside. Null if it is not seen there.
 const outlineOf = (object, at) => {
   const { video, start, end } = formOf("all");
   const request = JSON.stringify({ video, start, end, object, at });
@@ -33,41 +33,47 @@ const read = (bitmap) => {
   pen.drawImage(bitmap, 0, 0);
   const pixels = pen.getImageData(0, 0, width, height);
   const { data } = pixels;
-  let [left, top, right, bottom] = [width, height, 0, 0];
-  for (let i = 0; i < width * height; i++) {
-    data[4 * i + 3] = data[4 * i];
-    if (data[4 * i] < 128) continue;
-    const [x, y] = [i % width, Math.floor(i / width)];
-    [left, top, right, bottom] = [Math.min(left, x), Math.min(top, y), Math.max(right, x + 1), y + 1];
+  let isSeen = false;
+  for (let i = 0; i < data.length; i += 4) {
+    data[i + 3] = data[i];
+    isSeen ||= data[i] >= 128;
   }
   pen.putImageData(pixels, 0, 0);
-  return right ? { picture, box: [left / width, top / height, (right - left) / width, (bottom - top) / height] } : null;
+  return isSeen ? picture : null;
 };
 export const pictureAt = async (frame) =>
-  objectOf(draft) ? (await outlineOf(objectOf(draft), frame).catch(() => null))?.picture : null;
+  objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(() => null) : null;
 // Guess the thing at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, () => null);
 
-const markOf = (numbers, frame) => `${numbers.map((share) => share.toFixed(4))}@${frame}`;
-// Take the thing at a point or in a box of the current frame, or else the part of the scene there. Returns whether there was any.
+// Take the thing at a point or in a box of the current frame. Unless the bar has a thing, a part of the scene will do.
+// Returns whether there was any.
 export const take = async (numbers) => {
-  const { video, frame, row } = draft;
-  const [thing, parts] = await Promise.all([outlineOf(markOf(numbers, frame), frame), partsOf(video.id, frame)]);
-  if (draft.video !== video || draft.row !== row) return true;
-  const others = marksOf(draft).filter((mark) => mark.frame !== frame);
-  const name = numbers.length === 2 && !others.length ? parts?.at(...numbers) : null;
-  if (!thing && SURFACES.includes(name)) (namesIn(draft.layers[0]).includes(name) ? dropPart : addPart)(frame, name);
-  if (!thing) return SURFACES.includes(name);
-  // Beside other marks, a point would add to what is followed. A box names it anew.
-  const object = [...others.map((mark) => mark.text), markOf(others.length ? thing.box : numbers, frame)].join(";");
-  change({ object, layers: [], track: false, place: "" });
-  if (isRepaired) leave();
+  const { frame, row } = draft;
+  const { video, start, end } = formOf("all");
+  const withMark = (mark) => {
+    const marks = marksOf(draft).map((old) => (old.frame === frame ? mark : old.text));
+    return [...new Set([...marks, mark])];
+  };
+  const click = `${numbers.map((share) => share.toFixed(4))}@${frame}`;
+  const object = withMark(click)
+    .slice(0, withMark(click).indexOf(click) + 1)
+    .join(";");
+  const [{ mark }, parts] = await Promise.all([post("/picks", { video, start, end, object }), partsOf(video, frame)]);
+  if (draft.video?.id !== video || draft.row !== row) return true;
+  if (!mark) {
+    const name = numbers.length === 2 && !draft.object ? parts?.at(...numbers) : null;
+    if (SURFACES.includes(name)) (namesIn(draft.layers[0]).includes(name) ? dropPart : addPart)(frame, name);
+    return SURFACES.includes(name);
+  }
+  change({ object: withMark(mark).join(";"), layers: [], track: false, place: "" });
+  if (isRepaired) choose(false);
   return true;
 };
 // Go to where the thing of a row gets lost, seen from its first click, and wait for another click on it.
 export const repair = (place, lost) => {
   if (place !== draft.row) openRow(place);
-  const [first, stop] = lost.map((time) => Math.round(time * facts().frame_rate));
+  const [first, stop] = lost.map(framesBefore);
   goTo(marksOf(draft)[0]?.frame >= stop ? stop - 1 : first);
   choose(true);
   isRepaired = true;
@@ -75,7 +81,7 @@ export const repair = (place, lost) => {
 
 const fate = (name, work) => {
   const onclick = () => {
-    leave();
+    choose(false);
     work();
   };
   return make("button", { type: "button", class: "small strong", onclick }, text(`thing.${name}`));
@@ -95,9 +101,10 @@ const sam = askingFor("sam", () => {
 export const { element: asking } = sam;
 let wasAsked = false;
 // The server loads its network while the visitor aims.
-export const prepare = () => {
+watchChoosing(() => {
+  if (!choosing) return;
   isRepaired = false;
   if (!wasAsked) sam.need();
   wasAsked = true;
-};
+});
 watch(["video"], () => outlines.clear());

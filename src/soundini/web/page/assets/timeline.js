@@ -1,32 +1,16 @@
 // The timeline: pictures of the video with the edited part, the bars, and the current frame. A short part of a long video fills most of
 // it, and a line above shows the whole.
 import { url } from "./api.js";
-import {
-  change,
-  draft,
-  facts,
-  barOf,
-  frameAt,
-  marksOf,
-  partEnd,
-  partSeconds,
-  partStart,
-  put,
-  soundRows,
-  timeOf,
-  watch,
-} from "./draft.js";
+import { change, draft, facts, frameAt, marksOf, partEnd, partSeconds, partStart, timeOf, watch } from "./draft.js";
 import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
-import { isDrawing, isDrawn, playAt, rest, watchEdit } from "./edit.js";
+import { isDrawn, watchEdit } from "./edit.js";
 import * as bars from "./bars.js";
-import * as following from "./following.js";
 import { recording } from "./lane.js";
-import { isConverting, isUnplayable } from "./playable.js";
+import { goTo, now, play, plays, watchPlaying } from "./playback.js";
 import { complain, problemOf } from "./problems.js";
-import * as reading from "./reading.js";
-import { allowSounds, audios, silence, sound } from "./audios.js";
+import { audios } from "./audios.js";
 import * as regions from "./regions.js";
-import { compareButton, element as viewer, screen, showEdit, source, status } from "./stage.js";
+import { compareButton, element as viewer } from "./stage.js";
 import { layOut, setView, shareOf, timeAt, view } from "./view.js";
 
 const STRIP_HEIGHT = 44; // pixels
@@ -57,8 +41,8 @@ const from = handle("from");
 const to = handle("to");
 const drawnPart = make("div", { class: "drawn-part", "aria-hidden": "true" });
 const track = make("div", { class: "track" }, pictures, ...shade, drawnPart, head, marks, from, to);
-const tracks = make("div", { class: "tracks" }, track, needle);
-const editing = make("div", { class: "editing" });
+const tracks = make("div", { class: "tracks" }, track, bars.element, needle);
+const editing = make("div", { class: "editing" }, bars.addButton, regions.button, bars.dropButton);
 const whole = make(
   "button",
   {
@@ -71,12 +55,8 @@ const whole = make(
   },
   make("span", {}),
 );
-export const play = make(
-  "button",
-  { type: "button", class: "round strong", "aria-label": text("time.play") },
-  icon(ICONS.play),
-);
-const clock = make("span", { class: "clock" });
+const [elapsed, total] = [make("span"), make("span", { class: "total" })];
+const clock = make("span", { class: "clock" }, elapsed, total);
 const field = (name) => make("input", { type: "number", min: "0", step: "0.1" });
 const first = field("start");
 const last = field("end");
@@ -104,7 +84,7 @@ const controls = make(
   editing,
   make("div", { class: "viewing" }, compareButton, fullScreen),
 );
-export const theatre = make("div", { class: "theatre" }, viewer, controls);
+export const theatre = make("div", { class: "theatre" }, viewer, regions.element, controls);
 export const element = make(
   "section",
   { class: "timeline", "aria-label": text("time.title") },
@@ -176,113 +156,21 @@ const typed = () => {
 };
 for (const input of [first, last]) input.addEventListener("change", typed);
 
-export const goTo = (frame) => {
-  pause();
-  change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
-};
-head.addEventListener("input", () => goTo(Number(head.value)));
+// The slider counts frames, which need not be evenly spaced along the timeline. So a pointer goes by the time under it.
+let pointed = null;
+for (const type of ["pointerdown", "pointermove"])
+  head.addEventListener(type, (event) => (pointed = event.buttons ? timeAt(event, track) : null));
+for (const type of ["keydown", "blur", "pointercancel"]) head.addEventListener(type, () => (pointed = null));
+head.addEventListener("input", () => goTo(pointed === null ? Number(head.value) : frameAt(pointed, Math.floor)));
 
-// The source video is the clock. The drawn frames are shown over it, and the sounds follow it.
-let plays = false;
-const turn = () => {
-  play.setAttribute("aria-label", text(plays ? "time.pause" : "time.play"));
-  play.replaceChildren(icon(plays ? ICONS.pause : ICONS.play));
-  showWaiting();
-};
-// Say what is missing to show a frame.
-const lacking = () => {
-  const percent = (done) => ({ percent: Math.floor(100 * done) });
-  if (isConverting(source)) return text("time.converting");
-  if (isDrawing() && !isDrawn(plays ? shownFrame : draft.frame) && (!plays || screen.matches(".is-stale")))
-    return text("time.drawing");
-  if (reading.share !== null && (soundRows().length || draft.object)) return text("time.draft", percent(reading.share));
-  return following.share() === null ? "" : text("time.following", percent(following.share()));
-};
-const showWaiting = () => {
-  const words = lacking();
-  if (status.textContent !== words) status.textContent = words;
-};
-const stop = () => {
-  if (plays && source.readyState) put({ frame: frameAt(source.currentTime - least() / 2) });
-  plays = false;
-  cancelAnimationFrame(painting);
-  rest();
-  source.pause();
-  silence();
-  turn();
-  showEdit(draft.frame);
-};
-export const pause = () => plays && stop();
-// Play, and begin with the open bar unless the playhead is in it. A thing that is not followed yet is seen best where it was clicked.
-export const playBar = () => {
-  if (draft.object && following.share() !== null) return;
-  const [begin, end] = barOf(draft);
-  if (now() < begin || now() > end - 0.5) goTo(frameAt(begin));
-  playEdit();
-};
-export const playEdit = () => {
-  if (plays) return;
-  complain("timeline", "");
-  allowSounds();
-  plays = true;
-  regions.choose(false);
-  turn();
-  const time = timeOf(draft.frame);
-  playFrom(time >= partStart() - 0.001 && time < partEnd() - 2 * least() ? time : partStart());
-};
-const playFrom = (time) => {
-  source.currentTime = time + least() / 4;
-  source.play().catch(({ name }) => name === "NotAllowedError" && stop()); // after other errors, a copy is loaded
-  cancelAnimationFrame(painting);
-  shownFrame = -1;
-  follow();
-};
-export const toggle = () => (plays ? stop() : playEdit());
-play.addEventListener("click", toggle);
-screen.addEventListener("click", ({ target }) => !target.closest(".wipe, .spot, .above") && toggle());
-export const now = () => (plays ? source.currentTime - least() / 2 : timeOf(draft.frame));
-following.watchFollowing(showWaiting);
-reading.watchReading(showWaiting);
-watchEdit(() => {
-  showWaiting();
-  showDrawn();
-});
-let shownFrame = -1;
 let shownTime = -1;
-let painting = 0;
-const follow = () => {
-  painting = requestAnimationFrame(follow);
-  const isOutside = source.currentTime >= partEnd() - least() / 2 || source.currentTime < partStart() - least();
-  if (isOutside) source.currentTime = partStart() + least() / 4;
-  if (source.paused || !source.readyState) return;
-  const time = source.currentTime;
-  const frame = frameAt(time - least() / 2);
-  sound(time);
-  if (frame === shownFrame) return;
-  shownFrame = frame;
-  playAt(frame);
-  showEdit(frame);
-  showWaiting();
-  if (Math.abs(time - shownTime) < (view[1] - view[0]) / NEEDLE_STEPS && Math.abs(time - shownTime) < 0.1) return;
+watchPlaying(() => {
+  const time = now();
+  const step = Math.min(0.1, (view[1] - view[0]) / NEEDLE_STEPS);
+  if (!plays || Math.abs(time - shownTime) < step) return;
   shownTime = time;
   needle.style.left = share(time);
-  clock.textContent = `${seconds(time)} / ${seconds(length())}`;
-};
-source.addEventListener("pause", () => plays && source.paused && source.readyState && stop()); // paused by the system, for example by a phone call
-source.addEventListener("loadstart", () => {
-  play.disabled = false;
-  if (isConverting(source)) silence();
-  showWaiting();
-});
-source.addEventListener("loadedmetadata", () => {
-  if (plays && source.paused) playFrom(Math.max(partStart(), timeOf(draft.frame)));
-  showWaiting();
-});
-source.addEventListener("error", () => {
-  if (!isUnplayable(source)) return;
-  stop();
-  play.disabled = true;
-  complain("timeline", text("result.unplayable"));
+  elapsed.textContent = seconds(time);
 });
 
 const showPart = () => {
@@ -308,8 +196,9 @@ const showHead = () => {
   head.max = String(Math.max(frameAt(view[0]) + 1, frameAt(view[1])));
   head.value = draft.frame;
   head.setAttribute("aria-valuetext", text("time.where", { frame: draft.frame, time: brief(time) }));
-  needle.style.left = share(time + least() / 2);
-  clock.textContent = `${seconds(time)} / ${seconds(length())}`;
+  needle.style.left = share(timeOf(draft.frame + 0.5));
+  elapsed.textContent = seconds(time);
+  total.textContent = ` / ${seconds(length())}`;
 };
 // Mark the part that is drawn.
 const showDrawn = debounce(() => {
@@ -317,13 +206,9 @@ const showDrawn = debounce(() => {
   const steps = [];
   for (let frame = begin; frame < end; frame++) steps.push(isDrawn(frame) ? 1 : 0);
   const colour = (drawn) => (drawn ? "var(--good)" : "transparent");
+  const at = (i) => shareOf(timeOf(begin + i), [partStart(), partEnd()]);
   const stops = steps.flatMap((drawn, i) =>
-    i && drawn === steps[i - 1]
-      ? []
-      : [
-          `${colour(steps[i - 1] ?? drawn)} ${(100 * i) / steps.length}%`,
-          `${colour(drawn)} ${(100 * i) / steps.length}%`,
-        ],
+    i && drawn === steps[i - 1] ? [] : [`${colour(steps[i - 1] ?? drawn)} ${at(i)}`, `${colour(drawn)} ${at(i)}`],
   );
   const complete = !steps.includes(0);
   drawnPart.hidden = complete || !steps.includes(1);
@@ -347,7 +232,7 @@ const showMarks = () => {
   );
 };
 const showPictures = () => {
-  if (!facts()) return;
+  if (!facts() || !track.clientWidth) return;
   const count = Math.min(
     24,
     Math.max(2, Math.round((track.clientWidth * facts().height) / (STRIP_HEIGHT * facts().width))),
@@ -362,18 +247,10 @@ const showVideo = () => {
   if (facts()) look();
 };
 pictures.addEventListener("load", () => (pictures.hidden = false));
-export const start = () => {
-  track.after(bars.element);
-  viewer.after(regions.element);
-  editing.append(bars.addButton, regions.button, bars.dropButton);
-  showVideo();
-  turn();
-};
-watch(["video"], () => {
-  plays = false; // the position in the video before is not kept
-  stop();
-  showVideo();
-});
+new ResizeObserver(debounce(showPictures, 100)).observe(track);
+export const start = showVideo;
+watchEdit(showDrawn);
+watch(["video"], showVideo);
 watch(["start", "end"], () => facts() && (track.querySelector(".handle:active") ? showPart() : look()));
 watch(["frame"], showHead);
 watch(["layers", "track", "object"], showMarks);

@@ -1,0 +1,78 @@
+"""Turn a click into the mark of the thing that it means.
+
+Where the parser takes a cup for a part of a person, the thing at a point is the cup with an arm.
+"""
+
+from collections.abc import Callable
+
+import cv2
+import numpy as np
+
+from soundini.base.boxes import Box, bounds
+from soundini.masks.objects import Mark
+
+Look = Callable[[str], tuple[np.ndarray, np.ndarray]]
+"""Returns the frame of some marks, ``uint8 [H, W, 3]``, and what they name in it, ``bool [H, W]``."""
+
+_WHOLE = 0.9
+"""Share of an outline from which its other pieces are specks."""
+_ALIKE = 0.7
+_CLEARLY = 0.05
+"""Likeness from which two things may be one, and by which a second guess has to be better than the first."""
+_REACH = 0.02
+"""Distance by which a click may miss its thing, as a share of the frame's longer side."""
+
+
+def mark_for(click: Mark, first: Mark | None, look: Look) -> str | None:
+    """Return a mark whose outline is at a click, or None if there is none.
+
+    Args:
+        first: the mark that named the thing, if the click corrects it in another frame. The answer is then a box, because a
+            point would add to what is followed.
+    """
+    picture, mask = look(click.text)
+    if click.width:
+        return click.text if mask.any() else None
+    piece = _piece_at(click, mask)
+    if first is None and piece.sum() > _WHOLE * mask.sum():
+        return click.text
+    if first is not None:
+        before, known = look(first.text)
+        colours = _colours(before, known)
+        to_beat = max(_ALIKE, float(colours @ _colours(picture, piece)) + _CLEARLY)
+        if to_beat < 1 and (size := bounds(known)):
+            x, y = _pixel(click, mask)
+            around = Box(x - size.width // 2, y - size.height // 2, size.width, size.height)
+            other = _piece_at(click, look(f"{_written(around, click, mask)};{click.text}")[1])
+            if colours @ _colours(picture, other) > to_beat:
+                piece = other
+    if (box := bounds(piece)) is None:
+        return None
+    mark = _written(box, click, mask)
+    return mark if _piece_at(click, look(mark)[1]).any() else None
+
+
+def _pixel(click: Mark, mask: np.ndarray) -> tuple[int, int]:
+    return round(click.point.x * mask.shape[1]), round(click.point.y * mask.shape[0])
+
+
+def _piece_at(click: Mark, mask: np.ndarray) -> np.ndarray:
+    x, y = _pixel(click, mask)
+    rows, columns = np.nonzero(mask)
+    distances = np.hypot(columns - x, rows - y)
+    if distances.min(initial=np.inf) > _REACH * max(mask.shape):
+        return np.zeros_like(mask)
+    _, labels = cv2.connectedComponents(mask.astype(np.uint8))
+    return labels == labels[mask][distances.argmin()]
+
+
+def _colours(picture: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """Return the root of a histogram, so that the product of two is their likeness, 0 to 1."""
+    counts = np.bincount((picture[mask] // 64) @ np.array([16, 4, 1]), minlength=64)
+    return np.sqrt(counts / max(1, counts.sum()))
+
+
+def _written(box: Box, click: Mark, mask: np.ndarray) -> str:
+    corners = np.divide([[box.x, box.y], [box.right, box.bottom]], mask.shape[::-1])
+    near, far = corners.clip(0, 1)
+    return ",".join(f"{share:.4f}" for share in (*near, *(far - near))) + f"@{click.point.moment}"

@@ -1,0 +1,35 @@
+// The paper's method makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
+import { draft, madeFrom, soundRows } from "./draft.js";
+import { find, notify } from "./jobs.js";
+
+const STORE = "soundini-generated";
+const KEPT = 100;
+const stored = () => JSON.parse(localStorage.getItem(STORE) ?? "[]");
+let made = stored(); // [fingerprint, id of the job]
+
+export const fingerprint = () =>
+  [...(madeFrom(soundRows()) + draft.audio)].reduce(
+    (hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0,
+    0,
+  );
+export const noteGenerated = (id, from = fingerprint()) => {
+  made = [...stored(), [from, id]].slice(-KEPT);
+  try {
+    localStorage.setItem(STORE, JSON.stringify(made));
+  } catch {
+    // the storage is full
+  }
+  notify();
+};
+export const isGenerated = (form) => [form, ...form.also].some(({ generate }) => generate);
+// Return the job that generates the draft as it is now, or null.
+export const generatedJob = () => {
+  if (!soundRows().some(({ generate }) => generate)) return null;
+  const now = fingerprint();
+  return find(made.findLast(([from]) => from === now)?.[1]);
+};
+export const generatedFilm = () => (generatedJob()?.state === "done" ? generatedJob() : null);
+// Return the job that samples the description of a row, or null.
+export const jobOf = (row) => (row.generate ? generatedJob() : find(row.material));
+// Return whether a row can be played: its effect is drawn, or the picture of its description is made.
+export const isReady = (row) => row.description === null || jobOf(row)?.state === "done";

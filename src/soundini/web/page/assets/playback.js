@@ -1,0 +1,104 @@
+// Play and pause. The source video is the clock. The drawn frames are shown over it, and the sounds follow it.
+import { allowSounds, silence, sound } from "./audios.js";
+import { choose, choosing, watchChoosing } from "./choosing.js";
+import { barOf, change, draft, facts, frameAt, lastFrame, partStart, put, timeOf, watch } from "./draft.js";
+import { icon, ICONS, make, text } from "./dom.js";
+import { playAt, rest } from "./edit.js";
+import * as following from "./following.js";
+import { isConverting, isUnplayable } from "./playable.js";
+import { complain } from "./problems.js";
+import { screen, showEdit, source } from "./stage.js";
+
+export let plays = false;
+let shownFrame = -1;
+let painting = 0;
+const listeners = [];
+export const play = make("button", { type: "button", class: "round strong" });
+
+// Call `work` at each frame that plays, and when playing begins, ends or has to wait.
+export const watchPlaying = (work) => listeners.push(work);
+const report = () => listeners.forEach((work) => work());
+// Both tell where the playhead is.
+export const frameNow = () => (plays ? frameAt(source.currentTime, Math.floor) : draft.frame);
+export const now = () => timeOf(frameNow());
+
+const turn = () => {
+  play.setAttribute("aria-label", text(plays ? "time.pause" : "time.play"));
+  play.replaceChildren(icon(plays ? ICONS.pause : ICONS.play));
+  report();
+};
+const stop = () => {
+  if (plays && source.readyState) put({ frame: frameNow() });
+  plays = false;
+  cancelAnimationFrame(painting);
+  rest();
+  source.pause();
+  silence();
+  turn();
+  showEdit(draft.frame);
+};
+const pause = () => plays && stop();
+export const goTo = (frame) => {
+  pause();
+  change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
+};
+// Play, and begin with the open bar unless the playhead is in it. A thing that is not followed yet is seen best where it was clicked.
+export const playBar = () => {
+  if (draft.object && following.share() !== null) return;
+  const [begin, end] = barOf(draft);
+  if (now() < begin || now() > end - 0.5) goTo(frameAt(begin));
+  playEdit();
+};
+export const playEdit = () => {
+  if (plays) return;
+  complain("timeline", "");
+  allowSounds();
+  plays = true;
+  choose(false);
+  turn();
+  playFrom(draft.frame < lastFrame() - 1 ? draft.frame : 0);
+};
+const seek = (frame) => (source.currentTime = timeOf(Math.max(frame, frameAt(partStart())) + 0.25));
+const playFrom = (frame) => {
+  seek(frame);
+  source.play().catch(({ name }) => name === "NotAllowedError" && stop()); // after other errors, a copy is loaded
+  cancelAnimationFrame(painting);
+  shownFrame = -1;
+  follow();
+};
+const follow = () => {
+  painting = requestAnimationFrame(follow);
+  if (source.currentTime >= timeOf(lastFrame() + 0.5) || frameNow() < frameAt(partStart()) - 1) seek(0);
+  if (source.paused || !source.readyState) return;
+  sound(source.currentTime);
+  if (frameNow() === shownFrame) return;
+  shownFrame = frameNow();
+  playAt(shownFrame);
+  showEdit(shownFrame);
+  report();
+};
+export const toggle = () => (plays ? stop() : playEdit());
+play.addEventListener("click", toggle);
+screen.addEventListener("click", ({ target }) => !target.closest(".wipe, .spot, .above") && toggle());
+source.addEventListener("pause", () => plays && source.paused && source.readyState && stop()); // paused by the system, for example by a phone call
+source.addEventListener("loadstart", () => {
+  play.disabled = false;
+  if (isConverting(source)) silence();
+  report();
+});
+source.addEventListener("loadedmetadata", () => {
+  if (plays && source.paused) playFrom(draft.frame);
+  report();
+});
+source.addEventListener("error", () => {
+  if (!isUnplayable(source)) return;
+  stop();
+  play.disabled = true;
+  complain("timeline", text("result.unplayable"));
+});
+watchChoosing(() => choosing && pause());
+watch(["video"], () => {
+  plays = false; // the position in the video before is not kept
+  stop();
+});
+export const start = turn;

@@ -1,0 +1,55 @@
+// Say on the picture what it lacks, and where the download will differ from it.
+import { post } from "./api.js";
+import { choosing, watchChoosing } from "./choosing.js";
+import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
+import { debounce, seconds, text } from "./dom.js";
+import { isDrawing, isDrawn, watchEdit } from "./edit.js";
+import * as following from "./following.js";
+import { generatedFilm, generatedJob, isReady } from "./generated.js";
+import { watchJobs } from "./jobs.js";
+import { isConverting } from "./playable.js";
+import { frameNow, plays, watchPlaying } from "./playback.js";
+import * as reading from "./reading.js";
+import { screen, source, status } from "./stage.js";
+
+const SETTLE = 300; // milliseconds after a change, in which another may follow
+let isSampled = false; // whether the settings ask for sampling, which playing leaves out
+
+const difference = () => {
+  const unmade = soundRows().find((row) => !isReady(row));
+  if (unmade) return text(unmade.generate ? "time.ungenerated" : "time.unmade");
+  if (!soundRows().length || generatedFilm()) return "";
+  if (isSampled && soundRows().every(({ description }) => description === null)) return text("time.sampled");
+  return draft.preset === "quality" ? text("time.finer") : "";
+};
+const lacking = () => {
+  const percent = (done) => ({ percent: Math.floor(100 * done) });
+  const job = draft.generate && !plays && !choosing && generatedJob();
+  if (job?.preview_box) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
+  if (isConverting(source)) return text("time.converting");
+  if (isDrawing() && !isDrawn(frameNow()) && (!plays || screen.matches(".is-stale"))) return text("time.drawing");
+  if (reading.share !== null && (soundRows().length || draft.object)) return text("time.draft", percent(reading.share));
+  return following.share() === null ? difference() : text("time.following", percent(following.share()));
+};
+const show = () => {
+  const words = lacking();
+  if (status.textContent !== words) status.textContent = words;
+};
+export const start = debounce(async () => {
+  if (!draft.video) return;
+  const { video, preset, settings } = formOf("all");
+  const price = await post("/price", { video, preset, settings, end: "1s" }).catch(() => null); // playing reports what is wrong
+  isSampled = Boolean(price?.is_sampled);
+  show();
+}, SETTLE);
+watch(["video", "preset", "settings", "words"], start);
+watch(null, show);
+for (const watchOther of [
+  following.watchFollowing,
+  reading.watchReading,
+  watchEdit,
+  watchPlaying,
+  watchJobs,
+  watchChoosing,
+])
+  watchOther(show);

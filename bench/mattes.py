@@ -1,4 +1,4 @@
-"""Measure the mattes of people, animals and vehicles against published masks, as an edit computes them along a clip.
+"""Measure the mattes of people, animals and vehicles against published masks, at the blend: where paint goes behind them.
 
     python bench/mattes.py DAVIS [--frames 36] [--without CLIP ...] [--followed]
 
@@ -19,7 +19,9 @@ import numpy as np
 
 from soundini.base.generators import finish
 from soundini.editing.arrays import array_reader
+from soundini.kit import Canvas, Scene
 from soundini.scene.layers import Layers
+from soundini.scene.mattes import Mattes
 from soundini.scene.objects.followed import follow_figures
 
 RIM = 16
@@ -29,6 +31,14 @@ def errors(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:
     """Return what is lost of a figure, and the rim around it."""
     distance = cv2.distanceTransform((~mask).view(np.uint8), cv2.DIST_L2, 3)
     return 1 - matte[mask].mean(), matte[~mask & (distance <= RIM)].sum() / mask.sum()
+
+
+def blended_alpha(mattes: Mattes, picture: np.ndarray) -> np.ndarray:
+    """Paint white behind the figures of a frame, on black, and return how much stays black."""
+    layers = Layers(mattes.parts, picture, figures=mattes.figures)
+    canvas = Canvas(Scene(np.zeros_like(picture), layers, np.ones_like(picture[..., 0]), 1.0, 0))
+    canvas.paint(1.0, "white", row=0)
+    return 1 - canvas.picture[..., 0]
 
 
 def measure(davis: Path, clip: str, count: int, is_followed: bool) -> tuple[float, float, float]:
@@ -41,8 +51,7 @@ def measure(davis: Path, clip: str, count: int, is_followed: bool) -> tuple[floa
     if is_followed:
         finish(follow_figures(reader, "cpu"))
     mattes = [
-        Layers(m.parts, p, figures=m.figures).front
-        for m, p in zip(reader.mattes.follow(frames), pictures, strict=True)
+        blended_alpha(m, p) for m, p in zip(reader.mattes.follow(frames), pictures, strict=True)
     ]
     seconds = time.process_time() - begun
     folder = davis / "Annotations" / "480p" / clip

@@ -3,6 +3,7 @@
 from contextlib import closing
 from fractions import Fraction
 
+import cv2
 import numpy as np
 import pytest
 from PIL import Image
@@ -94,6 +95,17 @@ def test_the_mask_of_a_photograph_holds_for_its_film(tmp_path, name):
     assert main(["mask", "export", "a.jpg", "--box", "20,20,30,30", "-o", name]) == 0
     with closing(prepare_edit(request(name, video="a.jpg"))) as edit:
         assert edit.passes[0].region.masks[COUNT - 1][35, [5, 35]].tolist() == [0, 1]
+
+
+@pytest.mark.parametrize("flags", [[], ["--feather", "0.2"]])
+def test_people_are_exported_with_their_own_edge_unless_a_feather_is_given(
+    tmp_path, monkeypatch, flags
+):
+    make.write_image(tmp_path / "a.jpg", make.texture(64, 96))
+    alpha = np.pad(np.ones((30, 30), np.float32), ((17, 17), (33, 33)))
+    monkeypatch.setattr("soundini.scene.layers.Layers.of", lambda *_: alpha)
+    assert main(["mask", "export", "a.jpg", "--region", "people", "-o", "m.png", *flags]) == 0
+    assert np.array_equal(cv2.imread("m.png", cv2.IMREAD_GRAYSCALE), 255 * alpha) == (not flags)
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 BLUR_REACH = 2.5  # standard deviations; OpenCV's own 4 take longer and look the same
 DISTANCE_SIDE = 480  # longer side in pixels of the grid on which distances are computed
+EDGE_CELLS = 240  # along the longer side, in which the colours beside a soft edge are averaged
 STRIP_PIXELS = 2**16  # that stay in the processor's cache through several steps
 
 
@@ -132,3 +133,37 @@ def read(
     """Interpolate a field or a picture at rows and columns. Beyond its border, the tile or its last values repeat."""
     border = cv2.BORDER_WRAP if tiled else cv2.BORDER_REPLICATE
     return cv2.remap(field, columns, rows, cv2.INTER_LINEAR, borderMode=border)
+
+
+def decontaminate(picture: np.ndarray, alpha: np.ndarray, cover: np.ndarray) -> None:
+    """Take the old background's colour out of the soft edge of a matte, in place, before something is put behind it.
+
+    Around each pixel, a line is fitted to colour over alpha. Its end at 1 is the colour of the foreground.
+
+    Args:
+        cover: the opacity with which that will be blended over the picture; ``1 - alpha`` for a whole new background.
+    """
+    is_soft = (alpha > 0.01) & (alpha < 0.99) & (cover > 0.01)
+    rows, columns = np.divmod(np.flatnonzero(is_soft), alpha.shape[1])
+    if not len(rows):
+        return
+    cell = max(2, round(max(alpha.shape) / EDGE_CELLS))
+    top, left = (max(0, each.min() // cell - 2) * cell for each in (rows, columns))
+    box = np.s_[top : rows.max() + 3 * cell, left : columns.max() + 3 * cell]
+    if min(alpha[box].shape) < cell:
+        return
+
+    def around(values: np.ndarray) -> np.ndarray:
+        small = cv2.resize(values, None, fx=1 / cell, fy=1 / cell, interpolation=cv2.INTER_AREA)
+        row = np.minimum((rows - top) // cell, len(small) - 1)
+        column = np.minimum((columns - left) // cell, small.shape[1] - 1)
+        return blur(small, 0.8)[row, column].reshape(len(rows), -1)
+
+    mean, colour = around(alpha[box]), around(picture[box])
+    covariance = around(scale(picture[box], alpha[box])) - mean * colour
+    slope = covariance / (around(alpha[box] ** 2) - mean**2 + 3e-4)
+    own, covered = alpha[rows, columns, None], cover[rows, columns, None]
+    seen = picture[rows, columns]
+    pure = colour + (1 - mean) * slope + own * (seen - colour - (own - mean) * slope)
+    needed = np.minimum(covered * own / ((1 - covered) * (1 - own) + 1e-6), 1)
+    picture[rows, columns] = lerp(seen, pure.clip(0, 1), needed)

@@ -36,7 +36,7 @@ class _MaskCommand:
     mask: MaskOptions = field(default_factory=MaskOptions)
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
 
-    def request(self, output: Path | None, example: str) -> EditRequest:
+    def request(self, output: Path | None, example: str, *defaults: str) -> EditRequest:
         asked = self.mask.request()
         if self.clip.video is None or output is None or asked is None:
             raise ConfigError(
@@ -44,7 +44,7 @@ class _MaskCommand:
                 "--object, --region, --mask, --box, --ellipse, --polygon or --whole-frame",
                 example=example,
             )
-        recipe = override(load_preset("fast"), assignments(self.mask_flags))
+        recipe = override(load_preset("fast"), [*defaults, *assignments(self.mask_flags)])
         start, end = self.clip.start, self.clip.end
         return EditRequest(
             video=self.clip.video, output=output, mask=asked, recipe=recipe, start=start, end=end
@@ -109,12 +109,15 @@ class MaskExport(_MaskCommand):
     """Replace a file, or a folder with a layer or with the masks of other frames."""
 
     def run(self) -> int:
+        from soundini.masks.parts import has_alpha
         from soundini.media.mask_files import check_masks, write_masks
         from soundini.media.photograph import open_pictures
         from soundini.media.picture_folders import keep_pictures
         from soundini.request.part import part_frames
 
-        request = self.request(self.output, "masks/")
+        region = self.mask.region
+        edge = ["region.feather=0"] if region and has_alpha(region) else []
+        request = self.request(self.output, "masks/", *edge)
         check_masks(request.output, request.inputs, force=self.force)
         if request.output.is_dir() and not self.force:
             with open_pictures(request.video) as video:

@@ -163,7 +163,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
     look = shaded(scene, basin, surface, cover, light, ROUGHNESS)
     wet_bank(canvas.picture[first:], damp)
-    water.pour(canvas.picture[first:], look, opacity * cover)
+    water.pour(scene, canvas.picture[first:], look, opacity * cover)
 
 
 def _shore(

@@ -119,7 +119,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
         if not basin.in_front:
             damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
             wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
-        water.pour(picture, look, cover)
+        water.pour(scene, picture, look, cover)
 
 
 def _behind_portrait(scene: Scene, canvas: Canvas, fraction: float) -> None:
@@ -146,10 +146,10 @@ def _behind_portrait(scene: Scene, canvas: Canvas, fraction: float) -> None:
     )
     basin = water.find_basin(replace(empty, amount=1), EYE_LEVEL, fraction)
     look, cover, _ = _surf(empty, basin)
-    water.pour(small[basin.first :], look, cover)
+    water.pour(empty, small[basin.first :], look, cover)
     alpha[basin.first :] = np.maximum(alpha[basin.first :], cover)
-    canvas.amount = float(smoothstep(scene.amount, *OPENS))
-    canvas.paint(scene.enlarged(alpha) * scene.layers.background, blur(small, 0.5))
+    alpha = scene.enlarged(alpha * smoothstep(scene.amount, *OPENS)) * scene.layers.background
+    water.pour(scene, canvas.picture, blur(small, 0.5), alpha)
 
 
 def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:

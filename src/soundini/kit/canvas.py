@@ -8,7 +8,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, patches, screen, tint
+from soundini.base.pixels import blend, decontaminate, patches, screen, tint
 from soundini.kit import camera, grade, particles, subject, surfaces, volumes
 from soundini.kit.order import Layer
 from soundini.kit.region import EDGES, Edge
@@ -81,6 +81,8 @@ class Canvas:
         """
         alpha = self._field(self.amount * np.clip(alpha, 0, 1), row)
         color = rgb(color)
+        if row is not None and self._scene.layers.has_solid_figures:
+            decontaminate(self._own(), self._scene.layers.front, alpha)
         if color.ndim == 1:
             self.air(color).cover(alpha, 1.0)
         else:

@@ -126,7 +126,8 @@ def distance_of(scene: Scene, farthest: float) -> np.ndarray:
     distance = scene.enlarged(blur(behind, soft))
     if len(people.bottom) > 1:
         own_distance = scene.enlarged(at[np.minimum(people.bottom, height - 1)][people.labels])
-        distance += (own_distance - distance) * smoothstep(layers.front, 0.6, 1.0)
+        alpha = layers.front if layers.has_solid_figures else smoothstep(layers.front, 0.6, 1.0)
+        distance += (own_distance - distance) * alpha
     return distance
 
 

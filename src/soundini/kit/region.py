@@ -47,7 +47,7 @@ def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
     shares = layers.shares.astype(np.float32)
     shares[is_taken] -= taken
     shares[PARTS.index("ground")] += taken.sum(0)
-    return replace(layers, shares=shares, _fitted={})
+    return replace(layers, shares=shares)
 
 
 def _by_parts(scene: Scene) -> np.ndarray:

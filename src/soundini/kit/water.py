@@ -14,6 +14,7 @@ import numpy as np
 
 from soundini.base.pixels import (
     blend,
+    decontaminate,
     distance_inside,
     grey,
     lerp,
@@ -194,12 +195,13 @@ def covered(
         wade: fraction of a person's height that it covers at most.
     """
     size = scene.size[1], len(seen)
+    front = scene.layers.front[basin.first :]
+    is_solid = scene.layers.has_solid_figures  # unlike those of release 0.4
     if basin.in_front:
         behind = np.clip(basin.level - basin.first - seen, 0, 1)
-        if scene.layers.has_solid_figures:
-            people = 1 - scene.layers.background[basin.first :]
-        else:  # as in release 0.4
-            people = smoothstep(scene.layers.front[basin.first :], 0.3, 0.7)
+        people = (
+            1 - scene.layers.background[basin.first :] if is_solid else smoothstep(front, 0.3, 0.7)
+        )
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]
@@ -214,14 +216,14 @@ def covered(
         highest = people.bottom - wade * (people.bottom - people.top) - basin.first
         hidden = wet * np.clip(seen - feet + 1, 0, 1)
         hidden *= level >= highest.astype(np.float32)[people.labels[basin.first :]]
-        cover += smoothstep(scene.layers.front[basin.first :], 0.35, 0.65) * (
-            cv2.resize(hidden, size) - cover
-        )
+        alpha = front if is_solid else smoothstep(front, 0.35, 0.65)
+        cover += alpha * (cv2.resize(hidden, size) - cover)
     return cover
 
 
-def pour(picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:
-    """Composite water over a picture in place. Its colours, ``look``, are enlarged to its alpha, ``cover``."""
+def pour(scene: Scene, picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:
+    """Composite water over the lowest rows of a picture in place. Its colours, ``look``, are enlarged to its alpha, ``cover``."""
+    decontaminate(picture, scene.layers.front[-len(cover) :], cover)
     look = cv2.resize(look, cover.shape[::-1])
     for box in patches(cover, 0):
         picture[box] = blend(picture[box], look[box], cover[box])

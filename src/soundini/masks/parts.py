@@ -16,6 +16,7 @@ _NAMEABLE = PARTS[:-1]
 _SINGULAR = {"people": "person"} | {part.removesuffix("s"): part for part in _NAMEABLE}
 BACKGROUND = "background"
 """Name of everything but people."""
+_OUTLINED = frozenset((*FOREGROUND, BACKGROUND))
 _BETWEEN = re.compile(r"\s*[,;+&/]\s*|\s+(?:and\s+)?")
 """Between the names of two parts."""
 _LEAST_NAMED = 0.005
@@ -34,10 +35,22 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
     return np.argmax([layers.of(name) for name in PARTS], 0).astype(np.uint8)
 
 
+def has_alpha(names: str) -> bool:
+    """Return whether a region ends at the outlines of figures, so that its mask is their alpha."""
+    return _OUTLINED.issuperset(_names_in(names))
+
+
+def _names_in(text: str) -> list[str]:
+    words = [word for word in _BETWEEN.split(text.strip().lower()) if word]
+    return [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
+
+
 def _mask_of(frame: np.ndarray, mattes: Mattes, names: list[str], *, tight: bool) -> np.ndarray:
     layers = Layers(mattes.parts, frame.astype(np.float32) / 255, figures=mattes.figures)
-    mask = _belongs(_share_of(layers, names))
-    return _tightened(mask, layers, names) if tight else mask
+    share = _share_of(layers, names)
+    if _OUTLINED.issuperset(names):
+        return share
+    return _tightened(_belongs(share), layers, names) if tight else _belongs(share)
 
 
 def _belongs(share: np.ndarray) -> np.ndarray:
@@ -51,7 +64,7 @@ def _share_of(layers: Layers, names: list[str]) -> np.ndarray:
 
 
 def _tightened(mask: np.ndarray, layers: Layers, names: list[str]) -> np.ndarray:
-    """Extend a mask up to the outlines of the figures in front of it, and take these out."""
+    """Extend a mask up to the outlines of the figures in front of it, and take these out with their soft edges."""
     if BACKGROUND in names:
         names = [part for part in PARTS if part != "person" or part in names]
     others = [part for part in FOREGROUND if part not in names]
@@ -62,7 +75,7 @@ def _tightened(mask: np.ndarray, layers: Layers, names: list[str]) -> np.ndarray
     if "ground" not in names:  # elsewhere the fitted edge is better, as for a sky behind twigs
         seen *= np.clip(8 * hidden, 0, 1)
     extended = np.maximum(mask, _belongs(cv2.resize(seen, mask.shape[::-1])))
-    return extended * (1 - layers.of(*others))
+    return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 
 
 def masks_of_parts(
@@ -84,8 +97,7 @@ def masks_of_parts(
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
     """
-    words = [word for word in _BETWEEN.split(names.strip().lower()) if word]
-    wanted = [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
+    wanted = _names_in(names)
     unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not wanted:
         raise MaskError(

@@ -6,7 +6,7 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, patches, smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
 
@@ -41,11 +41,13 @@ FOREGROUND_COLUMNS = 480
 BESIDE = (-25 / 540, -10 / 540)
 """Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
 
-CHOKE = 1.4 / 540
-"""Width of the rim that is cut off the matte of figures for a new background, frame heights."""
+CHOKE = 0.65
+"""Level of the parser's blurred matte that becomes its outline. Above 0.5, because that matte is too wide."""
 
 SPECK = (0.015, 0.04)
 """Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
+
+SQUARE = np.ones((5, 5), np.uint8)
 
 FIT_SIDE = 320
 """Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
@@ -132,19 +134,12 @@ class Layers:
     picture: np.ndarray
     has_solid_figures: bool = True
     figures: tuple[Figure, ...] | None = None
-    _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, repr=False)
+    _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
-        """Return the total share of some parts at each pixel."""
-        if names not in self._fitted:
-            coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
-            exact = [alpha for each, alpha in self._exact if each.exact_part in names]
-            for alpha in exact:
-                coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
-            self._fitted[names] = reduce(
-                cv2.max, exact, self._fit(np.asarray(coarse, np.float32), names)
-            )
-        return self._fitted[names]
+        """Return the total share of some parts at each pixel. That of figures is their alpha: use it as it is."""
+        exact = (alpha for each, alpha in self._exact if each.exact_part in names)
+        return reduce(cv2.max, exact, self._parsed(names))
 
     @property
     def sky(self) -> np.ndarray:
@@ -156,21 +151,20 @@ class Layers:
         """Share of ground and water."""
         return self.of("ground", "water")
 
-    @property
+    @cached_property
     def front(self) -> np.ndarray:
-        """Share of people, animals and vehicles."""
+        """Alpha of people, animals and vehicles."""
         return self.of(*FOREGROUND)
 
     @cached_property
     def background(self) -> np.ndarray:
-        """Where a new background shows. The matte of the figures is choked, or a rim of the old one would stay."""
-        height, width = self.front.shape
-        small = shrink(self.front, (-(-width // self.step), -(-height // self.step)))
-        soft = cv2.resize(blur(_without_specks(small), CHOKE * len(small)), (width, height))
-        shown = np.ones_like(soft)
-        for box in patches(soft, 0.5):
-            shown[box] = smoothstep(soft[box], 1.0, 0.5)
-        return shown
+        """Where a new background shows: all but :attr:`front`, of which specks that are not exact go too."""
+        small = shrink(self.front, self._small.shape[1::-1])
+        labels = cv2.connectedComponents((small > ABSENT).view(np.uint8))[1].astype(np.intp)
+        areas = np.bincount(labels.ravel(), small.ravel())
+        kept = smoothstep(areas / areas[1:].max(initial=1), *SPECK)
+        kept = cv2.resize(cv2.dilate(kept.take(labels), SQUARE), self.front.shape[::-1])
+        return 1 - reduce(cv2.max, (alpha for _, alpha in self._exact), self.front * kept)
 
     @cached_property
     def pyramid(self) -> Pyramid:
@@ -235,24 +229,33 @@ class Layers:
             parts: the kinds of figure that can hide it, see :func:`bystanders`.
         """
         height, width = self.picture.shape[:2]
-        hidden = np.zeros((height, width), np.float32)
-        front = self.of(*parts)
-        left, top, wide, high = cv2.boundingRect((front > 0.5).view(np.uint8))
-        if not wide:
-            return hidden
-        square = np.ones((5, 5), np.uint8)
-        box = np.s_[max(0, top - 4) : top + high + 4, max(0, left - 4) : left + wide + 4]
-        front = cv2.morphologyEx(front[box], cv2.MORPH_CLOSE, square)  # no gaps between stripes
-        for part in patches(front, 0.5):
-            hidden[box][part] = smoothstep(front[part], 0.5, 0.95)
-        if row <= 0:  # every figure is nearer
-            return hidden
-        near = smoothstep(self.foreground.bottom - row, *(height * np.array(BESIDE)).tolist())
-        near[0] = 0
-        if (near[1:] < 1).any():
-            around = blur(cv2.dilate(near.take(self.foreground.labels[box[0]]), square), 1)
-            hidden[box] *= cv2.resize(around, (width, len(around)))[:, box[1]]
+
+        def in_front(feet: np.ndarray | float) -> np.ndarray:
+            return smoothstep(feet - row, *(height * np.array(BESIDE)).tolist())
+
+        hidden = self._parsed(parts).copy()
+        if not self.has_solid_figures:  # as in release 0.4
+            hidden = smoothstep(cv2.morphologyEx(hidden, cv2.MORPH_CLOSE, SQUARE), 0.5, 0.95)
+        if row > 0 and ((near := in_front(self.foreground.bottom))[1:] < 1).any():
+            near[0] = 0
+            around = blur(cv2.dilate(near.take(self.foreground.labels), SQUARE), 1)
+            hidden *= cv2.resize(around, (width, height))
+        for each, alpha in self._exact:
+            if each.exact_part in parts:
+                np.maximum(hidden, alpha * in_front(each.foot * height - 1), out=hidden)
         return hidden
+
+    def _parsed(self, names: tuple[str, ...]) -> np.ndarray:
+        """Return the fitted share of some parts, without the exact figures."""
+        if names not in self._fitted:
+            coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
+            for each, alpha in self._exact:
+                if each.exact_part in names:
+                    coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
+            fitted = self._fit(np.asarray(coarse, np.float32), names)
+            others = (1 - alpha for each, alpha in self._exact if each.exact_part not in names)
+            self._fitted[names] = reduce(cv2.min, others, fitted)
+        return self._fitted[names]
 
     @cached_property
     def _exact(self) -> list[tuple[Figure, np.ndarray]]:
@@ -287,7 +290,8 @@ class Layers:
         if is_solid:
             likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
             part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
-            matte = cv2.resize(MATTE_CONTRAST * (part - 0.5) + 0.5, self.picture.shape[1::-1])
+            solid = blur(np.clip(MATTE_CONTRAST * (part - 0.5) + 0.5, 0, 1), 0.8)
+            matte = cv2.resize(2 * (solid - CHOKE) + 0.5, self.picture.shape[1::-1])
             return np.clip(matte, 0, 1, out=matte)
         for _ in range(FIT_ROUNDS):
             part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
@@ -333,12 +337,6 @@ def _without_holes(figures: np.ndarray) -> np.ndarray:
     """Fill holes in large figures by multiplying their share. A true gap, as between arm and body, is 0 and stays open."""
     inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
     return figures * (1 + 2 * inside)
-
-
-def _without_specks(figures: np.ndarray) -> np.ndarray:
-    labels = cv2.connectedComponents((figures > FIGURE_SHARE).view(np.uint8))[1].astype(np.intp)
-    areas = np.bincount(labels.ravel())
-    return figures * smoothstep(areas / areas[1:].max(initial=1), *SPECK).take(labels)
 
 
 def _surroundings(part: np.ndarray) -> tuple[slice, slice]:

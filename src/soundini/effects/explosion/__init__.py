@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, scale, tint
+from soundini.base.pixels import decontaminate, grey, scale, tint
 from soundini.config.recipe import DriftConfig
 from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP
 from soundini.effects.explosion.fireball import FINER, fireball
@@ -268,5 +268,6 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     cloud = cv2.warpAffine(cloud, way, picture.shape[1::-1])
     cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1)
     colors = scale(cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)
+    decontaminate(picture, scene.layers.front[box], cover * visible)
     np.add(scale(picture, 1 - cover * visible), colors, out=picture)
     return burning

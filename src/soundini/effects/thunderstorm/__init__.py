@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, grey, patches, scale
+from soundini.base.pixels import add_scaled, decontaminate, grey, patches, scale
 from soundini.base.resize import shrink
 from soundini.config.recipe import DriftConfig
 from soundini.effects.thunderstorm.bolts import draw_bolt
@@ -210,6 +210,7 @@ def _draw_sky(scene: Scene, canvas: Canvas, sun: float) -> np.ndarray:
     colors, thin = storm_sky(scene, count, skyline, sun)
     around = scene.enlarged(1.5 * blur(shrink(sky, scene.grid_size(2)), min(0.6, 1.5 * scene.unit)))
     picture = canvas.picture
+    decontaminate(picture, scene.layers.front, min(1, 1.3 * canvas.amount) * sky)
     for box in patches(around[:count], 0.002):
         # Edges in front of the old, bright sky are dark in front of this one.
         edges = ((1 - sky[box]) * around[box]).clip(0, 0.55)

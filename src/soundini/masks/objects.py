@@ -137,7 +137,7 @@ def following_marks(
                 )
                 raise MaskError("{problems}", problems=(missed, *doubts)) from None
         raise
-    notes += [*doubts, *_losses(objects, footage)]
+    notes += [*doubts, *_losses(objects, footage), *_swaps(objects, [row for row, _ in placed])]
     return objects
 
 
@@ -183,6 +183,26 @@ def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
     return [
         Message(
             "the object is not seen at {times} s; if it is there, mark it again: {option}",
-            {"times": ", ".join([*shown[:4], *["..."] * (len(shown) > 4)]), "option": again},
+            {"times": _first_of(shown), "option": again},
         )
     ]
+
+
+def _swaps(objects: FollowedObjects, marked: Sequence[int]) -> list[Message]:
+    """Say when another thing may have taken the object's place. Beside a marked row, the user has asked for that."""
+    jumps = (shot.first + n for shot, own in objects.shots.items() for o in own for n in o.jumps())
+    unasked = (row for row in jumps if row not in marked and row - 1 not in marked)
+    times = [f"{float(objects.footage.times[row]):.1f}" for row in unasked]
+    if not times:
+        return []
+    return [
+        Message(
+            "the object jumps at {times} s, perhaps to a look-alike; if so, draw a box around it there: {option}",
+            {"times": _first_of(times), "option": Option("object", f"X,Y,W,H@{times[0]}s")},
+        )
+    ]
+
+
+def _first_of(times: Sequence[str]) -> str:
+    distinct = list(dict.fromkeys(times))
+    return ", ".join([*distinct[:4], *["..."] * (len(distinct) > 4)])

@@ -10,7 +10,9 @@ import numpy as np
 import pytest
 
 from soundini.base.generators import finish
+from soundini.editing.arrays import array_reader
 from soundini.errors import MaskError
+from soundini.masks.objects import following_marks
 from soundini.scene.layers import PARTS
 from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
@@ -41,7 +43,7 @@ def test_one_of_two_balls_is_followed_both_ways(make_film, parse, side):
     followed = finish(follow(film, [prompt], parse, None), done.append)
     for frame, matte in enumerate(mattes(film, followed)):
         assert overlap(matte > 0.5, film.mask(frame)) > 0.85
-    assert followed.lost == []
+    assert followed.lost == followed.jumps() == []
     assert done == sorted(done)
     assert done[-1] == film.count
 
@@ -64,6 +66,29 @@ def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):
     assert {14, 15} <= set(lost) <= set(range(10, 21))
     assert not followed.matte(14, alone[14]).any()
     assert overlap(followed.matte(28, alone[28]) > 0.5, film.mask(28)[:56]) > 0.85
+    assert followed.jumps() == []
+
+
+@pytest.mark.parametrize("speed", [5, 7, 9])
+def test_a_ball_that_moves_its_own_width_in_a_frame_never_blinks(make_film, parse, speed):
+    film = make_film()
+    shown = range(0, 30, speed)
+    pictures = [film.picture(frame)[:56] for frame in shown]
+    followed = finish(follow(lambda: pictures, [Prompt(0, 24 / 160, 30 / 56)], parse, None))
+    for number, frame in enumerate(shown):
+        assert overlap(followed.matte(number, pictures[number]) > 0.5, film.mask(frame)[:56]) > 0.8
+    assert followed.jumps() == []
+
+
+def test_a_change_to_a_look_alike_is_reported_with_its_time(make_film):
+    film = make_film(count=14)
+    pictures = np.stack(list(film()))
+    pictures[4:, :56] = film.picture(99)[:56]
+    pictures[:8, 56:] = film.picture(99)[56:]
+    notes = []
+    reader = array_reader(pictures, 10, "embedded")
+    finish(following_marks("10,16,28,28", reader, (96, 160), "cpu", notes))
+    assert "jumps at 0.8 s, perhaps to a look-alike" in str(notes[-1])
 
 
 def test_later_points_add_and_take_away(make_film, parse):

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
 
-_METHOD = 3
+_METHOD = 4
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
@@ -52,6 +52,8 @@ _RECENT = 2
 """Memories of keyframes that the seeker gets, beside that of the prompts."""
 _INERTIA = 0.5
 """Weight of the frame before in a frame's odds, where the flow is trusted. It calms the edge."""
+_CARRIED = 0.5
+"""Overlap with what the flow brings from the frame before, below which that has no weight."""
 _RIVAL_SHARE = 0.3
 """Least share of a sighting that a separate piece has to have to be taken for another object."""
 _STEADY = 0.55
@@ -122,6 +124,24 @@ class Followed:
             if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
                 return levels.astype(np.float32) / _LEVELS - SURE
         raise _gone(self.folder)
+
+    def jumps(self) -> list[int]:
+        """Return the frames in which it is over its own size from where its motion leads, as after a change to a look-alike."""
+        seen = (frame for frame, is_seen in sorted(self.stored().items()) if is_seen)
+        shapes = {frame: cv2.moments((self.odds(frame) > 0).view(np.uint8)) for frame in seen}
+        shapes = {frame: each for frame, each in shapes.items() if each["m00"]}
+        if len(shapes) < 3:
+            return []
+        frames = np.array(list(shapes))
+        areas = np.array([each["m00"] for each in shapes.values()])
+        moves = np.diff([complex(each["m10"], each["m01"]) for each in shapes.values()] / areas)
+        gaps = np.diff(frames)
+        speeds = np.pad(moves / gaps, 1)
+        expected = gaps * np.stack([speeds[:-2], 0 * moves, speeds[2:]])
+        missed = (np.abs(moves - expected) - 0.5 * np.abs(expected)).min(0)
+        # What goes behind something shows its rear last, and its front first.
+        allowed = np.sqrt(np.maximum(areas[1:], np.median(areas))) * np.where(gaps > 1, 1.7, 1)
+        return frames[1:][missed > allowed].tolist()
 
     def stored(self) -> dict[int, bool]:
         """Return whether the object is seen in each frame that it has been followed to."""
@@ -321,9 +341,9 @@ class _Follower:
         trail.rival = rival
         for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
             before, trust = self._carried(trail.odds, [trail.frame, frame])[-1]
-            trail.odds = (
-                odds if frame in self._prompts else odds + _INERTIA * trust * (before - odds)
-            )
+            # Where the flow has lost the object, it brings the background, and trusts that.
+            is_new = frame in self._prompts or overlap(before, odds) < _CARRIED
+            trail.odds = odds if is_new else odds + _INERTIA * trust * (before - odds)
             trail.frame = frame
             _write_odds(self._folder, frame, trail.odds)
         is_calm = last.memory is not None and overlap(carried, last.odds) > (1 + _AGREEMENT) / 2

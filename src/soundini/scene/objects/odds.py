@@ -26,6 +26,10 @@ _SPREAD = (21, 21)
 """Pixels at that size over which the object's own motion is averaged."""
 _MISMATCH = 14.0
 """Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
+_FASTEST = 2.5
+"""How far an object is sought that the flow has lost, in multiples of its size."""
+_CLEARER = 2.5
+"""Factor by which it must match better there than where it was."""
 
 
 @dataclass(frozen=True)
@@ -82,19 +86,18 @@ class Step:
     """The optical flow around an object from one frame to its neighbour."""
 
     def __init__(self, odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> None:
-        self._window = window = window_around(bounds(odds) or whole(odds.shape), odds.shape)
+        box = bounds(odds) or whole(odds.shape)
+        landed = _landing(odds, box, here, there)
+        self._window = window = window_around(box.union(landed or box), odds.shape)
         size = window.width, window.height
         scale = min(1.0, (_FLOW_PIXELS / (window.width * window.height)) ** 0.5)
         small = max(32, round(scale * size[0])), max(32, round(scale * size[1]))
         here, there = shrink(cut(here, window), small), shrink(cut(there, window), small)
-        flow = dis_flow(there, here)
-        difference = _difference(here, there, flow)
-        # What the object uncovers has no true flow, and would take its odds. With the object's own motion it leaves no trail.
-        is_inside = read(shrink(cut(odds, window), small), *_places(flow)) > 0
-        weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
-        own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
-        own_difference = _difference(here, there, own)
-        flow = np.where((is_inside & (own_difference < difference))[..., None], own, flow)
+        if landed:
+            back = np.multiply((box.x - landed.x, box.y - landed.y), small) / size
+            flow = np.full((*small[::-1], 2), back, np.float32)
+        else:
+            flow = _flow(shrink(cut(odds, window), small), here, there)
         self._trust = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
         self._from = _places(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
 
@@ -107,6 +110,44 @@ class Step:
         cut(new_odds, self._window)[:] = read(cut(odds, self._window), *self._from)
         cut(new_trust, self._window)[:] = read(cut(trust, self._window), *self._from) * self._trust
         return new_odds, new_trust
+
+
+def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+    flow = dis_flow(there, here)
+    difference = _difference(here, there, flow)
+    # What the object uncovers has no true flow, and would take its odds. With the object's own motion it leaves no trail.
+    is_inside = read(odds, *_places(flow)) > 0
+    weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
+    own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
+    return np.where(
+        (is_inside & (_difference(here, there, own) < difference))[..., None], own, flow
+    )
+
+
+def _landing(odds: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) -> Box | None:
+    """Find the next box of an object that moves by over half its size, too far for the flow, by matching it as a template."""
+    area = roi_box(box, (odds.shape[0], odds.shape[1]), pad=_FASTEST, min_size=1)
+    step = max(1, min(box.width, box.height) // 12)
+    inside, template = (cut(each, box)[::step, ::step] for each in (odds > 0, here))
+    if not inside.any():
+        return None
+    before, after = (
+        cv2.matchTemplate(
+            cut(each, area)[::step, ::step], template, cv2.TM_SQDIFF, mask=inside.astype(np.uint8)
+        )
+        / (3 * inside.sum())
+        for each in (here, there)
+    )
+    rows, columns = step * np.indices(after.shape) + np.array([[[area.y]], [[area.x]]])
+    way = np.hypot((rows - box.y) / box.height, (columns - box.x) / box.width)
+    best = after.argmin()
+    # A look-alike would have matched around there before.
+    around = cv2.erode(before, np.ones((5, 5), np.uint8))
+    others = min(around.flat[best], after.flat[way.argmin()])
+    if way.flat[best] < 0.5 or others < _CLEARER * max(after.flat[best], _MISMATCH**2):
+        return None
+    x, y = int(columns.flat[best]), int(rows.flat[best])
+    return Box(x, y, min(box.width, area.right - x), min(box.height, area.bottom - y))
 
 
 def _difference(here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> np.ndarray:

@@ -144,3 +144,13 @@ def test_a_wide_head_is_no_crowd_that_hides_an_explosion(monkeypatch):
     whole = drawn("explosion", scene)
     monkeypatch.setattr("soundini.effects.explosion._beyond_crowd", lambda _, behind: behind)
     assert np.array_equal(whole, drawn("explosion", scene))
+
+
+def test_wet_ground_spares_a_dog_that_the_parser_only_suspects():
+    scene = sample_scene()
+    shares = scene.layers.shares.copy()
+    shares[np.isin(PARTS, ("ground", "animal")), 70:90, 30:50] = [[[0.7]], [[0.3]]]
+    canvas = Canvas(replace(scene, layers=Layers(shares, scene.picture)))
+    canvas.wet_ground()
+    change = np.abs(canvas.picture - scene.picture)
+    assert change[146:174, 66:94].max() < 0.01 < change[146:174, 260:].mean()

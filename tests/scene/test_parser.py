@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import resources
 from itertools import islice
 from operator import length_hint
+from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -13,7 +14,7 @@ from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
 from soundini.scene.layers import PARTS, Layers
-from soundini.scene.mattes import READ_AHEAD, matte_source
+from soundini.scene.mattes import READ_AHEAD, ParsedMattes, matte_source
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser, load_parser
 
 
@@ -101,6 +102,24 @@ def test_shares_depend_on_the_group_of_a_frame_alone():
     part = list(parse_along(pictures[5:], first=5))
     assert len(whole) == len(pictures)
     assert np.array_equal(whole[5:], part)
+
+
+@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (40, 3)])
+def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
+    calls = []
+
+    def parse(picture):
+        calls.append(picture)
+        shares = np.zeros((len(PARTS), 112, 192), np.float32)
+        shares[PARTS.index("animal")] = picture[::2, ::2, 0] == 255
+        return shares
+
+    pictures = np.full((7, 224, 384, 3), 90, np.uint8)
+    for number, picture in enumerate(pictures):
+        picture[80:140, 20 + speed * number :][:, :40] = 255
+    found = list(ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5))
+    assert len(calls) == parsed
+    assert found[3].parts.sum(0)[pictures[3, ::2, ::2, 0] == 255].mean() > 0.9
 
 
 def test_parts_change_at_a_cut():

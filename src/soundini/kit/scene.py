@@ -10,7 +10,7 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import distance_inside, grey, patches, smoothstep, wrap
+from soundini.base.pixels import distance_inside, grey, smoothstep, wrap
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View
@@ -256,10 +256,10 @@ class Scene(Generic[SettingsT]):
         seen = cv2.blur(self.coarse_parts("ground", "water"), around)
         hidden = cv2.blur(front, around)
         sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
-        filled = self.enlarged(sure)
-        for box in patches(filled, 0):
-            filled[box] *= 1 - layers.front[box]
-        return cv2.max(layers.ground, filled, filled)
+        free = 1 - layers.front
+        # By its colour, a white dog on concrete is ground.
+        own = cv2.min(layers.ground, free) if layers.has_solid_figures else layers.ground
+        return cv2.max(own, self.enlarged(sure) * free)
 
     @cached_property
     def contact(self) -> np.ndarray:

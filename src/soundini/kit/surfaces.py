@@ -20,7 +20,7 @@ from soundini.kit import particles
 from soundini.kit.camera import warp
 from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.layers import FOREGROUND, LIVING, PARTS
 
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition
@@ -41,6 +41,10 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
     size = scene.grid_size(2.5)
     level = shrink(ground, size)
     smooth = _smoothness(scene, level)
+    if scene.layers.has_solid_figures:
+        doubted = _doubted(scene)
+        smooth *= cv2.resize(np.maximum(1 - 1.5 * blur(doubted, 2.5), 0), size)
+        ground = ground * scene.enlarged(1 - blur(doubted, 0.8))
     if float(smooth.max()) < 0.05 and not rings:
         scale(picture, scene.enlarged(1 - amount * WET_DARK * level), out=picture)
         return
@@ -63,6 +67,13 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
             pools += 0.5 * shrink(scene.layers.of("water"), size)
         if float(pools.max()) > 0.01:
             particles.ripple_rings(picture, scene, amount, scene.enlarged(pools))
+
+
+def _doubted(scene: Scene) -> np.ndarray:
+    """Return a small field of where the parser only suspects a figure, which a reflection would erase."""
+    share = scene.layers.shares[np.isin(PARTS, LIVING)].sum(0, np.float32)
+    near = cv2.dilate(share, np.ones((5, 5), np.uint8))
+    return smoothstep(share, 0.03, 0.18) * smoothstep(near, 1.0, 0.7)
 
 
 def _has_water(scene: Scene) -> bool:

@@ -291,7 +291,10 @@ class Layers:
             likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
             part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
             solid = blur(np.clip(MATTE_CONTRAST * (part - 0.5) + 0.5, 0, 1), 0.8)
-            matte = cv2.resize(2 * (solid - CHOKE) + 0.5, self.picture.shape[1::-1])
+            outline = np.minimum(
+                0.3 + 0.8 * cv2.blur(solid, (15, 15)), CHOKE
+            )  # thin legs are not choked
+            matte = cv2.resize(2 * (solid - outline) + 0.5, self.picture.shape[1::-1])
             return np.clip(matte, 0, 1, out=matte)
         for _ in range(FIT_ROUNDS):
             part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)

@@ -30,6 +30,12 @@ READ_AHEAD = 2 * KEYFRAME_STEP
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 
+AGREEMENT = 0.7
+"""Overlap of the figures that the flow carries from two keyframes to their middle, below which that is parsed too."""
+
+FEW_CELLS = 150
+"""Added to both sides of that overlap, so that specks cost no parsing."""
+
 KEPT_KEYFRAMES = 48
 """Parsed frames that are remembered, so that a region and the effects in it parse a short clip once."""
 
@@ -107,7 +113,7 @@ class ParsedMattes:
     """The default :class:`MatteSource`, which needs no torch.
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The shares of other frames are warped from
-    both neighbouring keyframes and mixed. So they depend on no frame beyond these.
+    both neighbouring keyframes and mixed. So they depend on no frame beyond these. Fast figures get a keyframe between.
     """
 
     def __init__(self, parser: SceneParser) -> None:
@@ -143,14 +149,45 @@ class ParsedMattes:
                 if before is None:
                     ready = [after.shares]
                 else:
+                    middle = pool.submit(self._middle, before, after, frames)
                     mixed = (
-                        pool.submit(self._mixed, before, after, frame, number / (1 + len(frames)))
-                        for number, frame in enumerate(frames, 1)
+                        pool.submit(self._between, before, middle, after, frames, index)
+                        for index in range(len(frames))
                     )
                     ready, begun = begun, [*mixed, after.shares]
                 yield from map(Future.result, ready)
                 before = after
             yield from map(Future.result, begun)
+
+    def _middle(
+        self, before: _Keyframe, after: _Keyframe, frames: list[_Frame]
+    ) -> _Keyframe | None:
+        """Parse the middle one of the frames between two keyframes, if the flow would lose heads and legs there."""
+        if len(frames) < 3:
+            return None
+        frame = frames[len(frames) // 2]
+        is_figure = np.isin(PARTS, FOREGROUND)
+        one, other = (_carry(each, frame)[0][is_figure].sum(0) > 0.5 for each in (before, after))
+        if (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS):
+            return None
+        middle = _Keyframe(frame, Future())
+        middle.shares.set_result(self._parse(frame))
+        return middle
+
+    def _between(
+        self,
+        before: _Keyframe,
+        middle: Future[_Keyframe | None],
+        after: _Keyframe,
+        frames: list[_Frame],
+        index: int,
+    ) -> np.ndarray:
+        first, half, last = -1, len(frames) // 2, len(frames)
+        if (parsed := middle.result()) and index < half:
+            after, last = parsed, half
+        elif parsed:
+            before, first = parsed, half
+        return self._mixed(before, after, frames[index], (index - first) / (last - first))
 
     def _mixed(self, before: _Keyframe, after: _Keyframe, frame: _Frame, time: float) -> np.ndarray:
         """Mix two keyframes' shares along the flow. A frame that resembles neither, as after a cut, is parsed itself."""

@@ -17,7 +17,6 @@ import os
 import resource
 import tempfile
 import time
-from itertools import pairwise
 from pathlib import Path
 
 import av
@@ -25,11 +24,11 @@ import cv2
 import numpy as np
 from mattes import errors
 from speed import FRAME_RATE, SIZE
+from steadiness import changes, sources_of
 
 from soundini.base.boxes import bounds
 from soundini.base.files import HOME_VARIABLE
 from soundini.base.generators import finish
-from soundini.base.pixels import read
 from soundini.scene.objects.following import ObjectNetwork, follow, load_network
 from soundini.scene.objects.odds import overlap
 from soundini.scene.objects.prompts import Prompt
@@ -77,20 +76,6 @@ def x264_seconds(pictures: list[np.ndarray]) -> float:
     return time.process_time() - begun
 
 
-def flicker(pictures: list[np.ndarray], *films: list[np.ndarray]) -> np.ndarray:
-    """Return for each film of mattes the mean change of one along the flow, in pixels."""
-    engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    rows, columns = np.indices(SIZE[::-1], np.float32)
-    greys = [cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY) for picture in pictures]
-    changes = []
-    for frame, (before, now) in enumerate(pairwise(greys), 1):
-        flow = engine.calc(now, before, None)
-        places = rows + flow[..., 1], columns + flow[..., 0]
-        moved = [read(np.float32(film[frame - 1]), *places) - film[frame] for film in films]
-        changes.append(np.abs(moved).sum((1, 2)))
-    return np.mean(changes, 0)
-
-
 def measure(paths: list[Path], kind: str, network: ObjectNetwork | None) -> list[float]:
     pictures, masks = list(map(picture_at, paths)), list(map(mask_at, paths))
     begun = time.process_time()
@@ -98,11 +83,13 @@ def measure(paths: list[Path], kind: str, network: ObjectNetwork | None) -> list
     followed = finish(follow(lambda: pictures, prompts, load_parser(), network))
     mattes = [followed.matte(frame, picture) for frame, picture in enumerate(pictures)]
     seconds = time.process_time() - begun
+    flow = list(sources_of(pictures))
+    flicker = [np.mean([each.sum() for each in changes(film, flow)]) for film in (mattes, masks)]
     pairs = list(zip(mattes, masks, strict=True))
     return [
         np.mean([overlap(matte > 0.5, mask) for matte, mask in pairs]),
         *np.mean([errors(matte, mask) for matte, mask in pairs if mask.any()], 0),
-        *flicker(pictures, mattes, masks) / np.mean([mask.sum() for mask in masks]),
+        *np.array(flicker) / np.mean([mask.sum() for mask in masks]),
         seconds / len(paths),
         seconds / x264_seconds(pictures),
     ]

@@ -21,7 +21,7 @@ from soundini.media.sound import load_sound
 from soundini.paper.sampling.film import like_the_film
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import Seen, seen_along
-from soundini.scene.picture import WHOLE, within
+from soundini.scene.picture import WHOLE, monochrome_tones, within
 
 HEIGHT, WIDTH = SIZE = 72, 128
 SCENE = make.texture(*SIZE, 1) // 2 + 60
@@ -124,6 +124,13 @@ def test_a_monochrome_film_stays_so_unless_a_colour_is_named(tone):
     assert foreign("effect.settings.color=#1080c0") > 8
     assert foreign("effect.tones=own") > 8
     assert foreign("effect.tones=footage", "effect.settings.color=#1080c0") < 2
+
+
+def test_sepia_with_clipped_highlights_is_monochrome():
+    light = np.tile(np.linspace(0, 255, 192), (108, 1))
+    light[:30, ::8] = 255
+    sepia = np.uint8(np.minimum(light[..., None] * (1.35, 1.2, 0.94), 255))
+    assert monochrome_tones([sepia]) is not None
 
 
 def test_effects_can_take_the_tones_of_a_film_that_has_some_colour():

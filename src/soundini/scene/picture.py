@@ -36,6 +36,9 @@ TONES = 9
 """Grey levels, evenly spread, at which the colour of a monochrome film is kept."""
 COLORFUL = 2.5
 """Levels by which some colours must differ from the usual one of their brightness in a colour film."""
+CREAM = np.array([(245, 210, 155), (255, 255, 245)])
+BURNT = 16
+"""Range of the highlights in which sepia clips, and the levels by which that changes their tint."""
 TINT_BLUR = 0.06
 """Fraction by which a tint may be off in addition, since video keeps colours coarser than light."""
 
@@ -171,4 +174,6 @@ def monochrome_tones(pictures: Sequence[np.ndarray]) -> np.ndarray | None:
     steps = np.diff(np.eye(TONES), axis=0)  # levels that the film lacks continue their neighbours
     tones = np.linalg.solve(nearness.T @ nearness + steps.T @ steps, nearness.T @ tints)
     off = np.abs(tints - nearness @ tones).max(1) - TINT_BLUR * np.abs(tints).max(1)
+    burnt = np.concatenate([shrink(cv2.inRange(each, *CREAM), (48, 27)) for each in pictures])
+    off -= np.minimum(burnt.ravel(), BURNT)
     return levels[:, None] + tones if np.quantile(off, 0.99) < COLORFUL else None

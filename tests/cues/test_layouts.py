@@ -143,15 +143,24 @@ def packed(ground_below):
 
 def assert_same(layouts, others):
     for one, other in zip(layouts, others, strict=True):
-        assert {**vars(one), "open": 0, "low": 0} == {**vars(other), "open": 0, "low": 0}
-        for name in ("open", "low"):
+        maps = dict.fromkeys(("open", "low", "walls"))
+        assert vars(one) | maps == vars(other) | maps
+        for name in maps:
             np.testing.assert_equal(vars(getattr(one, name)), vars(getattr(other, name)))
 
 
 def test_stored_layouts_come_back_as_they_were(packed):
     found, arrays, facts = packed
-    assert len(arrays) == 8
+    assert len(arrays) == 12
     assert_same(found, unpack_layouts({**arrays, "more": np.zeros(1)}, {**facts, "more": 1}))
+
+
+def test_layouts_without_the_later_decisions_are_read_and_stored_again(packed):
+    _, arrays, facts = packed
+    for frame in facts["frames"]:
+        del frame["close_up"], frame["sure_sky"], frame["walls"]
+    first, *_ = unpack_layouts(*pack_layouts(unpack_layouts(arrays, facts)))
+    assert first.close_up is first.sure_sky is first.walls is None
 
 
 def test_the_places_of_earlier_releases_are_read(packed):

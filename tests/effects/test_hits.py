@@ -78,14 +78,14 @@ def test_the_ground_cracks_and_in_a_room_the_walls():
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_the_wall_shows_bricks_on_both_sides_of_a_portrait(seed):
+def test_the_wall_cracks_on_both_sides_of_a_portrait(seed):
     picture = np.full_like(ROOM.picture, 0.7)
     picture[40:, 140:260] = 0.3
     room = replace(ROOM, picture=picture, layers=Layers(ROOM.layers.shares, picture), seed=seed)
     broken = drawn("quake", room, shake=0, dust=0)
-    bricks = broken[..., 0] > 1.5 * broken[..., 2]
-    assert 0.01 < bricks[:, :140].mean() < 0.3
-    assert 0.01 < bricks[:, 260:].mean() < 0.3
+    cracks = broken[..., 0] < 0.5
+    assert 0.01 < cracks[:, :140].mean() < 0.3
+    assert 0.01 < cracks[:, 260:].mean() < 0.3
 
 
 def test_a_broken_wall_stays_with_the_scene():

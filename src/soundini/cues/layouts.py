@@ -87,6 +87,7 @@ def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], 
             **vars(layout),
             "open": numbers.setdefault(layout.open, len(numbers)),
             "low": numbers.setdefault(layout.low, len(numbers)),
+            "walls": layout.walls and numbers.setdefault(layout.walls, len(numbers)),
         }
         for layout in layouts
     ]
@@ -112,6 +113,9 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
             raise ValueError("a map has the wrong shape")
         return SceneMap(values, first)
 
+    def optional(value: float | None) -> float | None:
+        return None if value is None else float(value)
+
     def pair(values: Sequence[float]) -> tuple[float, float]:
         right, forwards = values
         return float(right), float(forwards)
@@ -125,6 +129,9 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
             **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
             open=scene_map(frame["open"]),
             low=scene_map(frame["low"]),
+            walls=None if frame.get("walls") is None else scene_map(frame["walls"]),
+            close_up=optional(frame.get("close_up")),
+            sure_sky=optional(frame.get("sure_sky")),
             rise=float(frame.get("rise", 0.0)),
             pointed=point(frame["pointed"]) if frame.get("pointed") else None,
             drift=pair(frame["drift"]),

@@ -42,6 +42,7 @@ from soundini.kit.waves import foam_texture, project_tile, waves
 WATER = "#666240"  # its natural colour
 DEEP = (0.16, 0.18, 0.12)  # deep water, relative to daylight
 MILKY = (0.36, 0.42, 0.33)  # water that is full of bubbles
+GLACIAL = (0.2, 0.44, 0.48)  # deep water in a close-up, where it has no sky to mirror
 CLEAR = 15.0  # depth at which a third of the ground's light is left, units
 DAMP = 34.0  # how far above the water its banks are wet at most, units
 HOLLOWS = 60.0  # depth of black specks in white ground, units
@@ -154,6 +155,8 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
         light.white * recolor(each, WATER, settings.color, glows=False) ** 2
         for each in (DEEP, MILKY)
     )
+    if basin.in_front and settings.color == WATER:
+        deep = light.white * np.square(GLACIAL)
     bubbles = smoothstep(white, 0.05, 1.1)
     murk = (1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
     body = tint(1 + 3 * down, deep) + tint(bubbles, milky)

@@ -108,7 +108,10 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
     portrait = 0 if scene.has_region else scene.sites
     front = float(lerp(water.IN_FRONT, BEHIND, portrait))
-    basin = water.find_basin(scene, EYE_LEVEL, front)
+    # Once it has come in, its horizon does not move with the loudness.
+    basin = water.find_basin(
+        replace(scene, amount=min(1.0, scene.amount / OPENS[1])), EYE_LEVEL, front
+    )
     if basin.in_front and portrait > 0.5:
         _behind_portrait(scene, canvas, front)
     elif scene.size[0] - basin.first >= 4:
@@ -200,8 +203,7 @@ def _bay(scene: Scene, basin: Basin) -> np.ndarray:
         depth = np.where(basin.below_end > 0, flood, -3 * flood)
         return np.repeat(depth.astype(np.float32), columns, 1)
     rows = scene.box[0]
-    horizon = scene.layout.horizon * height + scene.moment.camera[1]
-    begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
+    begin = min(max(scene.horizon, 0.4 * height), rows.stop - 0.2 * height)
     reach = scene.amount * lerp(*SHORE, scene.amount**2)
     line = round(begin + (rows.stop - begin) * reach) - basin.first
     beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])

@@ -35,7 +35,7 @@ HAZE = 0.18  # how fast things fade into the colour of the deep, over the same d
 FAR = 12.0  # distance of the sky and of mountains
 DEPTH = 1.0  # distance from the surface down to the scene
 CAUSTICS = 0.4
-KEY = (0.55, 0.92, 1.0)  # colour of the light on the subject
+KEY = (0.76, 1.02, 1.08)  # colour of the light on the subject
 PALETTE = (
     (0.01, 0.15, 0.26),  # the deep at the picture's foot
     (0.12, 0.50, 0.62),  # and at its upper end
@@ -86,6 +86,8 @@ def underwater(scene: Scene[UnderwaterSettings], canvas: Canvas) -> Iterator[Lay
     way *= amount**2
     seen = cv2.exp(-HAZE * settings.murk * (way + 0.6 * amount))
     rays = light_shafts(scene) * (1.25 - seen)
+    if scene.layers.has_solid_figures:  # they would veil a face
+        rays *= 1 - 0.7 * scene.close_up * scene.subject
     seen *= 1 - amount * sky  # nothing is seen through the surface
     net = 1 + CAUSTICS * amount * (caustic_light(scene) - 1) * seen
     net *= seen
@@ -116,7 +118,7 @@ def _surface(scene: Scene, count: int) -> np.ndarray:
     It is bright overhead, and lost in the deep towards the horizon.
     """
     height, width = scene.size
-    horizon = np.clip(scene.layers.horizon, 0.3 * height, height)
+    horizon = np.clip(scene.horizon, 0.3 * height, height)
     near = np.clip(1 - np.arange(min(count, height)) / horizon, 0.03, 1).astype(np.float32)
     slopes = waves(scene.seed, scene.moment.time)[1]
     shown = project_tile(slopes, Plane(scene, near, scene.layers.step), (height, height))

@@ -123,6 +123,9 @@ class ShotLayout:
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
+        close_up: see :func:`close_up_of`. This and the next two are None in the jobs of earlier releases.
+        sure_sky: see :func:`certainty`.
+        walls: how surely a wall is at each point, also behind figures.
     """
 
     horizon: float
@@ -136,6 +139,9 @@ class ShotLayout:
     sites: Mapping[str, Any] = field(default_factory=dict)
     rise: float = 0.0
     pointed: tuple[float, float, float] | None = None
+    close_up: float | None = None
+    sure_sky: float | None = None
+    walls: SceneMap | None = None
 
 
 @dataclass(frozen=True)
@@ -208,6 +214,10 @@ class Shot:
         above = [view.parts("sky") + 0.1 * (1 - view.parts(*FOREGROUND)) for view in views]
         water = [view.parts("water") * (view.colors.min(-1) < WHITE) for view in views]
         near_ground = [(ground[half:] > SURE_GROUND).sum() / ground.size for ground in grounds]
+        walls, figures = (
+            SceneMap.mean([view.parts(*names) for view in views], self.shifts)
+            for names in (("building",), FOREGROUND)
+        )
         return ShotLayout(
             horizon=float(np.median([_horizon(view) - view.camera[1] for view in views])),
             sky=self.coverage("sky"),
@@ -215,7 +225,20 @@ class Shot:
             ground=float(np.median(near_ground)),
             open=SceneMap.mean([each[:half].mean(0)[None] for each in above], self.shifts * (0, 1)),
             low=SceneMap.mean(grounds, self.shifts),
+            close_up=close_up_of(self.coverage("ground", "water")),
+            sure_sky=certainty(np.array([view.parts("sky") for view in views])),
+            walls=SceneMap(walls.values / (1.02 - figures.values), walls.first),
         )
+
+
+def close_up_of(ground: float) -> float:
+    """Return 1 if a fraction of the picture is too little ground to stand on, 0 if it is enough, or a value between."""
+    return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)
+
+
+def certainty(share: np.ndarray) -> float:
+    """Return the mean probability of a part where it is seen."""
+    return float((share**3).sum() / ((share**2).sum() + 1e-3))
 
 
 def _horizon(view: View) -> float:

@@ -243,7 +243,7 @@ def debris(scene: Scene, row: float, column: float, size: float, count: int) -> 
 def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:
     """Draw the rings of raindrops in place. ``pools`` is their contrast at each pixel, 0 on dry ground."""
     height, width = scene.size
-    horizon = min(scene.layers.horizon, 0.9 * height)
+    horizon = min(scene.horizon, 0.9 * height)
     field = np.zeros((height, width), np.uint8)
     count = round(RING_COUNT * amount)
     for group in range(RING_GROUPS):

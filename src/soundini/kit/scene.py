@@ -13,7 +13,7 @@ import numpy as np
 from soundini.base.pixels import distance_inside, grey, smoothstep, wrap
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
-from soundini.kit.layout import Shot, ShotLayout, View
+from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
 from soundini.scene.figures import FIGURE_SHARE
@@ -304,9 +304,21 @@ class Scene(Generic[SettingsT]):
 
     @cached_property
     def close_up(self) -> float:
-        """1 if the frame shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
-        ground = float(self.coarse_parts("ground", "water").mean())
-        return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)
+        """1 if the shot shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
+        layout = self.shot_layout
+        if layout and layout.close_up is not None and self.layers.has_solid_figures:
+            return layout.close_up
+        return close_up_of(float(self.coarse_parts("ground", "water").mean()))
+
+    @property
+    def horizon(self) -> float:
+        """Row where the ground begins. With :attr:`has_layout`, only the camera moves it."""
+        if not self.layers.has_solid_figures:  # as in release 0.4
+            return self.layers.horizon
+        if self.has_layout:
+            return self.layout.horizon * self.size[0] + self.moment.camera[1]
+        # Unlike the ground's first row, its area does not jump.
+        return (1 - self.coverage("ground", "water")) * self.size[0]
 
     @cached_property
     def coarse_grid(self) -> tuple[np.ndarray, np.ndarray]:

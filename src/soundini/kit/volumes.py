@@ -11,6 +11,7 @@ from soundini.base.pixels import add_scaled, blur, patches, smoothstep, strips, 
 from soundini.base.resize import shrink
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
+from soundini.kit.layout import certainty
 from soundini.kit.scene import Scene
 from soundini.scene.layers import PARTS
 
@@ -92,7 +93,8 @@ def open_sky(scene: Scene) -> np.ndarray:
     if scene.layers.has_solid_figures:
         slopes = scene.coarse_parts("mountain", "ground")
         believed = smoothstep(np.cumsum(slopes, 0) / len(slopes), *BELOW_SLOPES)
-        believed *= smoothstep(float((share**3).sum() / ((share**2).sum() + 1e-3)), *SURE_SKY)
+        sure = scene.shot_layout and scene.shot_layout.sure_sky
+        believed *= smoothstep(sure or certainty(share), *SURE_SKY)
     if scene.coverage("sky") < 0.001 or not believed.any():
         return np.zeros(scene.size, np.float32)
     sky = scene.layers.sky * scene.enlarged(believed)
@@ -149,7 +151,7 @@ def clouds(
     columns = columns[: len(rows)]
     height, width = scene.size
     right, down = scene.moment.camera
-    away = 1 / (np.clip((scene.layers.horizon - rows) / height, -0.12, None) + 0.36)
+    away = 1 / (np.clip((scene.horizon - rows) / height, -0.12, None) + 0.36)
     aside = (columns - width / 2 - right) / height * away
     # The noise stays with the scene, and these coordinates already follow the camera.
     at = (1.9 * away - 0.10 * scene.moment.time + down, aside + 0.04 * scene.moment.time + right)

@@ -89,6 +89,7 @@ def _spot(scene: Scene[ExplosionSettings]) -> Spot:
     strike_gap=0.9,  # a fireball follows the flash
     spreads=True,
     takes_things=True,
+    needs={"layout"},
     edge="wide",
     layer="light",
     settings=ExplosionSettings,

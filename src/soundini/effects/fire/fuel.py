@@ -10,6 +10,7 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 from soundini.kit.layout import GRID_ROWS, Shot, View
+from soundini.kit.subject import portrait_share
 from soundini.scene.layers import LIVING
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
@@ -18,7 +19,6 @@ SURE = 0.8  # probability from which a cell certainly shows a vehicle, and no ga
 LARGE_VEHICLE = 0.008  # fraction of the picture from which it burns rather than anything else
 FOLLOWED = 0.8  # fraction of the views that must show it at one position
 OUTDOORS = 0.1  # fraction of ground, plants and slopes below which a fire finds no site
-PORTRAIT = 0.25  # fraction of people and animals from which only the ground counts for that
 NEEDS_WOOD = 0.4  # fraction of trees and bushes at a site below which a fire needs wood
 ROUGH = (0.03, 0.07)  # deviation of the light from which dry ground may be grass, and certainly is
 FUEL = {"bare": 0.2, "grown": 0.5, "wall": 0.25, "driftwood": 0.3}  # how well it burns
@@ -49,7 +49,7 @@ def what_burns(shot: Shot) -> list[dict[str, Any]]:
     """Choose what burns in a shot: a vehicle, or sites on the ground. Without either, fires burn behind people."""
     vehicle = _followed_vehicle(shot)
     # The trees behind a portrait show nothing that a fire could stand on.
-    portrait = shot.coverage(*LIVING) > PORTRAIT
+    portrait = portrait_share(shot) > 0.5
     bases = ("ground",) if portrait else ("ground", "plants", "mountain")
     outdoors = shot.coverage(*bases) >= OUTDOORS
     chosen = _choose_sites(shot, portrait=portrait) if outdoors and vehicle is None else []

@@ -9,8 +9,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, grey, scale, smoothstep, tint
-from soundini.base.resize import shrink
+from soundini.base.pixels import blur, grey, scale, smoothstep, tint
 from soundini.base.seeds import Draws
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.ground import Plane, nearness
@@ -23,16 +22,12 @@ KINKS = 150  # of a main crack
 STRAIGHT = 8  # kinks over which a crack keeps its direction
 WIDTH = 0.042  # half of that of a main crack, picture heights
 BRANCHES = (6, 2)  # of a main crack, and of each of those
-HAIRLINE = 0.16  # width of a crack in a wall, relative to one in the ground
+HAIRLINE = 0.12  # width of a crack in a wall, relative to one in the ground
 DEPTH = 26.0  # to which the far side of a crack is lit, units
 EARTH = (0.62, 0.5, 0.4)
 FARTHEST = 0.12  # nearness at which cracks end
 WALL_FAULTS = (((0.3, 0.14), 0.75), ((0.25, 0.86), -0.47 + 0.64j))
 """One to either side of a head: row and column in fractions of the first frame, and the factor that scales and turns it."""
-LOOSE = (0.11, 0.115)  # fraction of cracks around a place between which its plaster comes off
-BRICK = (20, 52)  # height and width, units
-CLAY = (0.62, 0.37, 0.27)
-MORTAR = (0.6, 0.56, 0.5)
 
 
 @dataclass(frozen=True)
@@ -162,21 +157,16 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 
 
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
-    """Return a picture with cracks in its walls, along which the plaster has come off the bricks."""
-    unit = scene.unit
+    """Return a picture with cracks in the walls of its shot, behind its figures."""
     gaps = np.maximum(*(_wall_gaps(scene, opening, width, *each) for each in WALL_FAULTS))
-    grid = scene.grid(2)
-    loose = blur(shrink(gaps, scene.grid_size(2)), 11 * min(1, 2 * unit))
-    loose *= scene.noise("plaster", 70 * unit, grid, octaves=1) + 0.8 * scene.noise(
-        "flakes", 18 * unit, grid
-    )
-    walls = smoothstep(scene.layers.of("building"), 0.5, 0.9)
-    bare = smoothstep(scene.enlarged(loose), *LOOSE)
-    shaded = 0.35 + 0.65 * np.roll(blur(bare, 2 * unit), round(4 * unit), (0, 1))
-    bricks = scale(scene.enlarged(_bricks(scene)), shaded * (0.12 + scene.base_light))
-    broken = np.maximum(bare, gaps)
-    lip = np.roll(broken, max(1, round(2 * unit)), (0, 1)) * (1 - broken)
-    return scale(blend(picture, bricks, walls * bare), 1 + walls * (0.3 * lip - 0.8 * gaps))
+    walls = scene.coarse_parts("building")
+    if scene.layout.walls:
+        (rows, columns), (right, down) = scene.coarse_grid, scene.moment.camera
+        walls = scene.layout.walls.at((rows - down) / len(gaps), (columns - right) / len(gaps))
+    walls = scene.enlarged(smoothstep(blur(walls, 1), 0.5, 0.9)) * (1 - scene.layers.front)
+    lip = np.roll(gaps, max(1, round(2 * scene.unit)), (0, 1)) * (1 - gaps)
+    shade = 0.7 * gaps + 0.25 * blur(gaps, 4 * scene.unit)
+    return scale(picture, 1 + walls * (0.25 * lip - shade))
 
 
 def _wall_gaps(
@@ -189,16 +179,3 @@ def _wall_gaps(
     origin -= step * _cracks(scene.seed)[0].points[KINKS // 2]
     tiles = _tiles_around((complex(wide, height) / 2 - origin) / step, range(-1, 2))
     return _gaps(scene, opening, HAIRLINE * width, tiles, lambda points: origin + step * points)
-
-
-def _bricks(scene: Scene) -> np.ndarray:
-    """Return a brick texture at a low resolution, tracked to the camera."""
-    grid = rows, columns = scene.grid(2)
-    right, down = scene.moment.camera
-    high, wide = (scene.unit * each for each in BRICK)
-    course, y = np.divmod((rows[:, :1] - down) / high, 1)
-    number, x = np.divmod((columns[:1] - right) / wide + course / 2, 1)
-    rough = scene.noise("bricks", 7 * scene.unit, grid, octaves=2)
-    inside = np.minimum(BRICK[0] * (0.5 - abs(y - 0.5)), BRICK[1] * (0.5 - abs(x - 0.5)))
-    clay = tint(1 + 0.2 * np.sin(2.4 * number + 4.1 * course), rgb(CLAY))
-    return scale(blend(clay, rgb(MORTAR), smoothstep(inside + 2 * rough, 4, 2)), 0.75 + 0.5 * rough)

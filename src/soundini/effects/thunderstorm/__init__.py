@@ -108,7 +108,9 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]:
     """Darken the day with a storm, in which lightning strikes at every clap of thunder."""
     settings = scene.settings
-    flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * scene.amount)
+    # A clap of hands is over long before its bolt.
+    loudest = scene.amount / max(scene.moment.decay, 0.01)
+    flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * loudest)
     weather = min(1.0, scene.amount / max(scene.moment.decay, 0.01) ** LINGERS)
     amount = canvas.amount = steady(weather) ** 1.25
     height, width = scene.size
@@ -173,7 +175,7 @@ def _sheen(scene: Scene, source: complex, width: float) -> np.ndarray:
 def _mist(scene: Scene) -> np.ndarray:
     """Return the opacity of sheets of rain, which veil what is far: a coarse field."""
     rows, columns = scene.coarse_grid
-    horizon = max(scene.layout.horizon + scene.moment.camera[1] / scene.size[0], 0.25)
+    horizon = max(scene.horizon / scene.size[0], 0.25)
     below = rows / scene.size[0] - horizon
     at = rows, columns - 0.5 * rows - 150 * scene.unit * scene.moment.time
     sheets = scene.noise("mist", (200 * scene.unit, 130 * scene.unit), at, period=2)
@@ -240,7 +242,7 @@ def _foot(scene: Scene) -> complex:
     if point := pointed(scene):
         return complex(point[1], point[0])
     column = strike_column(scene, scene.draws("strike", scene.moment.strike).rng)
-    return complex(column, max(scene.layers.horizon, HIGHEST_FOOT * scene.size[0]))
+    return complex(column, max(scene.horizon, HIGHEST_FOOT * scene.size[0]))
 
 
 def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray:

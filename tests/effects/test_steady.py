@@ -1,0 +1,60 @@
+"""What belongs to a shot does not change with one misread frame, or with the loudness."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from soundini.effects.explosion import burst_of, explosion
+from soundini.effects.quake.cracks import crack_walls
+from soundini.effects.sea import sea
+from soundini.effects.thunderstorm import thunderstorm
+from soundini.kit import Canvas, Moment
+from soundini.kit.testing import sample_scene
+from soundini.scene.layers import PARTS, Layers, unknown
+
+
+def misread(place, part, lost):
+    """Return two frames of a shot. In the second, the parser has lost some of a part."""
+    scene = sample_scene(place)
+    scene = replace(
+        scene, shot_layout=scene.layout, effect=explosion, settings=explosion.settings()
+    )
+    shares = scene.layers.shares.copy()
+    shares[-1] += lost * shares[PARTS.index(part)]
+    shares[PARTS.index(part)] *= 1 - lost
+    return scene, replace(scene, layers=Layers(shares, scene.picture))
+
+
+def test_the_horizon_and_a_burst_stay_when_the_ground_is_lost():
+    right, wrong = misread("street", "ground", 0.9)
+    assert burst_of(wrong).size == pytest.approx(burst_of(right).size, rel=0.05)
+    assert replace(wrong, moment=Moment(camera=(0, 7))).horizon == right.horizon + 7
+
+
+def test_cracks_stay_when_the_wall_is_lost():
+    assert np.array_equal(
+        *(crack_walls(s.picture, s, 1, 1) for s in misread("room", "building", 1))
+    )
+
+
+def test_the_sky_stays_when_it_is_doubted():
+    _, wrong = misread("lake", "sky", 0.4)
+    assert Canvas(wrong).sky[:60].mean() > 0.5
+
+
+def test_the_horizon_of_a_sea_without_ground_does_not_pump():
+    scene = sample_scene("lake")
+    scene = replace(scene, layers=unknown(scene.picture))
+    changes = (np.abs(sea(replace(scene, amount=each)) - scene.picture) for each in (0.3, 1))
+    quiet, loud = (np.argmax((change.max(-1) > 0.01).mean(1) > 0.9) for change in changes)
+    assert 0 < quiet == pytest.approx(loud, abs=8)
+
+
+def test_a_bolt_outlasts_a_short_clap():
+    scene = replace(sample_scene("room"), settings=thunderstorm.settings(density=0))
+    long, short = (
+        thunderstorm(replace(scene, amount=left, moment=Moment(age=0.1, decay=left)))[:25].max()
+        for left in (1, 0.15)
+    )
+    assert short > 0.9 * long

@@ -52,8 +52,6 @@ _RECENT = 2
 """Memories of keyframes that the seeker gets, beside that of the prompts."""
 _INERTIA = 0.5
 """Weight of the frame before in a frame's odds, where the flow is trusted. It calms the edge."""
-_CARRIED = 0.5
-"""Overlap with what the flow brings from the frame before, below which that has no weight."""
 _RIVAL_SHARE = 0.3
 """Least share of a sighting that a separate piece has to have to be taken for another object."""
 _STEADY = 0.55
@@ -341,9 +339,9 @@ class _Follower:
         trail.rival = rival
         for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
             before, trust = self._carried(trail.odds, [trail.frame, frame])[-1]
-            # Where the flow has lost the object, it brings the background, and trusts that.
-            is_new = frame in self._prompts or overlap(before, odds) < _CARRIED
-            trail.odds = odds if is_new else odds + _INERTIA * trust * (before - odds)
+            trail.odds = (
+                odds if frame in self._prompts else odds + _INERTIA * trust * (before - odds)
+            )
             trail.frame = frame
             _write_odds(self._folder, frame, trail.odds)
         is_calm = last.memory is not None and overlap(carried, last.odds) > (1 + _AGREEMENT) / 2

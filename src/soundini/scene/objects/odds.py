@@ -28,6 +28,8 @@ _MISMATCH = 14.0
 """Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
 _FASTEST = 2.5
 """How far an object is sought that the flow has lost, in multiples of its size."""
+_SLIVER = 1.5
+"""Ratio of its sides from which it is not sought. What is left of a half-hidden thing matches anywhere."""
 _CLEARER = 2.5
 """Factor by which it must match better there than where it was."""
 
@@ -126,8 +128,11 @@ def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
 
 def _landing(odds: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) -> Box | None:
     """Find the next box of an object that moves by over half its size, too far for the flow, by matching it as a template."""
+    shorter, longer = sorted((box.width, box.height))
+    if shorter < 8 or longer > _SLIVER * shorter:
+        return None
     area = roi_box(box, (odds.shape[0], odds.shape[1]), pad=_FASTEST, min_size=1)
-    step = max(1, min(box.width, box.height) // 12)
+    step = max(1, shorter // 12)
     inside, template = (cut(each, box)[::step, ::step] for each in (odds > 0, here))
     if not inside.any():
         return None

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
 
-_METHOD = 3
+_METHOD = 4
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
@@ -122,6 +122,24 @@ class Followed:
             if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
                 return levels.astype(np.float32) / _LEVELS - SURE
         raise _gone(self.folder)
+
+    def jumps(self) -> list[int]:
+        """Return the frames in which it is over its own size from where its motion leads, as after a change to a look-alike."""
+        seen = (frame for frame, is_seen in sorted(self.stored().items()) if is_seen)
+        shapes = {frame: cv2.moments((self.odds(frame) > 0).view(np.uint8)) for frame in seen}
+        shapes = {frame: each for frame, each in shapes.items() if each["m00"]}
+        if len(shapes) < 3:
+            return []
+        frames = np.array(list(shapes))
+        areas = np.array([each["m00"] for each in shapes.values()])
+        moves = np.diff([complex(each["m10"], each["m01"]) for each in shapes.values()] / areas)
+        gaps = np.diff(frames)
+        speeds = np.pad(moves / gaps, 1)
+        expected = gaps * np.stack([speeds[:-2], 0 * moves, speeds[2:]])
+        missed = (np.abs(moves - expected) - 0.5 * np.abs(expected)).min(0)
+        # What goes behind something shows its rear last, and its front first.
+        allowed = np.sqrt(np.maximum(areas[1:], np.median(areas))) * np.where(gaps > 1, 1.7, 1)
+        return frames[1:][missed > allowed].tolist()
 
     def stored(self) -> dict[int, bool]:
         """Return whether the object is seen in each frame that it has been followed to."""

@@ -134,7 +134,8 @@ def _behind(frame: Frame, stage: Stage, figures: tuple[str, ...]) -> np.ndarray:
     assert mattes is not None
     picture = stage.inside(frame.seen.picture).astype(np.float32) / 255
     mask = frame.mask.copy()
-    stage.inside(mask)[:] *= 1 - Layers(mattes.parts, picture).hiding(0, figures)
+    layers = Layers(mattes.parts, picture, figures=mattes.figures)
+    stage.inside(mask)[:] *= 1 - layers.hiding(0, figures)
     return mask
 
 

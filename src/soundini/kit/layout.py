@@ -232,7 +232,7 @@ class Shot:
 
 
 def close_up_of(ground: float) -> float:
-    """Return 1 if a fraction of the picture is too little ground to stand on, 0 if it is enough, or a value between."""
+    """Rate a picture as a close-up, from 0 to 1, by the fraction of it that is ground."""
     return 1 - min(max(12 * ground - 0.8, 0.0), 1.0)
 
 

@@ -15,7 +15,7 @@ Look = Callable[[str], tuple[np.ndarray, np.ndarray]]
 """Returns the frame of some marks, ``uint8 [H, W, 3]``, and what they name in it, ``bool [H, W]``."""
 
 _WHOLE = 0.9
-"""Share of an outline from which its other pieces are specks."""
+"""Fraction of a mask that the clicked piece must cover to count as all of it."""
 _ALIKE = 0.7
 _CLEARLY = 0.05
 """Likeness from which two things may be one, and by which a second guess has to be better than the first."""

@@ -102,7 +102,7 @@ class FilePictures:
             _ = self._network and self._network.sam
 
     def frame_times(self, owner: str, file_id: str) -> tuple[float, ...]:
-        """Return the second at which each frame begins and the last one ends, or nothing if the frame rate says it all."""
+        """Return the second at which each frame begins and the last one ends, or nothing if frames are evenly spaced."""
         file, facts = self.uploads.find(owner, file_id), self.uploads.facts(owner, file_id)
         with in_labels({file.path: file.label}):
             return (

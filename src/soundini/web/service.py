@@ -266,7 +266,7 @@ class EditService(FilePictures):
             return np.rint(255 * self._trace(owner, form).matte(form.at)).astype(np.uint8)
 
     def pick(self, owner: str, form: EditForm) -> str | None:
-        """Return the mark to put in place of the last one of a form's object, which is a click; None if no thing is there."""
+        """Turn the last click of ``form.object`` into a mark of the thing there, or return None if there is none."""
         with in_labels(self._labels(owner, form)), about("object"):
             self.warm_network()
             return self._player.things.mark_for(self._part(owner, form)[0], form.object or "")

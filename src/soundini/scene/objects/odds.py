@@ -29,7 +29,7 @@ _MISMATCH = 14.0
 _FASTEST = 2.5
 """How far an object is sought that the flow has lost, in multiples of its size."""
 _SLIVER = 1.5
-"""Ratio of its sides from which it is not sought. What is left of a half-hidden thing matches anywhere."""
+"""Largest aspect ratio for template matching. The thin rest of a half-hidden object would match anywhere."""
 _CLEARER = 2.5
 """Factor by which it must match better there than where it was."""
 
@@ -136,20 +136,22 @@ def _landing(odds: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) ->
     inside, template = (cut(each, box)[::step, ::step] for each in (odds > 0, here))
     if not inside.any():
         return None
-    before, after = (
-        cv2.matchTemplate(
-            cut(each, area)[::step, ::step], template, cv2.TM_SQDIFF, mask=inside.astype(np.uint8)
-        )
-        / (3 * inside.sum())
-        for each in (here, there)
-    )
+
+    def errors(picture: np.ndarray) -> np.ndarray:
+        searched = cut(picture, area)[::step, ::step]
+        sums = cv2.matchTemplate(searched, template, cv2.TM_SQDIFF, mask=inside.astype(np.uint8))
+        return sums / (3 * inside.sum())
+
+    after = errors(there)
     rows, columns = step * np.indices(after.shape) + np.array([[[area.y]], [[area.x]]])
     way = np.hypot((rows - box.y) / box.height, (columns - box.x) / box.width)
     best = after.argmin()
+    if way.flat[best] < 0.5:
+        return None
     # A look-alike would have matched around there before.
-    around = cv2.erode(before, np.ones((5, 5), np.uint8))
+    around = cv2.erode(errors(here), np.ones((5, 5), np.uint8))
     others = min(around.flat[best], after.flat[way.argmin()])
-    if way.flat[best] < 0.5 or others < _CLEARER * max(after.flat[best], _MISMATCH**2):
+    if others < _CLEARER * max(after.flat[best], _MISMATCH**2):
         return None
     x, y = int(columns.flat[best]), int(rows.flat[best])
     return Box(x, y, min(box.width, area.right - x), min(box.height, area.bottom - y))

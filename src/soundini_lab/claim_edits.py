@@ -41,6 +41,8 @@ WIDTH = 320
 STEPS = 12
 SIDE = 64
 """Every edit is the coarse stage of ``paper-small`` alone, in so many steps and pixels."""
+MARGIN = 24
+"""Pixels between the objects and their box. In the outline of a figure, nobody can name water."""
 SWELL = 24
 """Decibels by which a swelling sound grows."""
 SOUNDS: dict[str, Callable[..., Sound]] = {"fire": crackle, "sea": surf, "underwater": bubbles}
@@ -66,7 +68,7 @@ class BoxedClip:
 
 @dataclass(frozen=True)
 class MaskedClip:
-    """Files of frames and of their masks, known by their content. All objects of a mask are edited."""
+    """Files of frames and of their masks, known by their content. A box around all objects is edited."""
 
     frames: tuple[Path, ...] = field(repr=False)
     masks: tuple[Path, ...] = field(repr=False)
@@ -83,7 +85,7 @@ class MaskedClip:
                 "{folder}: a mask is empty, or of another size than the frames; correct it, or remove the clip",
                 folder=self.masks[0].parent,
             )
-        return np.stack(frames), np.stack(masks)
+        return np.stack(frames), np.stack([_boxed(mask) for mask in masks])
 
 
 @dataclass(frozen=True)
@@ -154,11 +156,14 @@ class Variant:
 
 
 _BY_CLIP = "clip", "consistency"
+_SOFT = {"region__feather": 0.3}
+"""Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
 VARIANTS = {
-    "soundini": Variant(("probability", "growth", "turn", "warp", "motion", "outside", *_BY_CLIP)),
+    "soundini": Variant(("probability", "growth", "turn", "warp", "motion", *_BY_CLIP)),
     "without L_SG": Variant(("probability",), {"guidance__lambda_sound": 0}),
     "without L_flow": Variant(("warp", "motion"), {"guidance__lambda_flow": 0}),
-    "without L_back": Variant(("outside",), {"guidance__lambda_background": 0}),
+    "soft edge": Variant(("outside",), _SOFT),
+    "without L_back": Variant(("outside",), _SOFT | {"guidance__lambda_background": 0}),
     "swelling": Variant(("growth",), {"sound__envelope": "loudness"}, "swelling"),
     "turning": Variant(("turn",), sound="turning"),
     "turning without L_DSG": Variant(("turn",), {"guidance__lambda_directional": 0}, "turning"),
@@ -166,7 +171,6 @@ VARIANTS = {
     "Blended Diffusion": Variant(_BY_CLIP, {"method": "blended-diffusion"}),
     "VQGAN+CLIP": Variant(_BY_CLIP, {"method": "vqgan-clip"}),
 }
-"""Each differs from the first in one thing, apart from its sound."""
 
 
 @dataclass(frozen=True)
@@ -256,11 +260,12 @@ def _recipe(case: Case, variant: Variant) -> Recipe:
     recipe = load_preset(SMALL_PACK).replace(
         seed=case.seed,
         sampling__steps=STEPS,
+        sampling__see=False,
         sampling__drift__speed=0,
         sound__envelope="off",
         sound__times="none",
         region__size=SIDE,
-        region__feather=0.3,
+        region__feather=0,
         window__stride=1,
         window__frames=FRAMES,
         blended__candidates=1,
@@ -281,6 +286,12 @@ def _read_picture(path: Path) -> np.ndarray:
         raise MediaError(
             "{file}: is no picture; replace it, or remove the clip", file=path
         ) from None
+
+
+def _boxed(mask: np.ndarray) -> np.ndarray:
+    box = np.zeros_like(mask)
+    box[tuple(slice(max(0, at.min() - MARGIN), at.max() + 1 + MARGIN) for at in mask.nonzero())] = 1
+    return box
 
 
 def _narrowed(picture: np.ndarray) -> np.ndarray:

@@ -68,7 +68,7 @@ CLAIMS = (
     Claim("L_DSG helps it to follow", "turn", "turning", "turning without L_DSG"),
     Claim("L_flow lowers the warp error", "warp", "soundini", "without L_flow", -1),
     Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
-    Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),
+    Claim("L_back keeps the background", "outside", "soft edge", "without L_back", -1),
     *(
         Claim(f"it beats {baseline}", metric, "soundini", baseline)
         for baseline in ("Neural Layered Atlases", "Blended Diffusion", "VQGAN+CLIP")

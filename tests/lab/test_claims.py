@@ -26,7 +26,7 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
         ours = {"probability": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (ours if name == "soundini" else {})
+        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (ours if name in ("soundini", "soft edge") else {})
 
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
 
@@ -46,8 +46,8 @@ def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
         SoundEditor.from_pretrained("paper-small"), small_judge.small_judge(), tmp_path
     )
     first = examiner.task(CASES[0], "soundini").finish()
-    assert first.keys() >= claims.METRICS.keys()
-    assert first["outside"] > 0
+    assert claims.METRICS.keys() - first.keys() == {"outside"}
+    assert examiner.task(CASES[0], "soft edge").finish()["outside"] > 0
     monkeypatch.setattr(SoundEditor, "__call__", None)
     assert examiner.task(CASES[0], "soundini").finish() == first
 
@@ -60,13 +60,13 @@ def test_neither_end_of_a_turning_sound_drowns_the_other():
 
 
 def test_one_loss_is_turned_off_at_a_time():
-    full = claim_edits._recipe(CASES[0], VARIANTS["soundini"])
+    recipes = {name: claim_edits._recipe(CASES[0], variant) for name, variant in VARIANTS.items()}
     changed = [
-        differing(claim_edits._recipe(CASES[0], variant), full)
-        for name, variant in VARIANTS.items()
-        if "without" in name
+        differing(recipes[claim.other], recipes[claim.ours])
+        for claim in claims.CLAIMS
+        if "without" in claim.other
     ]
-    losses = ("sound", "flow", "background", "directional")
+    losses = ("sound", "directional", "flow", "flow", "background")
     assert changed == [{f"guidance.lambda_{loss}": 0} for loss in losses]
 
 
@@ -87,12 +87,12 @@ def davis(tmp_path):
     return tmp_path
 
 
-def test_clips_of_davis_come_with_the_mask_of_each_frame(davis):
+def test_clips_of_davis_come_with_a_box_around_the_mask_of_each_frame(davis):
     first, second = davis_cases(davis)
     assert first.sound != second.sound
     frames, masks = first.clip.read()
     assert frames.shape == (3, 213, 320, 3)
-    assert masks[:, 100].argmax(1).tolist() == [0, 7, 13]
+    assert (masks[:, 100].argmin(1) - claim_edits.MARGIN).tolist() == [107, 113, 120]
     assert masks.max() == 1
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"

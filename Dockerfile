@@ -1,4 +1,4 @@
-# soundini on a CPU. This image is untested. See docs/serving.md.
+# soundini on a CPU. This image is untested. See docs/http-api.md.
 FROM python:3.12-slim
 ARG PIP_EXTRA_INDEX_URL
 ENV PIP_NO_CACHE_DIR=1 PYTHONUNBUFFERED=1 SOUNDINI_HOME=/work/.soundini HOME=/tmp

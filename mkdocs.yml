@@ -46,7 +46,6 @@ nav:
   - Program:
       - Python: api.md
       - HTTP: http-api.md
-      - Serving others: serving.md
       - Commands: cli.md
   - Research:
       - The models: model-cards.md

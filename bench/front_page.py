@@ -3,7 +3,7 @@
     python bench/front_page.py MEDIA [-o docs/images]
 
 MEDIA is a folder with the clips and recordings that are named below; THIRD_PARTY.md says where they come from. Each recording
-gets a neutral file name, and each edit has default settings. The lava needs: soundini weights fetch paper-cpu objects
+gets a neutral file name, and each edit has default settings. It needs: soundini weights fetch paper-small objects
 """
 
 from __future__ import annotations
@@ -38,16 +38,17 @@ class Shot(NamedTuple):
     options: dict[str, Any]
 
 
-JUGGLER = {"object": (0.46, 0.04, 0.2, 0.92), "models": "paper-cpu"}
+SKY = {"region": "sky", "models": "paper-small"}
+JUGGLER = {"object": (0.46, 0.04, 0.2, 0.92), "models": "materials"}
 SHOTS = (
-    Shot("05_default_juggle.mp4", "fireplace.ogg", 0, "a fire: guided diffusion", JUGGLER),
-    Shot("palmtrees_loop_512.mp4", "storm.ogg", 1.5, "thunder: drawn", {}),
-    Shot("01_dog.mp4", "Kevin_MacLeod_-_Vibe_Ace.ogg", 14, "a song: drawn", {}),
+    Shot("palmtrees_loop_512.mp4", "storm.ogg", 1.5, "thunder: the paper's method", SKY),
+    Shot("05_default_juggle.mp4", "fireplace.ogg", 0, "a fire: a material", JUGGLER),
+    Shot("01_dog.mp4", "Kevin_MacLeod_-_Vibe_Ace.ogg", 14, "a song: an effect", {}),
 )
 
 
 def excerpt_of(shot: Shot, media: Path) -> Sound:
-    """Cut a recording to the shot's length. On a thing it swells from silence, so that one sees the material rise."""
+    """Cut a recording to the shot's length. On an object it swells from silence, so that one sees the material rise."""
     whole = resample(load_sound(media / shot.recording).mono(), RATE).samples
     samples = whole[:, round(shot.begin * RATE) :][:, : SECONDS * RATE]
     samples = 0.9 * samples / np.abs(samples).max()

@@ -6,6 +6,7 @@ import pytest
 import media_factory as make
 from soundini.batch.run import find_clashes
 from soundini.errors import ConfigError
+from soundini.scene import store
 
 STREET = {"video": "clips/street.mp4"}
 
@@ -42,6 +43,7 @@ def test_each_bad_row_is_reported_and_nothing_is_left(batch, problems, folder, t
         assert words in problem
         assert "\n" not in problem
     assert found[-1] == "", "the good row"
+    store.clear()  # what was read of the good clip serves its edit
     assert (tree(tmp_path), tree(home)) == before
 
 

@@ -79,7 +79,7 @@ def test_one_line_for_every_bad_row_and_nothing_is_begun(batch, folder, home):
     assert lines[0].startswith("soundini: error: jobs.yaml, row 2 (no.mp4 by noise.wav): ")
     assert "no frame at 77" in lines[1]
     assert sorted(folder.iterdir()) == sorted([*before, folder / "jobs.yaml"])
-    assert list(home.iterdir()) == []
+    assert list(home.iterdir()) == [home / "objects"], "what was read, and no job"
 
 
 def test_a_row_replaces_a_video_of_another_program_only_when_asked(run, folder):

@@ -1,6 +1,7 @@
 """``--object`` and ``mask export``, without the network: colours and flow follow a red disc."""
 
 import json
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -8,8 +9,11 @@ from PIL import Image
 
 import media_factory as make
 from soundini import SoundEditor, edit_file
+from soundini.base.threads import thread_count
 from soundini.media.video import Video
 from soundini.request.record import Record
+from soundini.scene import store
+from soundini.scene.objects import following
 
 from .conftest import assert_refused
 
@@ -136,6 +140,28 @@ def test_a_photograph_has_objects(run, tmp_path, out):
         run("edit", still, "--effect", "fire", "--object", "50,48@0.2s", "--end", 8, "-o", out)[0]
         == 0
     )
+
+
+def test_printed_and_estimated_times_include_following(run, ball, out, monkeypatch):
+    """On a clock that only following moves, by ten seconds for a frame."""
+    followed = []
+    write = following._write_odds
+    monkeypatch.setattr(following, "_write_odds", lambda *given: followed.append(write(*given)))
+    clock = SimpleNamespace(perf_counter=lambda: 10.0 * len(followed))
+    for module in ("editing.files", "editing.cost", "cli.dry_run"):
+        monkeypatch.setattr(f"soundini.{module}.time", clock)
+    monkeypatch.setattr("soundini.editing.overview.EXCERPT_FRAMES", 3)
+    monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", 1)
+    asked = "edit", ball, "--effect", "rain", "--object", "50,48", "--end", 6, "-o", out
+    asked += "--method", "drawn", "--set", "window.frames=1", "--set", "window.stride=1"
+    assert "seconds     60.0" in run(*asked)[1]
+    for more, frames in ((["--exact"], 6), ([], 3)):
+        store.clear()
+        followed.clear()
+        assert "about 60 s" in run(*asked, "--dry-run", *more)[1]
+        assert len(followed) == frames
+    monkeypatch.setattr("soundini.cli.dry_run.FOLLOWING_SECONDS", 7 * thread_count())
+    assert "about 21 s" in run(*asked, "--dry-run")[1]
 
 
 def test_stored_mattes_can_be_cleared(run, ball, tmp_path, home):

@@ -9,8 +9,8 @@ import media_factory as make
 from soundini import ModelError, SoundEditor
 from soundini.cli import main
 from soundini.media.video_info import read_info
+from soundini.scene import store
 from soundini.scene.footage import footage_reader
-from soundini.scene.objects import store
 from soundini.scene.objects.library import fitting_library
 from soundini.web.things import Things
 

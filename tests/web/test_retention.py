@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from soundini.scene import store
 from soundini.web.jobs import TICKET, Keep
 from soundini.web.limits import MissingError
 
@@ -42,6 +43,27 @@ def test_uploads_that_nobody_used_are_deleted_and_others_are_not(service, form_f
     assert not film.exists()
     with pytest.raises(MissingError):
         service.uploads.find(ME, old.video)
+
+
+@pytest.mark.parametrize("is_asked", [True, False])
+def test_what_was_read_outlasts_the_server_and_goes_with_its_upload(
+    service_in, short_form, monkeypatch, is_asked
+):
+    monkeypatch.setattr("soundini.web.footage._PATIENCE", 0)
+    service = service_in()
+    form = short_form(service)
+    list(service.read(ME, form))
+    service.close()
+    again = service_in()
+    monkeypatch.delattr("soundini.media.video.Video.frames")
+    monkeypatch.delattr("soundini.scene.parser.SceneParser.parse_resized")
+    assert list(again.read(ME, form))[-1] == 1
+    assert store.size()
+    if is_asked:
+        again.uploads.delete(ME, form.video)
+    else:
+        again.queue.tidy(Keep(files=1), time.time() + 2 * DAY)
+    assert store.size() == 0
 
 
 def test_use_makes_an_upload_young(service, form_for, rounds):

@@ -15,9 +15,13 @@ from soundini.base.files import write_durably
 
 
 def write_sealed(path: Path, arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> None:
+    write_durably(path, sealed(arrays, facts))
+
+
+def sealed(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> bytes:
     stored = {name: np.ascontiguousarray(array) for name, array in arrays.items()}
     text = json.dumps(facts)
-    write_durably(path, save(stored, metadata={"facts": text, "sha256": _digest(stored, text)}))
+    return save(stored, metadata={"facts": text, "sha256": _digest(stored, text)})
 
 
 def read_sealed(path: Path) -> tuple[dict[str, np.ndarray], dict[str, Any]] | None:

@@ -1,13 +1,15 @@
-"""``soundini edit --dry-run``: print the plan and the cost of an edit, and write nothing."""
+"""``soundini edit --dry-run``: print the plan and the cost of an edit, and write no output."""
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress
 
 import numpy as np
 from rich.console import Console
 
+from soundini.base.threads import thread_count
 from soundini.cli.job import describe_sound, prepare
 from soundini.cli.options import print_warning
 from soundini.cli.progress import format_span
@@ -20,8 +22,39 @@ from soundini.editing.models import ModelCache
 from soundini.editing.overview import Overview
 from soundini.editing.passes import Pass
 from soundini.errors import MaskError, Message, UnheardError
+from soundini.events import MaskMade
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest
+from soundini.scene.objects.following import FOLLOWING_SECONDS
+
+
+class _FollowingTimer:
+    """Tells from the progress of an excerpt how long following takes, without the loading of the network."""
+
+    def __init__(self) -> None:
+        self._total = 0
+        self._done = 0
+        self._advanced_at: float | None = None
+        self._timed_seconds = 0.0
+        self._timed_frames = 0
+
+    def watch(self, event: MaskMade) -> None:
+        if not event.is_following:
+            return
+        now = time.perf_counter()
+        advance = event.frames - self._done
+        if advance > 0 and self._advanced_at is not None:
+            self._timed_seconds += now - self._advanced_at
+            self._timed_frames += advance
+        self._advanced_at = now if advance > 0 else None
+        self._done, self._total = event.frames, event.total or event.frames
+
+    @property
+    def seconds(self) -> float:
+        """The time for all of the excerpt. If its mattes were stored, the usual pace is assumed."""
+        if not self._timed_frames:
+            return self._total * FOLLOWING_SECONDS / thread_count()
+        return self._total * self._timed_seconds / self._timed_frames
 
 
 def print_plan(request: EditRequest, *, exact: bool = False) -> None:
@@ -45,7 +78,7 @@ def print_plan(request: EditRequest, *, exact: bool = False) -> None:
             heard = "" if sound is None else f"{alone.sound_path}: {sound.duration:.2f} s; "
             print(f"sound        {heard}{describe_sound(one)}")
             _print_pass(one, boxes=True)
-        _print_end(request, cost.seconds, cost.memory, edit.warnings)
+        _print_end(request, edit.reading_seconds + cost.seconds, cost.memory, edit.warnings)
 
 
 def _print_from_excerpts(
@@ -55,16 +88,21 @@ def _print_from_excerpts(
 ) -> None:
     """Print the plan of a long edit. Windows are counted for all of it, and the rest is taken from its excerpts."""
     models = ModelCache()
+    timers = [_FollowingTimer() for _ in excerpts]
     with ExitStack() as stack:
         edits = [
-            stack.enter_context(closing(prepare(alone, console, models.open(alone), frames)))
-            for alone, (frames, _) in zip(overview.request.each, excerpts, strict=True)
+            stack.enter_context(
+                closing(prepare(alone, console, models.open(alone), frames, timer.watch))
+            )
+            for alone, (frames, _), timer in zip(
+                overview.request.each, excerpts, timers, strict=True
+            )
         ]
         with console.status("measuring a step"):
             costs = [estimate(edit) for edit in edits]
     _print_start(edits[0], overview.frames, float(overview.edges[-1] - overview.edges[0]))
     seconds = 0.0
-    for edit, (frames, strength), cost in zip(edits, excerpts, costs, strict=True):
+    for edit, (frames, strength), cost, timer in zip(edits, excerpts, costs, timers, strict=True):
         (one,) = edit.passes
         whole = overview.extended(one, strength)
         audible = f"heard in {np.count_nonzero(whole.cues.strength)} frames"
@@ -72,6 +110,7 @@ def _print_from_excerpts(
         print(f"sound        {edit.request.sound_path}: {audible}; {heard}")
         _print_pass(whole, boxes=False)
         seconds += cost.seconds * whole.edited_frames / max(1, one.edited_frames)
+        seconds += edit.reading_seconds + timer.seconds * (len(overview.frames) / len(frames) - 1)
     warnings = dict.fromkeys(note for edit in edits for note in (*edit.notes, *edit.doubts))
     partly = Message("only a few seconds were read and checked; --exact reads the whole video")
     _print_end(overview.request, seconds, max(cost.memory for cost in costs), [*warnings, partly])

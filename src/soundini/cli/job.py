@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Generator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -23,7 +23,7 @@ from soundini.cli.progress import (
     stop_on_interrupt,
 )
 from soundini.errors import ConfigError, MediaError, Message, NotFiniteError, shell_command
-from soundini.events import EditDone, EditEvent, FileDone
+from soundini.events import EditDone, EditEvent, FileDone, MaskMade
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 
@@ -47,14 +47,19 @@ def chosen(request: EditRequest) -> EditRequest:
 
 
 def prepare(
-    request: EditRequest, console: Console, pack: Pack | None = None, excerpt: range | None = None
+    request: EditRequest,
+    console: Console,
+    pack: Pack | None = None,
+    excerpt: range | None = None,
+    watch: Callable[[MaskMade], None] = lambda _: None,
 ) -> FileEdit:
     """Check the inputs, load the models unless they are given, and show the progress."""
     with shown_preparation(console) as show:
         from soundini.editing.files import preparing_edit
         from soundini.editing.inputs import Reading
 
-        return finish(preparing_edit(request, pack, reading=Reading(excerpt)), show)
+        work = preparing_edit(request, pack, reading=Reading(excerpt))
+        return finish(work, lambda event: (show(event), watch(event)))
 
 
 def _offer_clip() -> None:

@@ -134,10 +134,10 @@ class MaskExport(_MaskCommand):
 
 @dataclass(frozen=True)
 class MaskClear:
-    """Delete the stored mattes of followed objects. An edit that needs one follows its object again."""
+    """Delete the stored mattes of followed objects, and what was read of clips. An edit makes again what it needs."""
 
     def run(self) -> int:
-        from soundini.scene.objects import store
+        from soundini.scene import store
 
         freed = store.size()
         store.clear()

@@ -94,6 +94,7 @@ class FileEdit:
         spools: the masks, on disk until :meth:`close`.
         side: most pixels of a side of the frames, if they are edited smaller than they are.
         notes: what was assumed of the inputs, one line each.
+        reading_seconds: wall time of reading the inputs, with the following of objects.
     """
 
     request: EditRequest
@@ -105,6 +106,7 @@ class FileEdit:
     spools: tuple[MaskSpool, ...]
     side: int | None = None
     notes: tuple[Message, ...] = ()
+    reading_seconds: float = 0.0
 
     @property
     def frames(self) -> list[int]:

@@ -61,7 +61,9 @@ def preparing_edit(
     def load() -> Pack:
         return pack if pack is not None and suffices(pack, request) else load_models(request)
 
+    began = time.perf_counter()
     edit = yield from reading_edit(request, load, reading)
+    edit = replace(edit, reading_seconds=time.perf_counter() - began)
     try:
         passes = tuple(map(fit_to_memory, edit.passes))
     except BaseException:
@@ -135,7 +137,7 @@ def run_edit(
                 end = event
             yield event
     assert end is not None
-    seconds = time.perf_counter() - began
+    seconds = edit.reading_seconds + time.perf_counter() - began
     record = _record(edit, end, seconds).write(token)
     warnings = (
         *edit.warnings,

@@ -168,10 +168,10 @@ class _Part:
 
     def frames_for_masks(self, *, is_fitted: bool, is_tracked: bool) -> Iterator[np.ndarray]:
         """Decode the frames at the size that masks need. Masks that only count them get empty ones, once the footage is known."""
-        footage = self.source.footage
+        side = self.reading.side if is_fitted else FLOW_SIDE
+        footage = self.source.recall(side)
         if footage is not None and not is_fitted and not is_tracked:
             return repeat(np.empty(0), len(footage.frames))
-        side = self.reading.side if is_fitted else FLOW_SIDE
         return (frame.rgb for frame in self.source.frames(side))
 
 

@@ -99,8 +99,15 @@ class CameraPath:
         self._interrupted: _Interrupted | None = None
         self._shots: list[ShotFootage] = []
 
+    @classmethod
+    def of(cls, shots: list[ShotFootage], pixel_aspect: float) -> CameraPath:
+        """Return a camera whose shots are known. No frame can be added to it."""
+        camera = cls(pixel_aspect)
+        camera._shots = shots
+        return camera
+
     def __len__(self) -> int:
-        return len(self._steps)
+        return len(self._steps) or sum(map(len, self._shots))
 
     def add(self, frame: np.ndarray) -> None:
         """Add the next frame, ``uint8 [H, W, 3]``."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import groupby, islice
 from pathlib import Path
@@ -13,15 +13,17 @@ from pathlib import Path
 import numpy as np
 
 from soundini.errors import MediaError, Message, Option
-from soundini.media.limits import SOUND_SECONDS
+from soundini.media.limits import FRAMES, SOUND_SECONDS, VIDEO_SECONDS
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.mattes import Mattes, MatteSource, matte_source
-from soundini.scene.shot import ShotFootage
+from soundini.scene.parser import weights_file
+from soundini.scene.shot import ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import Stage
+from soundini.scene.store import StoredClip
 
 
 @dataclass(frozen=True, eq=False)
@@ -55,6 +57,32 @@ def moments_of(
     return (edges[:-1] + edges[1:]) / 2, (float(edges[0]), float(edges[-1]))
 
 
+@dataclass(frozen=True)
+class _StoredPart:
+    """The footage of a part of a file in the store, for each size at which it was read: the camera depends on that."""
+
+    clip: StoredClip
+    info: VideoInfo
+    bounds: tuple[int, int | None]
+
+    def load(self, side: int | None, mattes: MatteSource) -> Footage | None:
+        if (found := self.clip.load(self._key(side))) is None:
+            return None
+        arrays, (frames, times, shots) = found
+        camera = CameraPath.of(unpack_shots(arrays, shots), float(self.info.sample_aspect_ratio))
+        return Footage(range(*frames), [Fraction(time) for time in times], camera, mattes)
+
+    def save(self, side: int | None, footage: Footage) -> None:
+        arrays, shots = pack_shots(footage.camera.shots)
+        frames = footage.frames.start, footage.frames.stop
+        self.clip.save(self._key(side), arrays, (frames, list(map(str, footage.times)), shots))
+
+    def _key(self, side: int | None) -> object:
+        full = max(self.info.width, self.info.height)
+        limits = FRAMES.value, VIDEO_SECONDS.value, SOUND_SECONDS.value  # decoding checks them
+        return replace(self.info, path=Path()), self.bounds, min(side or full, full), limits
+
+
 class FootageReader:
     """Decodes a part as often as it is asked to, and measures it the first time.
 
@@ -63,6 +91,7 @@ class FootageReader:
         pixel_aspect: width of a pixel divided by its height.
         is_still: whether all frames show the same picture.
         footage: what an earlier reading found.
+        stored: keeps that for other readers.
     """
 
     def __init__(
@@ -73,19 +102,27 @@ class FootageReader:
         pixel_aspect: float = 1.0,
         is_still: bool = False,
         footage: Footage | None = None,
+        stored: _StoredPart | None = None,
     ) -> None:
         self._decode = decode
         self._pixel_aspect = pixel_aspect
         self._is_still = is_still
         self._mattes = mattes
+        self._stored = stored
         self.footage = footage
 
     @property
     def mattes(self) -> MatteSource:
         return self.footage.mattes if self.footage else self._mattes
 
+    def recall(self, side: int | None) -> Footage | None:
+        """Return what :meth:`read` would, or None if that has to decode."""
+        if self.footage is None and self._stored is not None:
+            self.footage = self._stored.load(side, self._mattes)
+        return self.footage
+
     def frames(self, side: int | None) -> Iterator[VideoFrame]:
-        if self.footage is not None:
+        if self.recall(side) is not None:
             yield from self._decode(side, None)
             return
         camera = CameraPath(self._pixel_aspect)
@@ -101,6 +138,8 @@ class FootageReader:
             yield frame
         numbers = range(stop - len(times), stop)
         self.footage = Footage(numbers, [*times, end], camera, self._mattes, self._is_still)
+        if self._stored is not None:
+            self._stored.save(side, self.footage)
 
     def pictures(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
         """Decode some of the frames, which are counted from the first."""
@@ -108,7 +147,7 @@ class FootageReader:
 
     def read(self, side: int | None) -> Footage:
         """Return the footage, and decode it first unless that was done."""
-        if self.footage is None:
+        if self.recall(side) is None:
             deque(self.frames(side), 0)
         assert self.footage is not None
         return self.footage
@@ -117,7 +156,7 @@ class FootageReader:
 def footage_reader(
     info: VideoInfo, first: int, stop: int | None, models: str, known: Footage | None = None
 ) -> FootageReader:
-    """Return the reader of a part of a file, with the mattes of some models."""
+    """Return the reader of a part of a file, with the mattes of some models. What it finds is kept in the store."""
 
     def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
         part = (first, stop) if rows is None else (first + rows.start, first + rows.stop)
@@ -133,12 +172,14 @@ def footage_reader(
             what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
             raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
 
+    clip = StoredClip(info.path, weights_file(models))
     return FootageReader(
         decode,
-        matte_source(models),
+        matte_source(models, clip),
         pixel_aspect=float(info.sample_aspect_ratio),
         is_still=info.is_photograph,
         footage=known,
+        stored=None if info.is_photograph else _StoredPart(clip, info, (first, stop)),
     )
 
 

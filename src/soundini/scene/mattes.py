@@ -20,6 +20,7 @@ from soundini.scene.figures import Figure, FigureTracker, lowest_row
 from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.parser import SceneParser, input_size, load_parser
 from soundini.scene.stage import Stage
+from soundini.scene.store import StoredClip
 
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
@@ -116,8 +117,9 @@ class ParsedMattes:
     both neighbouring keyframes and mixed. So they depend on no frame beyond these. Fast figures get a keyframe between.
     """
 
-    def __init__(self, parser: SceneParser) -> None:
+    def __init__(self, parser: SceneParser, stored: StoredClip | None = None) -> None:
         self._parser = parser
+        self._stored = stored
         self._parsed: dict[bytes, np.ndarray] = {}
         self._lock = Lock()
 
@@ -135,7 +137,13 @@ class ParsedMattes:
         key = hashlib.blake2b(frame.picture.tobytes()).digest()
         with self._lock:
             if key not in self._parsed:
-                shares = self._parser.parse_resized(frame.picture).astype(np.float16)
+                name = key, frame.picture.shape
+                if found := self._stored and self._stored.load(name):
+                    shares = found[0]["shares"]
+                else:
+                    shares = self._parser.parse_resized(frame.picture).astype(np.float16)
+                    if self._stored:
+                        self._stored.save(name, {"shares": shares})
                 self._parsed = dict([*self._parsed.items(), (key, shares)][-KEPT_KEYFRAMES:])
             return self._parsed[key].astype(np.float32)
 
@@ -239,6 +247,6 @@ def _carry(keyframe: _Keyframe, frame: _Frame) -> tuple[np.ndarray, np.ndarray]:
     return np.stack([warped(share) for share in keyframe.shares.result()]), trust
 
 
-def matte_source(models: str = EMBEDDED) -> ParsedMattes:
+def matte_source(models: str = EMBEDDED, stored: StoredClip | None = None) -> ParsedMattes:
     """Return the mattes by the parser of a pack, see :func:`~soundini.scene.parser.load_parser`."""
-    return ParsedMattes(load_parser(models))
+    return ParsedMattes(load_parser(models), stored)

@@ -129,9 +129,13 @@ def input_size(picture: np.ndarray) -> tuple[int, int]:
 
 def load_parser(models: str = EMBEDDED) -> SceneParser:
     """Load the parser in the folder of a pack, or the embedded one for models that have none of their own."""
+    return _loaded(weights_file(models))
+
+
+def weights_file(models: str = EMBEDDED) -> Path:
     own = Path(models) / FOLDER
     folder = own if models != EMBEDDED and own.is_dir() else embedded_folder() / FOLDER
-    return _loaded(folder.absolute() / WEIGHTS_FILE)
+    return folder.absolute() / WEIGHTS_FILE
 
 
 @once_per_file(2)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from typing import Any
 
 import cv2
 import numpy as np
 
-from soundini.scene.matching import Match
+from soundini.scene.matching import Match, Motion
 from soundini.scene.picture import (
     BLANK,
     WHOLE,
@@ -198,6 +199,45 @@ def shots_of(
             )
         )
     return shots
+
+
+def pack_shots(shots: Sequence[ShotFootage]) -> tuple[dict[str, np.ndarray], list[Any]]:
+    """Turn shots into arrays and JSON values, without rounding."""
+    arrays: dict[str, np.ndarray] = {}
+    facts = []
+    for shot in shots:
+        motions = [(match.motion.shift, match.motion.twist) for match in shot.matches]
+        own = {
+            **{name: getattr(shot, name) for name in ("tones", "fades", "is_hidden", "marks")},
+            **{f"copy {frame}": copy for frame, copy in shot.copies.items()},
+            **{f"tracks {frame}": match.tracks for frame, match in enumerate(shot.matches)},
+            "motions": np.array(motions, complex).view(float),
+        }
+        arrays |= {f"{shot.first} {name}": each for name, each in own.items() if each is not None}
+        likeness = [match.likeness for match in shot.matches]
+        facts.append((shot.first, shot.frame_aspect, shot.edges, likeness, list(shot.copies)))
+    return arrays, facts
+
+
+def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list[ShotFootage]:
+    """Read what :func:`pack_shots` returned."""
+    return [
+        ShotFootage(
+            first,
+            frame_aspect,
+            tuple(edges),
+            arrays.get(f"{first} tones"),
+            [
+                Match(Motion(*motion), arrays[f"{first} tracks {frame}"], likeness[frame])
+                for frame, motion in enumerate(arrays[f"{first} motions"].view(complex).tolist())
+            ],
+            arrays[f"{first} fades"],
+            arrays[f"{first} is_hidden"],
+            arrays[f"{first} marks"],
+            {frame: arrays[f"{first} copy {frame}"] for frame in copies},
+        )
+        for first, frame_aspect, edges, likeness, copies in facts
+    ]
 
 
 def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:

@@ -20,7 +20,6 @@ from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.mattes import Mattes, MatteSource, groups_of
-from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -48,7 +47,8 @@ def reading(
     ends = [end for end in (stop, info.frame_count) if end is not None]
     total = max(1, min(ends, default=first) - first)
     reader = footage_reader(info, first, stop, models)
-    for done, frame in enumerate(reader.frames(FLOW_SIDE), 1):
+    unread = () if reader.recall(FLOW_SIDE) else reader.frames(FLOW_SIDE)
+    for done, frame in enumerate(unread, 1):
         kept.keep(info, frame.index, frame.rgb)
         if done % _REPORTED_FRAMES == 0:
             yield _DECODED_SHARE * min(1, done / total)
@@ -97,19 +97,8 @@ def cut_footage(whole: Footage, frames: range, info: VideoInfo, kept: SmallFrame
         matches = shot.matches[first : last - 1]
         begins = shot.first + first - start
         shots.append(replace(shot, first=begins, matches=matches, copies=copies, **by_frame))
-    camera = _CutPath(shots, whole.camera.pixel_aspect)
+    camera = CameraPath.of(shots, whole.camera.pixel_aspect)
     return replace(whole, frames=frames, times=whole.times[start : stop + 1], camera=camera)
-
-
-class _CutPath(CameraPath):
-    """A camera whose shots are known."""
-
-    def __init__(self, shots: list[ShotFootage], pixel_aspect: float) -> None:
-        super().__init__(pixel_aspect)
-        self._shots = shots
-
-    def __len__(self) -> int:
-        return sum(map(len, self._shots))
 
 
 @dataclass(frozen=True)

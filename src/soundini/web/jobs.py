@@ -31,7 +31,7 @@ from soundini.events import (
 )
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
-from soundini.web.uploads import ID, clean_label, last_used, owner_folder
+from soundini.web.uploads import ID, clean_label, delete_upload, last_used, owner_folder
 from soundini.web.views import ENDED, JobView, SavedMessage, Summary
 
 _LOG = logging.getLogger("soundini.web")
@@ -413,7 +413,7 @@ class JobQueue:
             needed = self.needed()
             for folder in self.folder.glob("owners/*/files/*"):
                 if folder.name not in needed and last_used(folder) < before:
-                    shutil.rmtree(folder, ignore_errors=True)
+                    delete_upload(folder, ignore_errors=True)
             for frames in self.folder.glob("owners/*/plays/*"):
                 if last_used(frames) < before:
                     shutil.rmtree(frames, ignore_errors=True)

@@ -12,7 +12,7 @@ from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.paper.packs import with_prior
 from soundini.request.edit import is_sampled
-from soundini.scene.objects.following import load_network
+from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ CODING = (0.0, 0.11)
 ENLARGING = (0.0, 0.06)
 PARSING = (0.015, 0.05)
 TRACKING = (0.05, 0.07)
-FOLLOWING = (0.5, 0.05)
+FOLLOWING = (FOLLOWING_SECONDS, 0.05)
 PAINTING = (0.07, 0.23)
 """Processor seconds that each takes of a download's frame, and more for a million pixels."""
 VIEW_PRODUCTS = 62

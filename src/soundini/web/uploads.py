@@ -81,6 +81,14 @@ def last_used(path: Path) -> float:
         return math.inf
 
 
+def delete_upload(folder: Path, *, ignore_errors: bool = False) -> None:
+    """Delete the folder of an upload, and what the store has of it."""
+    from soundini.scene import store
+
+    store.forget(folder / CONTENTS["video"])
+    shutil.rmtree(folder, ignore_errors)
+
+
 def owner_folder(root: Path, owner: str) -> Path:
     return root / "owners" / owner
 
@@ -223,7 +231,7 @@ class Uploads:
                     and path.name not in needed
                     and now - last_used(path) > _IN_USE_SECONDS
                 ):
-                    shutil.rmtree(path, ignore_errors=True)
+                    delete_upload(path, ignore_errors=True)
                     del files[path]
         if len(files) >= limits.files:
             raise TooLargeError(
@@ -280,7 +288,7 @@ class Uploads:
 
     def delete(self, owner: str, file_id: str) -> None:
         """Delete a file of an owner. Jobs that use it can no longer be resumed."""
-        shutil.rmtree(self._folder(owner, file_id))
+        delete_upload(self._folder(owner, file_id))
 
     def _folder(self, owner: str, file_id: str) -> Path:
         folder = owner_folder(self._root, owner) / "files" / file_id

@@ -13,8 +13,8 @@ from soundini.base.generators import finish
 from soundini.editing.arrays import array_reader
 from soundini.errors import MaskError
 from soundini.masks.objects import following_marks
+from soundini.scene import store
 from soundini.scene.layers import PARTS
-from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import follow, load_network

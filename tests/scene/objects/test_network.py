@@ -12,8 +12,9 @@ from transformers import Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoMo
 from soundini.base.generators import finish
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
+from soundini.scene import store
 from soundini.scene.layers import PARTS
-from soundini.scene.objects import network, store
+from soundini.scene.objects import network
 from soundini.scene.objects.following import follow, load_network
 from soundini.scene.objects.network import Sam
 from soundini.scene.objects.odds import overlap

@@ -28,7 +28,7 @@ from soundini.base.files import file_hash, make_folder_of, write_error, write_wh
 from soundini.base.installed import can_run_network
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file
-from soundini.scene.objects import store
+from soundini.scene import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.library import fitting_library
@@ -41,6 +41,8 @@ if TYPE_CHECKING:
 
 READ_SIDE = 960
 """Most pixels of the longer side of the frames in which an object is followed."""
+FOLLOWING_SECONDS = 0.5
+"""Usual processor time in which the network follows an object through a frame."""
 
 _METHOD = 4
 """Part of the name of stored mattes. Raise it when a change would give other ones."""

@@ -1,0 +1,177 @@
+"""What is slow to find in a video, on disk: a folder for each followed object, and one for each clip that was read."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shutil
+from collections.abc import Mapping
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from threading import Lock
+from typing import Any
+
+import av
+import cv2
+import numpy as np
+
+from soundini import __version__
+from soundini.base.files import PartialFile, home_folder, rename_over
+from soundini.base.sealed import read_sealed, sealed
+from soundini.errors import MediaError
+
+LIMIT = 2 * 10**9
+"""Bytes beyond which folders are deleted."""
+CLIP_SHARE = 1 / 4
+"""Fraction of the limit that one clip may take."""
+_STEP = 1 / 64
+"""Fraction of the limit that is made free at once, because measuring the store takes longer than writing a file."""
+_HASHED_BYTES = 2**27
+"""Most bytes of a file that are read for its fingerprint. A preview of a long video must not read all of it."""
+_CLIP = "clip-"
+_METHOD = 1
+"""Part of the name of a stored clip. Raise it when a change would find other shots, motion or parts."""
+
+
+def folder() -> Path:
+    return home_folder() / "objects"
+
+
+def size() -> int:
+    """Return the bytes of all that is stored."""
+    return sum(taken for _, taken in _entries())
+
+
+def clear() -> None:
+    shutil.rmtree(folder(), ignore_errors=True)
+
+
+def use(key: str) -> Path:
+    """Return the folder of an object or a clip, which may not exist, and note that it is in use."""
+    path = folder() / key
+    with suppress(OSError):
+        os.utime(path)
+    return path
+
+
+def trim(keep: Path, room: float = 0) -> None:
+    """Delete other folders until the store is so many bytes below its limit."""
+    entries = _entries()
+    total = room + sum(taken for _, taken in entries)
+    for path, taken in entries:
+        if total > LIMIT and path != keep:
+            shutil.rmtree(path, ignore_errors=True)
+            total -= taken
+
+
+def forget(video: Path) -> None:
+    """Delete what was read of a file, which includes small copies of its frames."""
+    with suppress(OSError):
+        for path in folder().glob(f"{_CLIP}{_fingerprint(video)}-*"):
+            shutil.rmtree(path, ignore_errors=True)
+
+
+class StoredClip:
+    """What was read of a file, by any process. Threads may share it.
+
+    It only saves time, so nothing here fails: what is damaged is missing, and what cannot be written is not kept.
+
+    Args:
+        weights: of the scene parser.
+    """
+
+    def __init__(self, video: Path, weights: Path) -> None:
+        self._files = video, weights
+        self._store = folder()
+        self._name = self._present_name()
+        self._room = 0.0
+        self._lock = Lock()
+        if self._name:
+            use(self._name)
+
+    def load(self, key: object) -> tuple[dict[str, np.ndarray], Any] | None:
+        """Return the arrays and the JSON value that were saved for a key with the same ``repr``."""
+        path = self._path(key)
+        with suppress(OSError):
+            if (found := read_sealed(path)) and found[1].get("name") == path.stem:
+                return found[0], found[1]["facts"]
+        return None
+
+    def save(self, key: object, arrays: Mapping[str, np.ndarray], facts: object = None) -> None:
+        """Keep something, unless a file has changed or gone since the reading began."""
+        if not self._name or self._name != self._present_name():
+            return
+        path = self._path(key)
+        data = sealed(arrays, {"name": path.stem, "facts": facts})
+        with suppress(OSError, MediaError):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            if self._take_room(path.parent, len(data)):
+                with PartialFile(path) as file:  # not flushed: the seal shows what a power cut did
+                    file.partial.write_bytes(data)
+                    rename_over(file.partial, path)
+
+    def _present_name(self) -> str:
+        """Name the folder by all that its content depends on, or return nothing if a file cannot be read."""
+        try:
+            video, weights = map(_fingerprint, self._files)
+        except OSError:
+            return ""
+        versions = _METHOD, __version__, av.__version__, cv2.__version__, np.__version__
+        return f"{_CLIP}{video}-{_digest(weights, versions)}"
+
+    def _path(self, key: object) -> Path:
+        return self._store / self._name / f"{_digest(self._name, key)}.safetensors"
+
+    def _take_room(self, own: Path, needed: int) -> bool:
+        with self._lock:
+            if needed > self._room:
+                # The last free bytes of a disk are left to the output.
+                spare = shutil.disk_usage(own).free - CLIP_SHARE * LIMIT
+                left = min(spare, CLIP_SHARE * LIMIT - _bytes_in(own))
+                if needed > left:
+                    return False
+                self._room = min(left, max(needed, _STEP * LIMIT))
+                trim(own, self._room)
+            self._room -= needed
+            return True
+
+
+def _fingerprint(path: Path) -> str:
+    """Identify a file by its content, or a large one by its beginning, inode, size and times of change."""
+    if not path.is_file():  # opening a pipe would wait for ever
+        raise FileNotFoundError(path)
+    status = path.stat()
+    return _hashed(path, (status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
+
+
+@lru_cache(64)
+def _hashed(path: Path, version: tuple[int, ...]) -> str:
+    digest = hashlib.blake2b()
+    with path.open("rb") as file:
+        while block := file.read(min(2**20, _HASHED_BYTES - file.tell())):
+            digest.update(block)
+        return _digest(digest.digest(), version if file.read(1) else None)
+
+
+def _digest(*values: object) -> str:
+    return hashlib.blake2b(repr(values).encode(), digest_size=12).hexdigest()
+
+
+def _bytes_in(entry: Path) -> int:
+    total = 0
+    with os.scandir(entry) as files:
+        for file in files:
+            with suppress(FileNotFoundError):  # it was being written, and has its name now
+                total += file.stat().st_size
+    return total
+
+
+def _entries() -> list[tuple[Path, int]]:
+    """List the folders with their bytes as they are deleted: clips, which are quicker to make, and then by their last use."""
+    found = []
+    for path in folder().glob("*"):
+        with suppress(OSError):  # another process may delete it
+            is_object = not path.name.startswith(_CLIP)
+            found.append((is_object, path.stat().st_mtime, path, _bytes_in(path)))
+    return [(path, taken) for _, _, path, taken in sorted(found)]

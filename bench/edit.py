@@ -15,7 +15,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
-from measuring import Usage, machine, run_measured, write_section
+from measuring import Usage, machine, run_measured, with_empty_store, write_section
 from PIL import Image, ImageOps
 
 from soundini.media.synthetic import demo_clip
@@ -88,7 +88,8 @@ def measure(case: Case, shot: list[Image.Image]) -> Usage:
         write_case(case, shot, clip)
         write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
         command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
-        return run_measured([*command, *case.options.split(), "--job", str(job), "-o", str(output)])
+        command += [*case.options.split(), "--job", str(job), "-o", str(output)]
+        return run_measured(command, with_empty_store(Path(name)))
 
 
 def row(case: Case, usage: Usage) -> str:
@@ -106,7 +107,7 @@ def report(rows: list[str]) -> str:
 |---|---:|---|---:|---:|---:|
 {table}
 
-*By `python bench/edit.py`, on {machine()}. Each row is one run of `soundini edit` with starting, reading and writing:
+*By `python bench/edit.py`, on {machine()}. Each row is one run of `soundini edit` with an empty store, from start to end:
 rain, or waves for `paper-cpu`, on one enlarged shot at {FRAME_RATE} frames a second.*
 """
 

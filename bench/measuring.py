@@ -8,6 +8,7 @@ import platform
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -18,6 +19,7 @@ from typing import Any
 import numpy as np
 import torch
 
+from soundini.base.files import HOME_VARIABLE, home_folder
 from soundini.media.sound import Sound
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
@@ -51,6 +53,13 @@ def run_measured(command: Sequence[str], environment: dict[str, str] | None = No
         raise SystemExit(f"{' '.join(command)} ended with status {status}")
     units_in_gib = 2**30 if sys.platform == "darwin" else 2**20
     return Usage(seconds, processor_seconds, peak / units_in_gib)
+
+
+def with_empty_store(folder: Path) -> dict[str, str]:
+    """Return the environment of a new home within a folder. It has the fetched models, and knows no clip."""
+    home = Path(tempfile.mkdtemp(dir=folder))
+    (home / "models").symlink_to(home_folder().absolute() / "models")
+    return os.environ | {HOME_VARIABLE: str(home)}
 
 
 def write_clip(path: Path, frames: int, width: int = 426, height: int = 240) -> None:

@@ -9,29 +9,43 @@ and the speed of a shared one varies within seconds.
 from __future__ import annotations
 
 import argparse
-import os
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
 from functools import partial
-from itertools import cycle, islice
+from itertools import chain, cycle, islice
 from pathlib import Path
 from statistics import fmean
 
 import av
+import cv2
 from edit import Case, shot_of, write_case
-from measuring import Usage, machine, run_measured, write_section
+from measuring import Usage, machine, run_measured, with_empty_store, write_section
 
+from soundini.effects.registry import ENTRY_POINTS
 from soundini.media.synthetic import demo_clip
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC
+from soundini.media.video_info import read_info
 
 SIZE = (960, 540)
 FRAME_RATE = 24
-PREVIEWED_SECONDS = 16
-UPRIGHT = Case("upright", (1080, 1920), 2)
+LONGER_SECONDS = 16
+TRIVIAL = "trivial"
+PLUGIN = {
+    "trivial-1.dist-info/METADATA": "Name: trivial\nVersion: 1",
+    "trivial-1.dist-info/entry_points.txt": f"[{ENTRY_POINTS}]\ntrivial = trivial:trivial",
+    "trivial.py": """
+from soundini.kit import effect
+@effect("trivial")
+def trivial(scene, canvas):
+    canvas.paint(0.3, "black")
+""",
+}
+"""The files of a package with that effect."""
+UPRIGHT = Case("upright", (1080, 1920), 1)
 SOUNDINI = """
 import atexit, os, pathlib, runpy, time
 atexit.register(lambda: pathlib.Path(os.environ["MAIN_SECONDS"]).write_text(str(time.thread_time())))
@@ -67,69 +81,121 @@ def write_resized(source: Path, path: Path, frames: int) -> None:
         out.mux(stream.encode(None))
 
 
+def write_repeated(source: Path, path: Path, times: int) -> None:
+    """Write a clip several times in a row, each time a little brighter, so that no frame is known from before."""
+    with av.open(str(path), "w") as out:
+        stream = out.add_stream("libx264", FRAME_RATE, {"crf": "14", "preset": "veryfast"})
+        stream.width, stream.height = SIZE
+        for turn in range(times):
+            with av.open(str(source)) as clip:
+                for frame in clip.decode(video=0):
+                    samples = frame.to_ndarray()
+                    samples[: SIZE[1]] = samples[: SIZE[1]].clip(0, 255 - turn) + turn
+                    out.mux(stream.encode(av.VideoFrame.from_ndarray(samples, "yuv420p")))
+        out.mux(stream.encode(None))
+
+
 def time_x264(clip: Path, *options: str) -> float:
     command = [sys.executable, "-c", X264, str(clip), str(clip.with_name("x264.mp4"))]
     return run_measured([*command, "crf=18", "threads=1", *options]).cpu_seconds
 
 
-def time_command(command: str, clip: Path, effect: str, seconds: float) -> tuple[Usage, float]:
-    """Run ``edit`` or ``preview`` with a synthetic sound. Also return the main thread's share of the processor time."""
+def time_command(
+    command: str, clip: Path, effect: str, home: dict[str, str] | None = None
+) -> tuple[Usage, float]:
+    """Run ``edit`` or ``preview`` with a synthetic sound. Also return the main thread's share of the processor time.
+
+    Args:
+        home: the environment of an earlier run, or None for an empty store.
+    """
     sound, note = clip.with_name("sound.wav"), clip.with_name("main.txt")
-    output = clip.with_name(f"{clip.stem}-{effect}.{'mp4' if command == 'edit' else 'png'}")
-    write_wav(sound, SYNTHETIC[effect](seconds))
-    words = [command, str(clip), "--sound", str(sound), "--heard-as", effect, "-o", str(output)]
-    environment = os.environ | {"MAIN_SECONDS": str(note)}
-    usage = run_measured([sys.executable, "-c", SOUNDINI, *words], environment)
+    output = clip.with_name(f"{clip.stem}-{effect}.{'png' if command == 'preview' else 'mp4'}")
+    write_wav(sound, SYNTHETIC.get(effect, SYNTHETIC["rain"])(float(read_info(clip).duration)))
+    code, naming = SOUNDINI, "--heard-as"
+    if effect == TRIVIAL:
+        for name, text in PLUGIN.items():
+            (clip.parent / name).parent.mkdir(exist_ok=True)
+            (clip.parent / name).write_text(text)
+        code, naming = f"import sys; sys.path.append({str(clip.parent)!r}){code}", "--effect"
+    words = [*command.split(), str(clip), "--sound", str(sound), naming, effect, "-o", str(output)]
+    environment = (home or with_empty_store(clip.parent)) | {"MAIN_SECONDS": str(note)}
+    usage = run_measured([sys.executable, "-c", code, *words], environment)
     return usage, float(note.read_text()) / usage.cpu_seconds
 
 
 def beside_x264(
     run: Callable[[], tuple[Usage, float]], clip: Path, *options: str
 ) -> tuple[Usage, float, float]:
-    """Run a command while x264 encodes a clip in a loop. Return its result, followed by x264's mean processor time."""
+    """Run a command while x264 encodes a clip in a loop, or once if both share a core.
+
+    Return its result, followed by x264's mean processor time.
+    """
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(run)
         references = [time_x264(clip, *options)]
-        while not running.done():
+        while not running.done() and cv2.getNumberOfCPUs() > 1:
             references.append(time_x264(clip, *options))
     return *running.result(), fmean(references)
 
 
-def report(source: Path | None, effects: list[str], count: int, folder: Path) -> str:
-    clip, longer, upright = (folder / f"{name}.mp4" for name in ("clip", "longer", "upright"))
-    write_resized(source or demo_clip(), clip, count)
-    rows, ratios, references = [], [], []
-    for effect in effects:
-        edit = partial(time_command, "edit", clip, effect, count / FRAME_RATE)
-        usage, serial, reference = beside_x264(edit, clip)
-        references.append(reference / count)
-        ratios.append(usage.cpu_seconds / reference)
-        rows.append(f"| {effect} | {ratios[-1]:.1f} | {serial:.0%} | {usage.peak_gb:.2f} |")
-        print(rows[-1], file=sys.stderr, flush=True)
-    write_resized(clip, longer, PREVIEWED_SECONDS * FRAME_RATE)
-    previews = (
-        partial(time_command, "preview", longer, e, PREVIEWED_SECONDS) for e in effects[::2]
+def effect_row(clip: Path, effect: str) -> str:
+    usage, serial, reference = beside_x264(partial(time_command, "edit", clip, effect), clip)
+    return (
+        f"| {effect} | {usage.cpu_seconds / reference:.1f} | {serial:.0%} | {usage.peak_gb:.2f} |"
     )
-    timed = (beside_x264(each, clip) for each in previews)
-    preview = fmean(count * usage.cpu_seconds / reference for usage, _, reference in timed)
+
+
+def store_rows(clip: Path, effect: str, count: int) -> Iterator[str]:
+    """Measure a longer clip with an empty store, and after an edit with another effect."""
+    longer = clip.with_name("longer.mp4")
+    times = max(1, round(LONGER_SECONDS * FRAME_RATE / count))
+    write_repeated(clip, longer, times)
+    home = with_empty_store(clip.parent)
+    for command, name, store in (
+        ("preview", effect, "empty"),
+        ("preview", effect, "after that"),
+        ("edit", TRIVIAL, "after that"),
+        ("edit", effect, "after that"),
+    ):
+        usage, _, reference = beside_x264(partial(time_command, command, longer, name, home), clip)
+        ratio = usage.cpu_seconds / reference
+        cost = f"{ratio / times:.1f} times x264"
+        cost = cost if command == "edit" else f"{count * ratio:.0f} frames of x264"
+        yield f"| `{command}` of {times * count / FRAME_RATE:g} s, {name} | {store} | {cost} |"
+
+
+def upright_rows(source: Path | None, folder: Path) -> Iterator[str]:
+    upright = folder / "upright.mp4"
     write_case(UPRIGHT, shot_of(source), upright)
-    edit = partial(time_command, "edit", upright, "rain", UPRIGHT.seconds)
+    edit = partial(time_command, "edit", upright, "rain")
     rain, _, transcode = beside_x264(edit, upright, "mbtree=0")  # as soundini encodes
-    table = "\n".join(rows)
+    name = f"`edit` of {UPRIGHT.seconds:g} s of upright 1080p, rain"
+    yield f"| {name} | empty | {rain.cpu_seconds / transcode:.1f} times its transcode |"
+    ratio = time_command("edit --preset quality", upright, "rain")[0].cpu_seconds / rain.cpu_seconds
+    yield f"| the same with `--preset quality` | empty | {ratio:.1f} times the default |"
+
+
+def table(rows: Iterable[str]) -> str:
+    """Join rows, and show each when it is measured."""
+    return "\n".join(print(row, file=sys.stderr, flush=True) or row for row in rows)
+
+
+def report(source: Path | None, effects: list[str], count: int, folder: Path) -> str:
+    clip = folder / "clip.mp4"
+    write_resized(source or demo_clip(), clip, count)
     return f"""## Beside x264
 
-| effect | times x264 | in the main thread | peak memory, GiB |
+| effect, with an empty store | times x264 | in the main thread | peak memory, GiB |
 |---|---:|---:|---:|
-{table}
+{table(effect_row(clip, effect) for effect in (TRIVIAL, *effects))}
 
-The mean is {fmean(ratios):.1f} times x264.
-A preview of {PREVIEWED_SECONDS} seconds takes as long as x264 takes for {preview:.0f} frames.
-Rain on {UPRIGHT.seconds:g} seconds of upright 1080p takes {rain.cpu_seconds / transcode:.1f} times a transcode
-with the same encoder settings.
+| command | store | cost |
+|---|---|---|
+{table(chain(store_rows(clip, effects[0], count), upright_rows(source, folder)))}
 
-*By `python bench/speed.py --only {" ".join(effects)}`, on {machine()}: the processor time of all of `soundini edit`, on
-{count} frames of {SIZE[0]}x{SIZE[1]}. One thread of x264 decodes and encodes them while each edit runs,
-in {1000 * fmean(references):.0f} ms a frame.*
+*By `python bench/speed.py --only {" ".join(effects)}`, on {machine()}: the processor time of the whole command, on
+{count} frames of {SIZE[0]}x{SIZE[1]}, which the longer clip repeats. One thread of x264 (`medium`) decodes and encodes them while
+each command runs. `{TRIVIAL}` only darkens the picture: it shows what every effect pays.*
 """
 
 

@@ -1,10 +1,12 @@
 """Measure how much the figures' matte, and edits at a steady strength, change against the optical flow.
 
-    python bench/steadiness.py CLIP ... [--effects NAME ...] [--seconds 5] [--side 480] [--row 0.6] [-o FOLDER]
+    python bench/steadiness.py CLIP ... [--effects NAME ...] [--materials NAME ...]
+        [--seconds 5] [--side 480] [--row 0.6] [-o FOLDER]
 
 Each clip should be one shot. The matte's change is a percentage of its area. That of an edit is in grey levels of what it adds
 to the source, blurred so that drops and sparks hardly count. Effects move by themselves, so compare an effect only with itself.
 A "pop" is how far a frame's change exceeds the median of its neighbours. An effect that strikes pops at its strikes.
+A material, such as marble, goes on the subject.
 -o writes one row of pixels against time, which runs downwards. A pop is a horizontal line there.
 """
 
@@ -21,10 +23,11 @@ from mattes import blended_alpha
 from PIL import Image
 
 from soundini import SoundEditor
-from soundini.base.pixels import blur, grey, read
+from soundini.base.pixels import blur, flow_ends, grey, read
 from soundini.base.resize import fit_within
 from soundini.effects.registry import builtin_effects
 from soundini.media.video import Video
+from soundini.request.edit import preset_for
 from soundini.scene.mattes import matte_source
 
 BLUR = 0.01  # of the longer side
@@ -38,9 +41,7 @@ def sources_of(pictures: Iterable[np.ndarray]) -> Iterator[Places]:
     """Yield the row and column that each pixel had in the frame before."""
     engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
     for before, now in pairwise(map(grey, pictures)):
-        rows, columns = np.indices(now.shape, np.float32)
-        flow = engine.calc(now, before, None)
-        yield rows + flow[..., 1], columns + flow[..., 0]
+        yield flow_ends(engine.calc(now, before, None))
 
 
 def changes(fields: Iterable[np.ndarray], flow: Sequence[Places]) -> Iterator[np.ndarray]:
@@ -49,16 +50,25 @@ def changes(fields: Iterable[np.ndarray], flow: Sequence[Places]) -> Iterator[np
         yield np.abs(read(before.astype(np.float32), *places) - now)
 
 
+def edits(
+    frames: np.ndarray, rate: float, effects: Sequence[str], materials: Sequence[str]
+) -> Iterator[tuple[str, np.ndarray]]:
+    for name in effects:
+        yield name, SoundEditor.from_pretrained()(frames, effect=name, frame_rate=rate).frames
+    for name in materials:
+        recipe = preset_for("materials", "fast").replace(guidance__text=name)
+        editor = SoundEditor.from_pretrained("materials")
+        yield name, editor(frames, object="subject", frame_rate=rate, recipe=recipe).frames
+
+
 def films(
-    frames: np.ndarray, rate: float, effects: Sequence[str]
+    frames: np.ndarray, rate: float, effects: Sequence[str], materials: Sequence[str]
 ) -> Iterator[tuple[str, np.ndarray, Iterable[np.ndarray]]]:
     """Yield the name, the pictures and the measured fields of the matte and of each edit."""
     found = zip(matte_source().follow(frames), frames, strict=True)
     alphas = np.stack([blended_alpha(mattes, frame / np.float32(255)) for mattes, frame in found])
     yield "matte", (255 * alphas).astype(np.uint8), 100 * alphas / max(alphas.mean(), 1e-3)
-    editor = SoundEditor.from_pretrained()
-    for name in effects:
-        edited = editor(frames, effect=name, frame_rate=rate).frames
+    for name, edited in edits(frames, rate, effects, materials):
         added = (grey(a).astype(np.float32) - grey(b) for a, b in zip(edited, frames, strict=True))
         yield name, edited, (blur(each, BLUR * max(each.shape)) for each in added)
 
@@ -68,6 +78,7 @@ def main() -> None:
     parser.add_argument("clips", type=Path, nargs="+")
     names = list(builtin_effects())
     parser.add_argument("--effects", nargs="*", default=names, choices=names, metavar="NAME")
+    parser.add_argument("--materials", nargs="*", default=[], metavar="NAME")
     parser.add_argument("--seconds", type=float, default=5.0)
     parser.add_argument("--side", type=int, default=480)
     parser.add_argument("--row", type=float, default=0.6)
@@ -80,7 +91,7 @@ def main() -> None:
             part = video.frames(0, round(given.seconds * rate))
             frames = np.stack([fit_within(frame.rgb, given.side) for frame in part])
         flow = list(sources_of(frames))
-        for name, pictures, fields in films(frames, rate, given.effects):
+        for name, pictures, fields in films(frames, rate, given.effects, given.materials):
             change = np.array([each.mean() for each in changes(fields, flow)])
             padded = np.pad(change, NEIGHBOURS, "edge")
             around = np.lib.stride_tricks.sliding_window_view(padded, 2 * NEIGHBOURS + 1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from string import Formatter
@@ -159,6 +159,12 @@ def needing_torch() -> Iterator[None]:
         raise ModelError(
             'this needs torch, and the light installation only draws; in your clone of soundini, run: pip install ".[paper]"'
         ) from None
+
+
+def first_few(items: Iterable[str], most: int = 4) -> str:
+    """Join the first distinct items for a message, with an ellipsis if there are more."""
+    distinct = list(dict.fromkeys(items))
+    return ", ".join(distinct[:most]) + ", ..." * (len(distinct) > most)
 
 
 def message_of(error: BaseException) -> Message:

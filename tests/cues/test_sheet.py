@@ -1,5 +1,7 @@
 """What a cue sheet says, and that its slices say the same."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -7,6 +9,7 @@ import media_factory as make
 from cue_factory import RATE, cues_of, steady
 from soundini.config.recipe import Recipe
 from soundini.cues import sheet
+from soundini.effects.registry import builtin_effects
 from soundini.media.sound import Sound
 
 
@@ -47,7 +50,8 @@ def test_no_shot_is_looked_at_until_one_of_its_frames_is_drawn(monkeypatch):
             return row
 
     asked = []
-    assert steady("rain", 9).layouts == ()
+    plain = replace(builtin_effects()["rain"], needs=frozenset())
+    assert sheet.shot_layouts(None, [plain]) == ()
     monkeypatch.setattr(sheet, "shot_layouts", lambda *_: Counted(range(9)))
     few = steady("fire", 9)[2:8][[1, 4]]
     assert asked == []

@@ -62,7 +62,8 @@ def test_a_region_and_two_effects_parse_each_keyframe_once(video, monkeypatch):
     monkeypatch.setattr(SceneParser, "parse_resized", lambda *a: parsed.append(1) or parse(*a))
     also = [{"effect": "snow_wind", "region": "background"}]
     edit_file(video, output=video.with_name("out.mp4"), effect="rain", also=also)
-    assert len(parsed) == len([0, 5, 11, 12])
+    keyframes, views_of_the_layout = [0, 5, 11, 12], [0, 8]
+    assert len(parsed) == len(keyframes + views_of_the_layout)
 
 
 def changed(frames, mask, **settings):

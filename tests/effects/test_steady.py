@@ -7,10 +7,13 @@ import pytest
 
 from soundini.effects.explosion import burst_of, explosion
 from soundini.effects.quake.cracks import crack_walls
+from soundini.effects.registry import builtin_effects
 from soundini.effects.sea import sea
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit import Canvas, Moment
+from soundini.kit.ground import nearness
 from soundini.kit.testing import sample_scene
+from soundini.kit.water import find_basin
 from soundini.scene.layers import PARTS, Layers, unknown
 
 
@@ -30,6 +33,32 @@ def test_the_horizon_and_a_burst_stay_when_the_ground_is_lost():
     right, wrong = misread("street", "ground", 0.9)
     assert burst_of(wrong).size == pytest.approx(burst_of(right).size, rel=0.05)
     assert replace(wrong, moment=Moment(camera=(0, 7))).horizon == right.horizon + 7
+
+
+@pytest.mark.parametrize(("place", "part"), [("street", "ground"), ("lake", "water")])
+def test_water_in_a_region_keeps_its_place_when_its_bed_is_lost(place, part):
+    _, wrong = misread(place, part, 1)
+    basin = find_basin(replace(wrong, matte=np.tril(wrong.matte)))
+    assert (basin.own, basin.in_front) == (part == "water", False)
+
+
+@pytest.mark.parametrize("name", ["rain", "snow_wind", "gust"])
+def test_the_weather_keeps_its_perspective_when_the_ground_is_lost(name):
+    scenes = (replace(s, effect=builtin_effects()[name]) for s in misread("street", "ground", 0.9))
+    assert np.array_equal(*map(nearness, scenes))
+
+
+def test_the_key_light_does_not_jump_when_two_figures_come_near_each_other():
+    scene = sample_scene("lake")
+    lights = []
+    for left in range(190, 250, 8):
+        shares = np.zeros_like(scene.layers.shares)
+        shares[PARTS.index("person"), 20:100, np.r_[40:60, left // 2 : left // 2 + 20]] = 1
+        canvas = Canvas(replace(scene, layers=Layers(shares, scene.picture)))
+        canvas.picture = np.zeros_like(scene.picture)
+        canvas.key_light()
+        lights.append(canvas.picture[120, 155].mean() / scene.picture[120, 155].mean())
+    assert np.abs(np.diff(lights)).max() < 0.1 < lights[0]
 
 
 def test_cracks_stay_when_the_wall_is_lost():

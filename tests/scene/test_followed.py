@@ -22,7 +22,7 @@ def layers_of(*parsed, followed=DANCER, hole=np.s_[:0]):
     alpha = np.zeros(SIZE, np.float32)
     alpha[followed] = 1
     alpha[hole] = 0
-    mattes = _with_exact(parts, [alpha], FigureTracker())
+    mattes = _with_exact(parts, [alpha], FigureTracker(), close_up=followed == PORTRAIT)
     assert mattes.parts.sum(0) == pytest.approx(1, abs=1e-3)
     return Layers(mattes.parts, GREY, figures=mattes.figures), alpha
 

@@ -95,16 +95,25 @@ def test_parts_move_with_the_picture():
     assert begins == pytest.approx(list(horizons), abs=10)
 
 
-def test_shares_depend_on_the_group_of_a_frame_alone():
-    """Frames 5 to 16 are the same whether the run begins at frame 0 or at 5."""
-    pictures = [meadow(horizon) for horizon in range(104, 138, 2)]
-    whole = list(parse_along(pictures))
-    part = list(parse_along(pictures[5:], first=5))
-    assert len(whole) == len(pictures)
-    assert np.array_equal(whole[5:], part)
+def test_a_lapse_of_the_parser_is_bridged_and_a_lasting_change_is_believed():
+    seen = iter([1, 0, 1, 0, 0, 0, 0, 0])
+
+    def parse(_):
+        shares = np.zeros((len(PARTS), 112, 192), np.float32)
+        shares[PARTS.index("animal"), 50:56, 90:96] = next(seen)
+        return shares
+
+    pictures = np.full((43, 224, 384, 3), 90, np.uint8)
+    pictures[:, 0, 0, 0] = range(43)
+    found = ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5)
+    animal = [each.parts[PARTS.index("animal"), 53, 93] for each in found]
+    assert len(animal) == len(pictures)
+    assert min(animal[:13]) > 0.5
+    assert np.abs(np.diff(animal)).max() < 0.1
+    assert animal[-1] < 0.1
 
 
-@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (40, 3)])
+@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (130, 3)])
 def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
     calls = []
 
@@ -116,7 +125,7 @@ def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
 
     pictures = np.full((7, 224, 384, 3), 90, np.uint8)
     for number, picture in enumerate(pictures):
-        picture[80:140, 20 + speed * number :][:, :40] = 255
+        picture[80:140, 20 + speed * number % 300 :][:, :40] = 255
     found = list(ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5))
     assert len(calls) == parsed
     assert found[3].parts.sum(0)[pictures[3, ::2, ::2, 0] == 255].mean() > 0.9
@@ -130,17 +139,9 @@ def test_parts_change_at_a_cut():
     assert np.abs(shares[3] - load_parser()(after)).mean() < 0.02
 
 
-def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatch):
-    thirds = iter((0, 2))
-
-    def carry(keyframe, frame):
-        trust = np.zeros(frame.light.shape, np.float32)
-        trust[next(thirds) :: 3] = 1
-        return keyframe.shares.result(), trust
-
-    monkeypatch.setattr("soundini.scene.mattes._carry", carry)
-    _, between, _ = parse_along(map(meadow, (100, 120, 140)))
-    assert np.array_equal(between, matte_source().parts(meadow(120)))
+def test_a_frame_that_resembles_neither_keyframe_is_parsed_itself():
+    _, between, _ = parse_along([meadow(100), meadow(120) // 4, meadow(140)])
+    assert np.array_equal(between, matte_source().parts(meadow(120) // 4))
 
 
 def test_mattes_read_few_frames_ahead_and_leave_no_thread_when_they_are_given_up():

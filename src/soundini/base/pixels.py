@@ -135,6 +135,12 @@ def read(
     return cv2.remap(field, columns, rows, cv2.INTER_LINEAR, borderMode=border)
 
 
+def flow_ends(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the row and the column that each pixel flows to, given its way (right, down), ``[H, W, 2]``."""
+    rows = flow[..., 1] + np.arange(flow.shape[0], dtype=np.float32)[:, None]
+    return rows, flow[..., 0] + np.arange(flow.shape[1], dtype=np.float32)
+
+
 def decontaminate(picture: np.ndarray, alpha: np.ndarray, cover: np.ndarray) -> None:
     """Take the old background's colour out of the soft edge of a matte, in place, before something is put behind it.
 

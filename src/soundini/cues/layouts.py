@@ -88,6 +88,7 @@ def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], 
             "open": numbers.setdefault(layout.open, len(numbers)),
             "low": numbers.setdefault(layout.low, len(numbers)),
             "walls": layout.walls and numbers.setdefault(layout.walls, len(numbers)),
+            "waters": layout.waters and numbers.setdefault(layout.waters, len(numbers)),
         }
         for layout in layouts
     ]
@@ -130,6 +131,7 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
             open=scene_map(frame["open"]),
             low=scene_map(frame["low"]),
             walls=None if frame.get("walls") is None else scene_map(frame["walls"]),
+            waters=None if frame.get("waters") is None else scene_map(frame["waters"]),
             close_up=optional(frame.get("close_up")),
             sure_sky=optional(frame.get("sure_sky")),
             rise=float(frame.get("rise", 0.0)),

@@ -7,7 +7,7 @@ from typing import Literal
 import numpy as np
 
 from soundini.kit import Canvas, Color, Factor, Scene, Settings, effect, recolor, smoothstep
-from soundini.kit.fragments import ambient, draw_fragments, leaves, thing_unit, wrapped
+from soundini.kit.fragments import Sheet, ambient, leaves, thing_unit, wrapped
 from soundini.kit.ground import nearness
 from soundini.kit.volumes import steady
 
@@ -47,6 +47,7 @@ class GustSettings(Settings):
     color="#bef264",
     velocity=(SPEED, 0.0),
     edge="narrow",
+    needs={"layout"},
     layer="cover",
     settings=GustSettings,
 )
@@ -104,4 +105,4 @@ def _draw_leaves(canvas: Canvas, scene: Scene, layer: int, way: int) -> None:
     outlines = wrapped(scene, points, margin)[:, None] + halves
     smear = soft * unit * (1 + 1j) + SHUTTER * SPEED * speed * height
     visible = None if layer else scene.behind(0)
-    draw_fragments(canvas.picture, outlines, colors, smear, visible)
+    Sheet(scene, smear=smear).fill(outlines, colors).lay_over(canvas.picture, visible)

@@ -35,6 +35,7 @@ class RainSettings(Settings):
     labels={"ko": "비"},
     color="#60a5fa",
     velocity=DriftConfig().rain,
+    needs={"layout"},
     layer="cover",
     settings=RainSettings,
 )

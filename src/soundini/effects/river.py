@@ -142,7 +142,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
         lift += WADING * scene.unit * np.maximum(depth, 0)
     lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # nothing rises from below
     seen = rows + lift * plane.near[:, None]
-    raised, down, right, white, lace, rapids = (water.as_seen(field, seen) for field in fields)
+    raised, down, right, white, lace, rapids = water.all_as_seen(fields, seen)
 
     depth, damp = _shore(scene, basin, plane, depth, raised)
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 2.5))

@@ -159,7 +159,7 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
     """Render the water, and return its colours, its alpha, and its depth as a fraction of :data:`FLOOD`."""
     height = scene.size[0]
     count = height - basin.first
-    still = FLOOD * height * water.own_water(scene, basin) if basin.own else _bay(scene, basin)
+    still = bay(scene, basin, FLOOD, float(lerp(*SHORE, scene.amount**2)), TONGUES[1])
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
     depth, fields = _roll(scene, basin, still, plane, tile)
@@ -172,7 +172,7 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
     fields = [depth / (FLOOD * height), *fields]
     boiling = froth(scene, seen.shape)
     seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
-    fields = [water.as_seen(field, seen) for field in fields]
+    fields = water.all_as_seen(fields, seen)
 
     depth = fields[0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06))
@@ -194,25 +194,28 @@ def _open_sky(scene: Scene, horizon: float) -> np.ndarray:
     return tint(1 - pale, zenith) + tint(pale, haze)
 
 
-def _bay(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return how deep still water is over the ground, pixels of the lowest row, ``[R, w]``. Below 0, the ground is dry."""
+def bay(scene: Scene, basin: Basin, flood: float, reach: float, tongues: float = 0.0) -> np.ndarray:
+    """Return how deep still water is over the ground, pixels of the lowest row, ``[R, w]``. Below 0, the ground is dry.
+
+    See :data:`FLOOD`, :data:`SHORE` and :data:`TONGUES` for the arguments.
+    """
     height, width = scene.size
-    flood = FLOOD * height
-    columns = len(range(0, width, scene.layers.step))
+    flood *= height
+    if basin.own:
+        return flood * water.own_water(scene, basin)
+    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
     if basin.in_front:
         depth = np.where(basin.below_end > 0, flood, -3 * flood)
-        return np.repeat(depth.astype(np.float32), columns, 1)
+        return np.repeat(depth.astype(np.float32), across.size, 1)
     rows = scene.box[0]
-    begin = min(max(scene.horizon, 0.4 * height), rows.stop - 0.2 * height)
-    reach = scene.amount * lerp(*SHORE, scene.amount**2)
-    line = round(begin + (rows.stop - begin) * reach) - basin.first
+    horizon = scene.layout.horizon * height + scene.moment.camera[1]
+    begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
+    line = round(begin + (rows.stop - begin) * reach * scene.amount) - basin.first
     beyond = max(0, line - len(basin.near) + 1) * (basin.near[-1] - basin.near[-2])
     shore = 1 / (basin.near[min(max(0, line), len(basin.near) - 1)] + beyond)
-    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
     at = np.full_like(across, scene.moment.camera[1]), across
-    shore = shore * (
-        1 + TONGUES[1] * (scene.noise("tongues", TONGUES[0] * height, at, period=PERIOD) - 0.5)
-    )
+    wobble = scene.noise("tongues", TONGUES[0] * height, at, period=PERIOD) - 0.5
+    shore = shore * (1 + tongues * wobble)
     beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first, None] - shore)
     depth = np.clip(beach, -flood, flood)
     depth -= water.rim_height(scene, basin)

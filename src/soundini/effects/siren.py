@@ -9,12 +9,12 @@ import cv2
 import numpy as np
 from pydantic import Field
 
-from soundini.base.pixels import read, tint
+from soundini.base.pixels import read, screen, tint
 from soundini.base.resize import shrink
 from soundini.kit import Canvas, Color, Factor, Layer, Scene, Settings, blur, effect, rgb
 from soundini.kit.dusk import dark_sky, darken, darkness
 from soundini.kit.ground import nearness
-from soundini.kit.lamps import SPACING, add_glow, facing_right, figures, illuminate
+from soundini.kit.lamps import SPACING, facing_right, figures, illuminate
 
 TWILIGHT = (0.18, 0.19, 0.27)
 KEY = 0.8  # more white light on the subject would wash out the colours
@@ -91,7 +91,7 @@ def siren(scene: Scene[SirenSettings], canvas: Canvas) -> Iterator[Layer]:
         air += tint(core, np.full(3, settings.haze * scene.amount))
         air += tint(haze, settings.haze * scene.amount * rgb(color))
     illuminate(scene, canvas, light)
-    add_glow(scene, canvas.picture, air)
+    screen(canvas.picture, scene.enlarged(air))
 
 
 def _shadow(solid: np.ndarray, side: int, turn: float) -> np.ndarray:

@@ -29,7 +29,6 @@ SPACING = 3  # units between the points at which smoke is computed
 BANKS = ((0.25, 0.8, 0.36, 1.5), (1.05, 1.4, 0.4, 1.25))  # nearness, size, height, thickness
 VEIL = 0.3  # fraction of its smoke that lies in front of a thing
 HAZE = (0.15, 0.6)  # opacity in a close-up, which has little depth, and in a wide shot
-WIDE = (0.07, 0.15)  # fractions of ground between which a shot becomes wide
 THINNED = 0.88  # fraction of a bank that nearer people are free of
 FEATHER = 10.0  # units over which it thins out
 CLEAR_ROWS = (1.05, 0.7)  # between which the nearest bank leaves them free too, frame heights
@@ -101,13 +100,8 @@ def smoke(scene: Scene[SmokeSettings], canvas: Canvas) -> None:
         rows, columns = scene.grid(SPACING)
         radius = grown * scene.settings.size * SOURCE * height / 2
         far = np.hypot(rows - row + radius, columns - column) / radius
-        _plume(
-            scene,
-            canvas,
-            color,
-            1 - smoothstep(far, 0.3, 1.3),
-            scene.behind(row + STEP_BACK * height),
-        )
+        source = 1 - smoothstep(far, 0.3, 1.3)
+        _plume(scene, canvas, color, source, scene.behind(row + STEP_BACK * height))
     else:
         _fog(scene, canvas, color)
 
@@ -119,10 +113,10 @@ def _fog(scene: Scene[SmokeSettings], canvas: Canvas, color: np.ndarray) -> None
     canvas.grade(gain=(0.56, 0.61, 0.68), saturation=0.8)
     canvas.key_light()
     canvas.clouds(color, brightness=0.9, shade=0.12)
-    haze = float(np.interp(scene.layout.ground, WIDE, HAZE))
+    haze = float(np.interp(1 - scene.close_up, (0, 1), HAZE))
     canvas.fog(color, haze * settings.density, brightness=0.88, gusts=0.9)
     rows, _ = scene.grid(SPACING)
-    horizon = height * vanishing_row(scene.layout.horizon + scene.moment.camera[1] / height)
+    horizon = height * vanishing_row(scene.horizon / height)
     for number, (near, size, depth, opacity) in enumerate(BANKS):
         foot = horizon + near * (height - horizon)
         motion = (size * DRIFT * settings.wind, -6 * size)

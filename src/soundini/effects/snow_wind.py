@@ -52,6 +52,7 @@ class SnowSettings(Settings):
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
     snowy_form_of="gust",
+    needs={"layout"},
     layer="cover",
     settings=SnowSettings,
 )

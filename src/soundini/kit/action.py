@@ -9,7 +9,7 @@ import numpy as np
 from soundini.base.pixels import blur, grey
 from soundini.kit.layout import GRID_ROWS, Shot, View
 from soundini.kit.pointing import pointed
-from soundini.kit.scene import Scene
+from soundini.kit.scene import Moment, Scene
 from soundini.scene.layers import FOREGROUND, LIVING
 
 SPOT = 4.0  # deviation of the place over which movement is summed, cells of the grid
@@ -21,6 +21,11 @@ SCENERY = 0.15  # weight of movement in what is no figure
 def loudest(scene: Scene) -> float:
     """Return the largest amount since the last onset. A knock is over long before what it sets off."""
     return min(1.0, scene.amount / max(scene.moment.decay, 0.01))
+
+
+def recent_strikes(scene: Scene, seconds: float) -> list[Moment]:
+    """Return the moment as seen from each onset of the last seconds, the oldest first."""
+    return [each for each in (*scene.moment.earlier, scene.moment) if each.age < seconds]
 
 
 def eager(amount: float) -> float:

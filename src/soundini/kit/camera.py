@@ -12,9 +12,7 @@ GUST_SPEED = 450.0  # at which gusts cross the picture, units per second
 TREE_HEIGHT = 0.25  # from which plants bend fully, picture heights
 SHAKE_PERIOD = 0.06  # seconds from one position of a shaking camera to the next
 ROLL_PERIOD = 0.11  # the same for its angle
-SWAY_PERIOD = (
-    0.22  # the same for both where shaking would flash: too slow for three flashes a second
-)
+SWAY_PERIOD = 0.22  # the same for both where shaking would flash: under three flashes a second
 SAFE_SWING = 0.07  # of the luminance of a large area, to either side; a flash needs 0.1 from one side to the other
 FIRST_JOLTS = 0.2  # seconds after a hit that are too few for three flashes
 SMEAR_PASSES = 3  # of a zoom blur; each doubles the number of copies

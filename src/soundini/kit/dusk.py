@@ -57,7 +57,7 @@ def dark_sky(scene: Scene, canvas: Canvas, zenith: RGB, horizon: RGB) -> None:
         return
     rows, _ = scene.grid(4)
     small = shrink(sky, scene.grid_size())
-    above = scene.layout.horizon + (scene.moment.camera[1] - rows) / scene.size[0]
+    above = (scene.horizon - rows) / scene.size[0]
     low = np.exp(-np.maximum(above, 0) / 0.3)
     light = grey(scene.shrunk(scene.grid_size()))
     usual = float((light * small).sum() / (small.sum() + 1e-3))
@@ -83,7 +83,7 @@ def stars(scene: Scene, density: float) -> np.ndarray:
         number = density * count * width / height
         points, strengths = scatter(scene, f"stars{layer}", number, speed=0, margin=4, sway=0)
         twinkle = 0.8 + 0.2 * np.sin(9 * strengths * scene.moment.time + 400 * strengths)
-        above = scene.layout.horizon + (scene.moment.camera[1] - points[:, 0]) / height
+        above = (scene.horizon - points[:, 0]) / height
         clear = smoothstep(above, 0, 0.3)
         dots(field, points, light * strengths**2 * twinkle * clear, radius * scene.unit)
     return field

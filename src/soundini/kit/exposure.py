@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from soundini.base.pixels import blur
 
@@ -26,11 +27,19 @@ def expose(
         emitted: the :func:`response` to its light at each level, ``[256, 3]``.
         kept: fraction of the light from behind that passes it at each level, ``[256]``.
     """
-    levels = cv2.cvtColor(levels, cv2.COLOR_GRAY2RGB)
-    light = cv2.LUT(levels, emitted[None])
-    passed = cv2.LUT(levels, (kept[:, None] * (1 - emitted))[None])
-    cv2.accumulateProduct(picture * picture, passed, light)
+    passed = kept[:, None] * (1 - emitted)
+    channels = [  # OpenCV looks up one channel at a time twice as fast
+        cv2.accumulateProduct(own * own, cv2.LUT(levels, through), cv2.LUT(levels, shine))
+        for own, through, shine in zip(cv2.split(picture), passed.T, emitted.T, strict=True)
+    ]
+    light = cv2.merge(channels)
     return cv2.sqrt(light, light)
+
+
+def color_ramp(levels: ArrayLike, colors: ArrayLike, count: int = 256) -> np.ndarray:
+    """Interpolate the colours of some levels in [0, 1] evenly, ``float32 [count, 3]``."""
+    at, known = np.linspace(0, 1, count), np.asarray(levels)
+    return np.stack([np.interp(at, known, c) for c in np.transpose(colors)], -1, dtype=np.float32)
 
 
 def bloom(light: np.ndarray) -> np.ndarray:

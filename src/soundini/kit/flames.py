@@ -11,10 +11,11 @@ import numpy as np
 
 from soundini.base.pixels import patches, read, smoothstep, strips
 from soundini.base.resize import shrink
-from soundini.kit.exposure import expose, response
+from soundini.kit.exposure import color_ramp, expose, response
 from soundini.kit.particles import trails
 from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
+from soundini.scene.picture import runs
 
 FILM = Path(__file__).with_name("flame.png")
 FLAME_STEPS = 240  # pictures after which the film repeats
@@ -82,11 +83,17 @@ def flame_film() -> np.ndarray:
     return film.reshape(FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS)
 
 
+def flame_at(time: float, random: np.ndarray, dtype: int = cv2.CV_8U) -> np.ndarray:
+    """Return the heat of a flame, from 0 to 255. Its random numbers give it its own pace through the film."""
+    step, fraction = divmod(time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1)
+    before, after = (flame_film()[int(step + later) % FLAME_STEPS] for later in (0, 1))
+    return cv2.addWeighted(before, 1 - fraction, after, fraction, 0, dtype=dtype)
+
+
 @lru_cache(maxsize=8)
 def flame_light(color: str) -> np.ndarray:
     """Return what is recorded of :data:`RADIANCE` in a colour, for 256 levels of glow: ``[256, 3]``."""
-    known = np.sqrt(list(RADIANCE.values())).T
-    light = np.stack([np.interp(LEVELS, list(RADIANCE), channel) for channel in known], -1) ** 2
+    light = color_ramp([*RADIANCE], np.sqrt([*RADIANCE.values()])) ** 2
     return np.square(recolor(np.sqrt(response(light)), FIRE, color).clip(0, 1), dtype=np.float32)
 
 
@@ -153,7 +160,6 @@ def blaze_of(scene: Scene, flames: Flames) -> Blaze | None:
 def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
     """Return the heat of the flames, each in one of a few layers: ``uint8 [SHEETS, H / SMEAR, W]``."""
     sheets = np.zeros((SHEETS, -(-scene.size[0] // SMEAR), scene.size[1]), np.uint8)
-    film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         wide = high * FLAME_COLUMNS / FLAME_ROWS * (0.8 + 0.4 * random[3])
         wide *= 1 + 0.5 * abs(flames.lean)  # or it would be sheared to a thread
@@ -166,11 +172,7 @@ def _sheets(scene: Scene, flames: Flames) -> np.ndarray:
         sheet = sheets[int(1000 * random[1]) % SHEETS, top : max(0, int(tip + high)), left:right]
         if not sheet.size:
             continue
-        time = scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3]
-        step, fraction = divmod(time, 1)
-        before = film[int(step) % FLAME_STEPS]
-        after = film[int(step + 1) % FLAME_STEPS]
-        flame = cv2.addWeighted(before, 1 - fraction, after, fraction, 0)
+        flame = flame_at(scene.moment.time, random)
         if wide < FLAME_COLUMNS / 2:
             flame = cv2.pyrDown(flame)
         across = wide if random[0] < 0.5 else -wide
@@ -223,12 +225,6 @@ def draw_flames(
         picture[box] = expose(picture[box], levels[box], flame_light(color), kept)
 
 
-def _spans(field: np.ndarray) -> list[slice]:
-    """Return the runs of columns in which a field is not 0."""
-    ends = np.flatnonzero(np.diff(field.any(0), prepend=False, append=False))
-    return [slice(*pair) for pair in ends.reshape(-1, 2).tolist()]
-
-
 def _shimmer(
     picture: np.ndarray, scene: Scene, glow: np.ndarray, seen: np.ndarray, eddies: np.ndarray
 ) -> None:
@@ -242,7 +238,7 @@ def _shimmer(
     air *= SHIMMER * scene.unit * np.sin(np.linspace(0, np.pi, count))[:, None]
     air = cv2.resize(air, (wide, high)) * seen[:high]
     air *= cv2.resize(eddies[: high // SMEAR], (wide, high))
-    for span in _spans(air):
+    for span in (slice(*run) for run in runs(np.any(air, 0))):
         rows, columns = np.indices(air[:, span].shape, np.float32)
         picture[:high, span] = read(
             picture[:high, span], rows + 0.5 * air[:, span], columns + air[:, span]
@@ -251,15 +247,16 @@ def _shimmer(
 
 def sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
     """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
+    age, ends = spark_points(scene, flames)
+    return trails(scene, spark_points(scene, flames, SPARK_SECONDS)[1], ends, (1 - age).ravel())
+
+
+def spark_points(scene: Scene, flames: Flames, ago: float = 0.0) -> tuple[np.ndarray, np.ndarray]:
+    """Return the fraction of its life that each spark had spent some seconds ago, and its row and column then."""
     random = flames.random
     life = 0.7 + 0.9 * random
-    now = (scene.moment.time / life + 7 * random) % 1
-
-    def points(age: np.ndarray) -> np.ndarray:
-        up = 2.2 * (0.4 + random[:, ::-1]) * age**0.8
-        sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
-        way = np.stack([-up, sway + flames.lean * up], -1)
-        return (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
-
-    starts = points(np.maximum(now - SPARK_SECONDS / life, 0))
-    return trails(scene, starts, points(now), (1 - now).ravel())
+    age = np.maximum((scene.moment.time / life + 7 * random) % 1 - ago / life, 0)
+    up = 2.2 * (0.4 + random[:, ::-1]) * age**0.8
+    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
+    way = np.stack([-up, sway + flames.lean * up], -1)
+    return age, (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)

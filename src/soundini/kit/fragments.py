@@ -1,44 +1,27 @@
-"""Solid things in the air, such as leaves and rubble. Points are complex numbers: column + i row."""
+"""Solid things in the air, such as leaves, rubble, confetti and birds. Points are complex numbers: column + i row."""
 
 from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
+from soundini.base.pixels import blur
 from soundini.kit.scene import Scene
 
 SUBPIXEL_BITS = 3
+FOCUS_PIXELS = 2.0  # blur in a sheet's own pixels, from which it is drawn at a smaller size
 CAST = 0.2  # fraction of the picture's mean hue that is taken for the hue of its light
-LEAF_RIB = (
-    -1.35,
-    -0.9,
-    -0.78,
-    -0.45,
-    -0.05,
-    0.35,
-    0.7,
-    1.1,
-    -0.9,
-)  # from the stalk to the tip and back
-LEAF_EDGE = (
-    0,
-    0.04,
-    0.3,
-    0.52,
-    0.55,
-    0.4,
-    0.17,
-    0,
-    -0.03,
-)  # distance from the rib at each of those
+LEAF_RIB = (-1.35, -0.9, -0.78, -0.45, -0.05, 0.35, 0.7, 1.1, -0.9)  # from stalk to tip and back
+LEAF_EDGE = (0, 0.04, 0.3, 0.52, 0.55, 0.4, 0.17, 0, -0.03)  # distance from the rib at each
 LEAF_CURVE = 0.12
 LEAF_FOLD = 0.45  # angle by which each half rises from the rib
 
 
 def fixed_point(points: np.ndarray) -> np.ndarray:
     """Turn points into the integers that OpenCV draws with a shift of :data:`SUBPIXEL_BITS`, ``[..., 2]``."""
-    pairs = np.stack([np.real(points), np.imag(points)], -1)
-    return np.round(2**SUBPIXEL_BITS * pairs).astype(np.int32)
+    pairs = np.ascontiguousarray(points, complex)[..., None].view(float)
+    return np.rint(2**SUBPIXEL_BITS * pairs).astype(np.int32)
 
 
 def ambient(scene: Scene) -> np.ndarray:
@@ -75,30 +58,39 @@ def leaves(sizes: np.ndarray, flip: np.ndarray, turn: np.ndarray) -> tuple[np.nd
     return tumbled(halves, angles, turn), 0.78 + 0.3 * np.cos(2 * angles + 0.8)
 
 
-def draw_fragments(
-    picture: np.ndarray,
-    outlines: np.ndarray,
-    colors: np.ndarray,
-    smear: complex,
-    visible: np.ndarray | None = None,
-) -> None:
-    """Fill outlines ``[..., K]`` with colours ``[..., 3]`` into a picture, in place.
+class Sheet:
+    """A transparent sheet at one distance, on which polygons are drawn.
 
     Args:
-        smear: width and height of the blur that their speed and the lens give them, pixels.
-        visible: where nothing hides them, ``[H, W]``.
+        defocus: how blurred it is, units.
+        smear: width and height of the blur that speed gives them, pixels.
     """
-    if not outlines.size:
-        return
-    layer = np.zeros((*picture.shape[:2], 4), np.uint8)
-    levels = (255 * colors.clip(0, 1)).reshape(-1, 3).tolist()
-    outlines = outlines.reshape(len(levels), -1)
-    for corners, color in zip(fixed_point(outlines), levels, strict=True):
-        cv2.fillPoly(layer, [corners], (*color, 255), cv2.LINE_AA, SUBPIXEL_BITS)
-    layer = cv2.blur(layer, (max(1, round(smear.real)), max(1, round(smear.imag))))
-    pixels = np.flatnonzero(cv2.extractChannel(layer, 3) > 0)
-    drawn = layer.reshape(-1, 4).take(pixels, 0) * np.float32(1 / 255)
-    if visible is not None:
-        drawn *= visible.take(pixels)[:, None]
-    flat = picture.reshape(-1, 3)
-    flat[pixels] = flat.take(pixels, 0) * (1 - drawn[:, 3:]) + drawn[:, :3]
+
+    def __init__(self, scene: Scene, defocus: float = 0.0, smear: complex = 0) -> None:
+        self._scene = scene
+        self._step = max(1, round(defocus * scene.unit / FOCUS_PIXELS))
+        self._sigma = defocus * scene.unit / self._step
+        self._smear = [max(1, round(side / self._step)) for side in (smear.real, smear.imag)]
+        height, width = (max(1, side // self._step) for side in scene.size)
+        self._pixels = np.zeros((height, width, 4), np.uint8)
+
+    def fill(self, outlines: np.ndarray, colors: np.ndarray, opacity: ArrayLike = 1) -> Sheet:
+        """Fill outlines ``[..., K]`` with colours ``[..., 3]``, each over those before it."""
+        paints = np.insert(colors.clip(0, 1).reshape(-1, 3), 3, 1, 1)
+        paints *= 255 * np.reshape(opacity, (-1, 1))
+        polygons = fixed_point(outlines.reshape(-1, outlines.shape[-1]) / self._step)
+        for polygon, paint in zip(polygons, paints.tolist(), strict=True):
+            if paint[3] >= 1:
+                cv2.fillPoly(self._pixels, [polygon], paint, cv2.LINE_AA, SUBPIXEL_BITS)
+        return self
+
+    def lay_over(self, picture: np.ndarray, seen: np.ndarray | None = None) -> None:
+        """Put the sheet on a picture in place, where a field ``[H, W]`` lets it be seen."""
+        smeared = cv2.blur(self._pixels, self._smear) if max(self._smear) > 1 else self._pixels
+        sheet = self._scene.enlarged(blur(smeared, self._sigma))
+        covered = np.flatnonzero(cv2.extractChannel(sheet, 3) > 0)
+        paint = sheet.reshape(-1, 4).take(covered, 0) * np.float32(1 / 255)
+        if seen is not None:
+            paint *= seen.take(covered)[:, None]
+        colors = picture.reshape(-1, 3)
+        colors[covered] = colors.take(covered, 0) * (1 - paint[:, 3:]) + paint[:, :3]

@@ -9,6 +9,7 @@ import numpy as np
 
 from soundini.base.pixels import blur, lerp, smoothstep
 from soundini.base.resize import shrink
+from soundini.kit.layout import SceneMap
 from soundini.kit.scene import Scene
 from soundini.scene.layers import FOREGROUND
 
@@ -29,6 +30,12 @@ def nearness(scene: Scene) -> np.ndarray:
     else:  # where the ground would begin without gaps; unlike its first row, that hardly changes between frames
         horizon = 1 - scene.coverage("ground", "water", *FOREGROUND)
     return nearness_below(vanishing_row(horizon) * height, height)
+
+
+def in_view(scene: Scene, known: SceneMap) -> np.ndarray:
+    """Return what a frame shows of a map of its shot, as a coarse field."""
+    (rows, columns), (right, down) = scene.coarse_grid, scene.moment.camera
+    return known.at((rows - down) / scene.size[0], (columns - right) / scene.size[0])
 
 
 def vanishing_row(horizon: float) -> float:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, blur, grey, scale, screen
+from soundini.base.pixels import LUMA, blur, grey, scale
 from soundini.base.resize import shrink
 from soundini.kit.canvas import Canvas
 from soundini.kit.scene import Scene
@@ -73,8 +73,3 @@ def glow(scene: Scene, light: np.ndarray, halos: Sequence[tuple[float, float]]) 
         small = shrink(small, scene.grid_size(spacing))
         total += brightness * cv2.resize(blur(small, width / spacing), size)
     return total
-
-
-def add_glow(scene: Scene, picture: np.ndarray, light: np.ndarray) -> None:
-    """Add light in the air, of any size ``[h, w, 3]``, to a picture in place."""
-    screen(picture, scene.enlarged(light.astype(np.float32)))

@@ -11,11 +11,15 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.scene.layers import FOREGROUND, HORIZON_SHARE, PARTS, Layers
+from soundini.scene.layers import FOREGROUND, total_share
 
 GRID_ROWS = 54
 """Rows of the grid on which a shot's frames are judged."""
 
+HORIZON_SHARE = 0.15
+"""Share of a row that must be ground or water, or sky, for the row to count as such."""
+DEFAULT_HORIZON = 0.45
+"""Horizon of a frame without ground and sky, as a share of its height."""
 WIDE_GROUND = 0.2
 """Frame heights that a stretch of ground must have to count although something hides its near end."""
 SURE_GROUND = 0.65
@@ -63,13 +67,17 @@ class View:
 
     def parts(self, *names: str) -> np.ndarray:
         """Return the total probability of some parts on the grid."""
-        shares = (np.asarray(self.shares[PARTS.index(name)], np.float32) for name in names)
-        return np.sum([self.on_grid(share) for share in shares], 0)
+        return self.on_grid(total_share(self.shares, *names))
 
     @property
     def horizon(self) -> float:
-        """The first row with ground, frame heights."""
-        return Layers(self.shares, self.picture).horizon / len(self.picture)
+        """The first row with ground, or else the last with sky, frame heights."""
+        ground, sky = (
+            np.flatnonzero((total_share(self.shares, *names) > 0.5).mean(1) > HORIZON_SHARE)
+            for names in (("ground", "water"), ("sky",))
+        )
+        rows = [*ground[:1], *sky[-1:] + 1]
+        return float(rows[0]) / self.shares.shape[1] if rows else DEFAULT_HORIZON
 
 
 @dataclass(frozen=True, eq=False)
@@ -85,17 +93,18 @@ class SceneMap:
     first: np.ndarray
 
     @classmethod
-    def mean(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
-        """Average fields of frames where they overlap. ``shifts`` are those of the scene in each, in rows and columns."""
+    def total(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
+        """Add up fields of frames where they overlap. ``shifts`` are those of the scene in each, in rows and columns."""
         first = -shifts.max(0)
-        size = np.array(fields[0].shape) - shifts.min(0) - first
-        total = np.zeros(size, np.float32)
-        count = np.full(size, 1e-6, np.float32)
+        total = np.zeros(np.array(fields[0].shape) - shifts.min(0) - first, np.float32)
         for values, (top, left) in zip(fields, -shifts - first, strict=True):
-            place = slice(top, top + values.shape[0]), slice(left, left + values.shape[1])
-            total[place] += values
-            count[place] += 1
-        return cls(total / count, first)
+            total[top : top + values.shape[0], left : left + values.shape[1]] += values
+        return cls(total, first)
+
+    @classmethod
+    def mean(cls, fields: Sequence[np.ndarray], shifts: np.ndarray) -> SceneMap:
+        count = cls.total([np.ones_like(each) for each in fields], shifts)
+        return cls(cls.total(fields, shifts).values / (count.values + 1e-6), count.first)
 
     def at(self, rows: np.ndarray | float, columns: np.ndarray) -> np.ndarray:
         """Return the values at rows and columns of the first frame, in frame heights. The last ones go on beyond the ends."""
@@ -123,9 +132,10 @@ class ShotLayout:
         travel: how far it comes over the ground in the whole shot, if that is a long way.
         sites: what each effect's ``place`` chose for this frame, by the effect's name.
         pointed: this frame's item of :attr:`Shot.pointed`, if there is one.
-        close_up: see :func:`close_up_of`. This and the next two are None in the jobs of earlier releases.
+        close_up: see :func:`close_up_of`. This and the next three are None in the jobs of earlier releases.
         sure_sky: see :func:`certainty`.
         walls: how surely a wall is at each point, also behind figures.
+        waters: how much open water is seen at each point.
     """
 
     horizon: float
@@ -142,6 +152,7 @@ class ShotLayout:
     close_up: float | None = None
     sure_sky: float | None = None
     walls: SceneMap | None = None
+    waters: SceneMap | None = None
 
 
 @dataclass(frozen=True)
@@ -187,8 +198,7 @@ class Shot:
 
     def coverage(self, *names: str) -> float:
         """Return the median fraction of the picture that some parts cover together."""
-        parts = [PARTS.index(name) for name in names]
-        return float(np.median([view.shares[parts].sum(0).mean() for view in self.views]))
+        return float(np.median([total_share(view.shares, *names).mean() for view in self.views]))
 
     def track(self, frame: int, row: float, column: float) -> list[tuple[float, float, float]]:
         """Follow a point on the ground from one frame through all others, and return its row, column and scale in each."""
@@ -228,6 +238,7 @@ class Shot:
             close_up=close_up_of(self.coverage("ground", "water")),
             sure_sky=certainty(np.array([view.parts("sky") for view in views])),
             walls=SceneMap(walls.values / (1.02 - figures.values), walls.first),
+            waters=SceneMap.mean(water, self.shifts),
         )
 
 

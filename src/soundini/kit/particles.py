@@ -225,19 +225,23 @@ def debris(scene: Scene, row: float, column: float, size: float, count: int) -> 
     """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]``."""
     age = scene.moment.age
     random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
-    angle = np.pi * (0.06 + 0.88 * random[:, 0])
-    speed = size * (1.8 + 3.2 * random[:, 1])
-
-    def points(time: np.ndarray | float) -> np.ndarray:
-        far = speed * (1 - np.exp(-1.4 * time)) / 1.4
-        y = row - far * np.sin(angle) + GRAVITY * size * time**2
-        return np.stack([y, column + far * np.cos(angle)], -1)
-
-    ends = points(age)
-    starts = points(np.maximum(age - TRAIL_SECONDS * (0.3 + random[:, 2]), 0))
+    flight = (row, column), size, random[:, 0], 1.8 + 3.2 * random[:, 1]
+    ends = thrown(*flight, age)
+    starts = thrown(*flight, np.maximum(age - TRAIL_SECONDS * (0.3 + random[:, 2]), 0))
     glowing = (1 + 4 * random[:, 2] ** 3) * np.exp(-age / (0.3 + 0.7 * random[:, 3]))
     flying = (ends[:, 0] < row + 0.3 * size * random[:, 2]) & (glowing > 0.01)
     return trails(scene, starts[flying], ends[flying], glowing[flying])
+
+
+def thrown(
+    start: Sequence[float], size: float, aim: np.ndarray, pace: np.ndarray, time: np.ndarray | float
+) -> np.ndarray:
+    """Return the rows and columns of pieces that a burst throws, from right (aim 0) to left (1), at some sizes a second."""
+    angle = np.pi * (0.06 + 0.88 * aim)
+    far = size * pace * (1 - np.exp(-1.4 * time)) / 1.4
+    return (
+        np.stack([GRAVITY * size * time**2 - far * np.sin(angle), far * np.cos(angle)], 1) + start
+    )
 
 
 def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:

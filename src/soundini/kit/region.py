@@ -50,6 +50,12 @@ def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
     return replace(layers, shares=shares)
 
 
+def region_mean(scene: Scene, field: np.ndarray) -> float:
+    """Average a coarse field over the region."""
+    matte = scene.coarse(scene.matte)
+    return float((field * matte).sum()) / (float(matte.sum()) + 1e-3)
+
+
 def _by_parts(scene: Scene) -> np.ndarray:
     """Fade out where the region ends in the middle of the sky, of the ground or of a thing, and not along their outlines."""
     outside = scene.matte < 0.5

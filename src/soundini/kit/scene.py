@@ -10,14 +10,14 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import distance_inside, grey, smoothstep, wrap
+from soundini.base.pixels import distance_inside, grey, patches, smoothstep, wrap
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
 from soundini.scene.figures import FIGURE_SHARE
-from soundini.scene.layers import BESIDE, FOREGROUND, LIVING, PARTS, Layers, bystanders
+from soundini.scene.layers import BESIDE, FOREGROUND, LIVING, PARTS, Layers, bystanders, guided
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
 FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
@@ -170,11 +170,7 @@ class Scene(Generic[SettingsT]):
         """The luminance without its fine structure, by a guided filter. Edges of shadows and things stay sharp."""
         light = grey(self.picture)
         small = shrink(light, self.grid_size())
-        mean = cv2.blur(small, (7, 7))
-        variance = np.maximum(cv2.blur(small * small, (7, 7)) - mean * mean, 0)
-        slope = variance / (variance + 0.004)
-        offset = self.enlarged(cv2.blur(mean * (1 - slope), (7, 7)))
-        return cv2.accumulateProduct(light, self.enlarged(cv2.blur(slope, (7, 7))), offset)
+        return guided(small, small, light, side=7, flat=0.004)
 
     @cached_property
     def is_masked(self) -> bool:
@@ -256,10 +252,13 @@ class Scene(Generic[SettingsT]):
         seen = cv2.blur(self.coarse_parts("ground", "water"), around)
         hidden = cv2.blur(front, around)
         sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
-        free = 1 - layers.front
-        # By its colour, a white dog on concrete is ground.
-        own = cv2.min(layers.ground, free) if layers.has_solid_figures else layers.ground
-        return cv2.max(own, self.enlarged(sure) * free)
+        ground, sure = layers.ground.copy(), self.enlarged(sure)
+        for box in patches(cv2.max(sure, layers.front), 0):
+            free = 1 - layers.front[box]
+            # By its colour, a white dog on concrete is ground.
+            own = cv2.min(ground[box], free) if layers.has_solid_figures else ground[box]
+            ground[box] = cv2.max(own, sure[box] * free)
+        return ground
 
     @cached_property
     def contact(self) -> np.ndarray:
@@ -314,7 +313,7 @@ class Scene(Generic[SettingsT]):
     def horizon(self) -> float:
         """Row where the ground begins. With :attr:`has_layout`, only the camera moves it."""
         if not self.layers.has_solid_figures:  # as in release 0.4
-            return self.layers.horizon
+            return self._still.views[0].horizon * self.size[0]
         if self.has_layout:
             return self.layout.horizon * self.size[0] + self.moment.camera[1]
         # Unlike the ground's first row, its area does not jump.

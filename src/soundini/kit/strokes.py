@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import ArrayLike
 
 from soundini.base.pixels import blur, screen
 from soundini.base.resize import shrink
@@ -24,14 +25,18 @@ ARC_SWAY = 3.0  # of its kinks, units
 FORK_KINKS = 9
 
 
+def draw_lines(sheet: np.ndarray, lines: np.ndarray, color: ArrayLike, width: float) -> None:
+    """Draw a line ``[K]`` or lines ``[N, K]`` into a ``uint8`` field or picture. A width below a pixel dims them."""
+    paint = np.multiply(color, 255 * min(1.0, width)).tolist()
+    corners = list(fixed_point(np.atleast_2d(lines)))
+    cv2.polylines(sheet, corners, False, paint, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)
+
+
 def draw_strokes(field: np.ndarray, lines: np.ndarray, light: np.ndarray, width: float) -> None:
     """Draw lines ``[N, K]``, each with a brightness in [0, 1], into a ``uint8`` field. The width is in pixels."""
-    corners = fixed_point(lines)
     levels = np.round(LEVELS * light.clip(0, 1))
-    for level in range(1, LEVELS + 1):
-        value = 255 * min(1.0, width) * level / LEVELS
-        chosen = list(corners[levels == level])
-        cv2.polylines(field, chosen, False, value, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)
+    for level in np.unique(levels[levels > 0]):
+        draw_lines(field, lines[levels == level], level / LEVELS, width)
 
 
 def shine(picture: np.ndarray, scene: Scene, field: np.ndarray, color: RGB) -> None:

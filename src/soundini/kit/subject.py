@@ -16,8 +16,8 @@ from soundini.scene.layers import FOREGROUND, LIVING
 
 SMALLEST = 0.002  # fraction of the picture below which figures are no subject
 LARGE = 0.25  # fraction of figures around a place from which they are a subject
-LESSER = (0.3, 0.75)  # the same relative to the largest, between which others get light too
-CERTAIN = (0.5, 0.9)  # probability between which a figure counts
+LESSER = (0.1, 0.7)  # the same relative to the largest, between which others get light too
+CERTAIN = (0.3, 0.9)  # probability between which a figure counts
 LIMBS = 0.2  # side of the square in which thin parts belong to a body, picture heights
 PALE = 0.3  # fraction of its colour that the subject loses
 AROUND = 0.06  # width of those surroundings, picture heights
@@ -54,11 +54,12 @@ def light_subject(
     """
     solid = scene.coarse(scene.subject)
     cells = len(solid)
-    whole = cv2.morphologyEx(
-        solid, cv2.MORPH_CLOSE, np.ones((1, round(GAPS * cells) | 1), np.uint8)
-    )
+    # A closing would join two figures all at once when they come near each other.
+    gap = round(GAPS * cells) | 1
+    left, right = (cv2.blur(solid, (gap, 1), anchor=(end, 0)) for end in (gap - 1, 0))
+    whole = np.clip(2 * np.minimum(left, right), solid, 1)
     near = blur(whole, AROUND * cells)
-    weight = np.ones_like(near) if scene.thing else _importance(scene, near)
+    weight = np.ones_like(near) if scene.thing else _importance(scene)
     pool = blur(weight * whole, POOL[0] * cells)
     pool *= POOL[1] * float(weight.max()) / (float(pool.max()) + 1e-3)
     inside = weight * smoothstep(blur(solid, INSIDE * cells), 0.35, 0.85) * (1 - pool)
@@ -80,10 +81,10 @@ def light_subject(
         add_scaled(kept, cv2.transform(scene.picture[box], pale), alpha[box] * gain[box])
 
 
-def _importance(scene: Scene, near: np.ndarray) -> np.ndarray:
+def _importance(scene: Scene) -> np.ndarray:
     """Return how far the figures around each coarse cell are the subject: large, certain, and not at the picture's side."""
     shares = scene.coarse_parts(*FOREGROUND)
-    sure, seen = (blur(each, AROUND * len(near)) for each in (shares**3, shares**2))
+    near, seen, sure = (blur(shares**power, AROUND * len(shares)) for power in (1, 2, 3))
     aside = np.abs(2 * scene.coarse_grid[1] / scene.size[1] - 1)
     central = near * smoothstep(sure / (seen + 1e-4), *CERTAIN) * (1 - 0.7 * aside**2)
     around = cv2.dilate(central, np.ones((round(LIMBS * len(near)) | 1,) * 2, np.uint8))

@@ -20,7 +20,7 @@ from soundini.kit import particles
 from soundini.kit.camera import warp
 from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND, LIVING, PARTS
+from soundini.scene.layers import FOREGROUND, LIVING, PARTS, total_share
 
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition
@@ -37,7 +37,7 @@ ON_WALLS = 0.08  # that other things hold
 
 def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) -> None:
     """Wet the ground of a picture in place. It gets darker and mirrors what stands on it, most where it is smooth."""
-    ground = _land(scene)
+    ground = land(scene)
     size = scene.grid_size(2.5)
     level = shrink(ground, size)
     smooth = _smoothness(scene, level)
@@ -80,7 +80,7 @@ def _has_water(scene: Scene) -> bool:
     return scene.coverage("water") > 0.01
 
 
-def _land(scene: Scene) -> np.ndarray:
+def land(scene: Scene) -> np.ndarray:
     """Return the ground without open water, ``[H, W]``. It may be shared, so do not change it."""
     if not _has_water(scene):
         return scene.ground
@@ -128,14 +128,14 @@ def settled(
     base = scene.base_light
     light = grey(scene.picture)
     fine = blur(light, 0.8 * unit) - scene.enlarged(blur(scene.coarse(light), 0.6 * unit))
-    ground = _land(scene)
+    ground = land(scene)
     mounds, near = ground_noise(scene, "mounds", (0.525, 0.4), 2.5)
-    growing = layers.shares[[PARTS.index("plants"), PARTS.index("mountain")]].sum(0)
+    growing = total_share(layers.shares, "plants", "mountain")
     solid = 1 - sky
     solid -= scene.ground
     np.clip(solid, 0, 1, out=solid)
     holds = np.clip(solid - layers.front, 0, 1)
-    holds *= scene.enlarged(ON_WALLS + (ON_LEAVES - ON_WALLS) * growing.astype(np.float32))
+    holds *= scene.enlarged(ON_WALLS + (ON_LEAVES - ON_WALLS) * growing)
     holds += ground
     # Light places face the sky, so they are covered first. Blades, stones and twigs stand out of thin snow.
     grain = np.clip(fine / np.maximum(base, 0.2), -0.35, 0.35)

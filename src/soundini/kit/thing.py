@@ -10,9 +10,7 @@ import numpy as np
 
 from soundini.base.pixels import smoothstep
 
-TRAILING = (
-    0.5  # speed at which what rises from a thing trails far behind it, frame heights a second
-)
+TRAILING = 0.5  # speed at which what rises from a thing trails far behind, frame heights a second
 NEAR = 0.3  # how far its surroundings reach beyond it, frame heights
 
 

@@ -7,7 +7,7 @@ Waves and reflections are wider than high, so they are computed at every second 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -23,8 +23,8 @@ from soundini.base.pixels import (
     smoothstep,
 )
 from soundini.base.resize import shrink
-from soundini.kit.ground import FARTHEST, nearness, nearness_below
-from soundini.kit.layout import WHITE
+from soundini.kit.ground import FARTHEST, in_view, nearness, nearness_below
+from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
 from soundini.scene.layers import FOREGROUND
 
@@ -75,8 +75,9 @@ def find_basin(scene: Scene, eye_level: float = 0.3, front: float = IN_FRONT) ->
         front: see :data:`IN_FRONT`.
     """
     height = scene.size[0]
-    own = _has_water(scene)
-    in_front = not own and not _has_ground(scene)
+    water, ground = _water_and_ground(scene)
+    own = water > HAS_WATER
+    in_front = not own and ground <= HAS_GROUND
     end = 0.0
     if in_front:
         rows = scene.box[0]
@@ -95,23 +96,14 @@ def find_basin(scene: Scene, eye_level: float = 0.3, front: float = IN_FRONT) ->
     return Basin(first, near[first:], own, in_front, end, level)
 
 
-def _has_water(scene: Scene) -> bool:
-    """Return whether there is much water in the region, or usually in the clip."""
+def _water_and_ground(scene: Scene) -> tuple[float, float]:
+    """Return the fractions of the region that usually are water, and water or ground."""
     if not scene.has_region:
-        return scene.layout.water > HAS_WATER
-    matte = scene.coarse(scene.matte)
-    darkest = scene.coarse(scene.filmed).min(-1)
-    seen = scene.coarse_parts("water") * matte * (darkest < WHITE)
-    return float(seen.sum()) > HAS_WATER * float(matte.sum())
-
-
-def _has_ground(scene: Scene) -> bool:
-    """Return whether there is ground in the region, or usually in the clip."""
-    if not scene.has_region:
-        return scene.layout.ground > HAS_GROUND
-    matte = scene.coarse(scene.matte)
-    ground = scene.coarse_parts("ground", "water") * matte
-    return float(ground.sum()) > HAS_GROUND * float(matte.sum())
+        return scene.layout.water, scene.layout.ground
+    layout = scene.layout if scene.layout.waters else replace(scene, shot_layout=None).layout
+    assert layout.waters is not None  # the jobs of earlier releases lack it
+    water, ground = (region_mean(scene, in_view(scene, m)) for m in (layout.waters, layout.low))
+    return water, ground
 
 
 def own_water(scene: Scene, basin: Basin) -> np.ndarray:
@@ -169,8 +161,9 @@ def nearest_points(rows: np.ndarray) -> np.ndarray:
     # Of several points at one pixel, the last one is kept.
     point.ravel()[(pixel * width + np.arange(width)).ravel()] = np.repeat(number, width)
     point = np.maximum.accumulate(point, 0)
-    rows = rows.astype(np.float32, copy=False)
-    row, next_row = as_seen(rows, point), as_seen(rows, point + 1)
+    index = point.astype(np.intp) * width + np.arange(width)
+    rows = np.concatenate([rows, rows[-1:]], dtype=np.float32)
+    row, next_row = rows.take(index), rows[1:].take(index)
     return point + np.clip((number - row) / (next_row - row).clip(0.25, np.inf), 0, 1)
 
 
@@ -182,6 +175,12 @@ def as_seen(field: np.ndarray, seen: np.ndarray) -> np.ndarray:
     """
     columns = np.broadcast_to(np.arange(seen.shape[1], dtype=np.float32), seen.shape)
     return read(field, seen, columns)
+
+
+def all_as_seen(fields: list[np.ndarray], seen: np.ndarray) -> list[np.ndarray]:
+    """Apply :func:`as_seen` to six fields. OpenCV reads three channels nearly as fast as one."""
+    packs = (cv2.merge([np.asarray(f, np.float32) for f in fields[n : n + 3]]) for n in (0, 3))
+    return [field for pack in packs for field in cv2.split(as_seen(pack, seen))]
 
 
 def covered(

@@ -137,8 +137,10 @@ def project_tile(
     columns_per_pixel = plane.step**0.5 * TILE / length[1] / plane.near
     level = np.maximum(np.log2(rows_per_pixel + 1e-6) / 2, np.log2(columns_per_pixel))
     level = np.clip(level, 0, MIP_LEVELS - 1)
-    fields = list(tile.reshape(-1, TILE, TILE))
-    seen = np.zeros((len(fields), *right.shape), np.float32)
+    count = tile.size // TILE**2
+    # OpenCV reads three channels nearly as fast as one, and faster than two.
+    fields = cv2.merge(list(np.resize(tile, (count | 1, TILE, TILE))))
+    seen = np.zeros((count, *right.shape), np.float32)
     # Sizes are mixed in a third of the rows alone, which saves a third of the work.
     weights = np.clip(2 - 3 * np.abs(level - np.arange(MIP_LEVELS)[:, None]), 0, 1)
     for k, weight in enumerate(weights.astype(np.float32)):
@@ -148,7 +150,7 @@ def project_tile(
         part = slice(rows[0], rows[-1] + 1)
         high = TILE // 4**k
         wide = TILE // 2**k
-        fields = [shrink(field, (wide, high)) for field in fields]
+        fields = shrink(fields, (wide, high))
         x = wrap(right[part] * np.float32(0.5**k), wide)
         if plane.middle is None:
             y = np.broadcast_to(wrap(away[part] / 4**k, high)[:, None], x.shape).copy()
@@ -156,8 +158,8 @@ def project_tile(
             y = away[part, None] - plane.middle[part] * np.float32(TILE / length[0])
             y = wrap(y / np.float32(4**k), high)
         shares = np.broadcast_to(weight[part, None], x.shape).copy()
-        for number, field in enumerate(fields):
-            # OpenCV is much slower where it has to look across a border.
-            padded = cv2.copyMakeBorder(field, 0, 2, 0, 2, cv2.BORDER_WRAP)
-            cv2.accumulateProduct(read(padded, y, x), shares, seen[number, part])
+        # OpenCV is much slower where it has to look across a border.
+        padded = cv2.copyMakeBorder(fields, 0, 2, 0, 2, cv2.BORDER_WRAP)
+        for total, field in zip(seen, cv2.split(read(padded, y, x)), strict=False):
+            cv2.accumulateProduct(field, shares, total[part])
     return seen.reshape(*tile.shape[:-2], *right.shape)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
-from soundini.errors import MaskError, Message, Option, message_of
+from soundini.errors import MaskError, Message, Option, first_few, message_of
 from soundini.events import MaskMade
 from soundini.masks.shapes import box_doubts, read_numbers
 from soundini.scene.footage import Footage, FootageReader
@@ -183,7 +183,7 @@ def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
     return [
         Message(
             "the object is not seen at {times} s; if it is there, mark it again: {option}",
-            {"times": _first_of(shown), "option": again},
+            {"times": first_few(shown), "option": again},
         )
     ]
 
@@ -198,11 +198,6 @@ def _swaps(objects: FollowedObjects, marked: Sequence[int]) -> list[Message]:
     return [
         Message(
             "the object jumps at {times} s, perhaps to a look-alike; if so, draw a box around it there: {option}",
-            {"times": _first_of(times), "option": Option("object", f"X,Y,W,H@{times[0]}s")},
+            {"times": first_few(times), "option": Option("object", f"X,Y,W,H@{times[0]}s")},
         )
     ]
-
-
-def _first_of(times: Sequence[str]) -> str:
-    distinct = list(dict.fromkeys(times))
-    return ", ".join([*distinct[:4], *["..."] * (len(distinct) > 4)])

@@ -48,7 +48,7 @@ def _names_in(text: str) -> list[str]:
 def _mask_of(frame: np.ndarray, mattes: Mattes, names: list[str], *, tight: bool) -> np.ndarray:
     layers = Layers(mattes.parts, frame.astype(np.float32) / 255, figures=mattes.figures)
     share = _share_of(layers, names)
-    if _OUTLINED.issuperset(names):
+    if has_alpha(",".join(names)):
         return share
     return _tightened(_belongs(share), layers, names) if tight else _belongs(share)
 

@@ -41,6 +41,14 @@ def lowest_row(alpha: np.ndarray) -> float:
     return float(1 + np.flatnonzero(alpha.max(1) >= 0.5 * alpha.max())[-1]) / len(alpha)
 
 
+def pieces(mask: np.ndarray, least: float = 0.0, *, pixels: int = 0) -> list[np.ndarray]:
+    """Return the connected areas of a mask that have at least some share of it and some pixels, the largest first."""
+    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
+    areas = stats[1:, cv2.CC_STAT_AREA]
+    count = np.count_nonzero(areas >= max(least * areas.sum(), pixels))
+    return [labels == label + 1 for label in np.argsort(-areas, kind="stable")[:count]]
+
+
 class FigureTracker:
     """Splits the figures' share of successive frames into figures, and recognises each by where it was before."""
 
@@ -54,13 +62,8 @@ class FigureTracker:
         if self._ids.shape != front.shape:
             self._ids = np.zeros(front.shape, np.intp)
             self._recency = np.zeros(front.shape, np.float32)
-        _, labels, stats, _ = cv2.connectedComponentsWithStats(
-            (front > FIGURE_SHARE).view(np.uint8)
-        )
-        areas = stats[1:, cv2.CC_STAT_AREA]
         found: list[Figure] = []
-        for label in 1 + np.argsort(-areas, kind="stable")[: np.count_nonzero(areas >= SMALLEST)]:
-            inside = labels == label
+        for inside in pieces(front > FIGURE_SHARE, pixels=SMALLEST):
             alpha = front * inside
             lowest = lowest_row(alpha)
             known = self._known(inside, [figure.id for figure in found])

@@ -1,12 +1,12 @@
 """The parts of a frame, such as sky, ground and people, with edges as sharp as in the picture."""
 
 from dataclasses import dataclass, field
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
+from soundini.base.pixels import blur, grey, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
 
@@ -28,12 +28,6 @@ LIVING = ("person", "animal")
 
 FOREGROUND = (*LIVING, "vehicle")
 """Parts that move by themselves, and stand in front of effects."""
-
-HORIZON_SHARE = 0.15
-"""Share of a row that must be ground or water, or sky, for the row to count as such."""
-
-DEFAULT_HORIZON = 0.45
-"""Horizon of a frame without ground and sky, as a share of its height."""
 
 FOREGROUND_COLUMNS = 480
 """Approximate number of columns of :attr:`Layers.foreground`."""
@@ -176,19 +170,6 @@ class Layers:
         """Fraction of the frame that each of :data:`PARTS` covers."""
         return self.shares.mean((1, 2), np.float32)
 
-    @cached_property
-    def horizon(self) -> float:
-        """Row of the picture where the ground begins, or the sky ends."""
-        sky, ground, water = self.shares[:3]
-        scale = len(self.picture) / len(sky)
-        ground_rows = np.flatnonzero((ground + water > 0.5).mean(1) > HORIZON_SHARE)
-        if len(ground_rows):
-            return scale * float(ground_rows[0])
-        sky_rows = np.flatnonzero((sky > 0.5).mean(1) > HORIZON_SHARE)
-        if len(sky_rows):
-            return scale * float(sky_rows[-1] + 1)
-        return DEFAULT_HORIZON * len(self.picture)
-
     @property
     def step(self) -> int:
         """Step between the columns of :attr:`foreground`."""
@@ -224,6 +205,7 @@ class Layers:
         """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.
 
         This is the rule for what hides what: a figure is in front if its feet are on that row or nearer.
+        The result may be shared, so do not change it.
 
         Args:
             parts: the kinds of figure that can hide it, see :func:`bystanders`.
@@ -233,22 +215,23 @@ class Layers:
         def in_front(feet: np.ndarray | float) -> np.ndarray:
             return smoothstep(feet - row, *(height * np.array(BESIDE)).tolist())
 
-        hidden = self._parsed(parts).copy()
+        hidden = self._parsed(parts)
         if not self.has_solid_figures:  # as in release 0.4
             hidden = smoothstep(cv2.morphologyEx(hidden, cv2.MORPH_CLOSE, SQUARE), 0.5, 0.95)
         if row > 0 and ((near := in_front(self.foreground.bottom))[1:] < 1).any():
             near[0] = 0
-            around = blur(cv2.dilate(near.take(self.foreground.labels), SQUARE), 1)
-            hidden *= cv2.resize(around, (width, height))
+            step = self.step if self.has_solid_figures else 1
+            around = blur(cv2.dilate(near.take(self.foreground.labels[::step]), SQUARE), 1)
+            hidden = hidden * cv2.resize(around, (width, height))
         for each, alpha in self._exact:
             if each.exact_part in parts:
-                np.maximum(hidden, alpha * in_front(each.foot * height - 1), out=hidden)
+                hidden = cv2.max(hidden, alpha * in_front(each.foot * height - 1))
         return hidden
 
     def _parsed(self, names: tuple[str, ...]) -> np.ndarray:
         """Return the fitted share of some parts, without the exact figures."""
         if names not in self._fitted:
-            coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
+            coarse = total_share(self.shares, *names)
             for each, alpha in self._exact:
                 if each.exact_part in names:
                     coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
@@ -273,12 +256,8 @@ class Layers:
         return _colour_bins(self._small)
 
     @cached_property
-    def _guide(self) -> "_Guide":
-        light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
-        small = cv2.cvtColor(self._small, cv2.COLOR_RGB2GRAY)
-        mean = _local_mean(small)
-        variance = _local_mean(small * small) - mean * mean
-        return _Guide(light, small, mean, variance + np.float32(FLAT_VARIANCE))
+    def _light(self) -> np.ndarray:
+        return grey(self.picture)
 
     def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
         """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
@@ -301,35 +280,27 @@ class Layers:
         return self._filtered(part)
 
     def _filtered(self, part: np.ndarray) -> np.ndarray:
-        """Enlarge a part with the fast guided filter (He and Sun, arXiv 1505.00996).
-
-        It makes the part locally a linear function of the luminance.
-        """
-        guide = self._guide
-        average = _local_mean(part)
-        slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
-        offset = _local_mean(average - slope * guide.mean)
-        fitted = cv2.resize(offset, guide.light.shape[::-1])
-        slope = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
-        cv2.accumulateProduct(slope, guide.light, fitted)
+        fitted = guided(part, grey(self._small), self._light, FILTER_SIDE, FLAT_VARIANCE)
         return np.clip(fitted, 0, 1, out=fitted)
 
 
-@dataclass(frozen=True)
-class _Guide:
-    """The picture to which parts are fitted.
+def guided(
+    field: np.ndarray, small: np.ndarray, light: np.ndarray, side: int, flat: float
+) -> np.ndarray:
+    """Enlarge a field with the fast guided filter (He and Sun, arXiv 1505.00996): locally, it is linear in the light.
 
     Args:
-        light: luminance of the picture.
-        small: luminance of the small picture.
-        mean: its local mean.
-        variance: its local variance, plus :data:`FLAT_VARIANCE`.
+        small: the light at the size of the field.
+        side: of the filter's window there.
+        flat: see :data:`FLAT_VARIANCE`.
     """
-
-    light: np.ndarray
-    small: np.ndarray
-    mean: np.ndarray
-    variance: np.ndarray
+    around = partial(cv2.blur, ksize=(side, side))
+    mean, average = around(small), around(field)
+    slope = (around(small * field) - mean * average) / (around(small * small) - mean * mean + flat)
+    slope, offset = (
+        cv2.resize(around(f), light.shape[::-1]) for f in (slope, average - slope * mean)
+    )
+    return cv2.accumulateProduct(slope, light, offset)
 
 
 def _local_mean(values: np.ndarray) -> np.ndarray:
@@ -393,8 +364,13 @@ def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]
     if region is None:
         return FOREGROUND
     inside = shrink(region, (shares.shape[2], shares.shape[1]))
-    living = (shares[np.isin(PARTS, LIVING)] * inside).sum()
+    living = (total_share(shares, *LIVING) * inside).sum()
     return () if living > 0.5 * inside.sum() else LIVING
+
+
+def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
+    """Add up some parts, ``[10, h, w]`` -> ``float32 [h, w]``."""
+    return shares[[PARTS.index(name) for name in names]].sum(0, np.float32)
 
 
 def unknown(picture: np.ndarray) -> Layers:

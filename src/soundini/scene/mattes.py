@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from itertools import islice
+from functools import partial
+from itertools import islice, pairwise
 from threading import Lock
 from typing import Protocol, TypeVar
 
 import cv2
 import numpy as np
 
+from soundini.base.boxes import bounds, roi_box
+from soundini.base.pixels import flow_ends, lerp, read
 from soundini.base.resize import shrink
 from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
-from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.layers import FOREGROUND, total_share
 from soundini.scene.parser import SceneParser, input_size, load_parser
 from soundini.scene.stage import Stage
+from soundini.scene.tracking import inverse_flow
 
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
@@ -30,7 +34,19 @@ READ_AHEAD = 2 * KEYFRAME_STEP
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 
-AGREEMENT = 0.7
+LEAST_TRUST = 0.15
+"""Confidence in the worst flow of one frame, so that a place does not flip between two keyframes that both match it badly."""
+
+SAME_SHOT = 0.5
+"""Mean confidence below which a frame does not follow from its neighbour."""
+
+SMALL_FIGURES = 0.2
+"""Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
+
+MEMORY = 0.55
+"""Weight of the keyframe before in a keyframe's shares, where the flow is trusted. It bridges the parser's lapses."""
+
+AGREEMENT = 0.6
 """Overlap of the figures that the flow carries from two keyframes to their middle, below which that is parsed too."""
 
 FEW_CELLS = 150
@@ -40,6 +56,8 @@ KEPT_KEYFRAMES = 48
 """Parsed frames that are remembered, so that a region and the effects in it parse a short clip once."""
 
 FrameT = TypeVar("FrameT")
+_Carried = tuple[np.ndarray, np.ndarray]
+"""Shares that the flow has carried to another frame, and the confidence in them, in [0, 1]."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -103,17 +121,11 @@ class _Frame:
         return cls(small, light)
 
 
-@dataclass(frozen=True)
-class _Keyframe:
-    frame: _Frame
-    shares: Future[np.ndarray]
-
-
 class ParsedMattes:
     """The default :class:`MatteSource`, which needs no torch.
 
-    Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The shares of other frames are warped from
-    both neighbouring keyframes and mixed. So they depend on no frame beyond these. Fast figures get a keyframe between.
+    Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
+    their shares to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
     """
 
     def __init__(self, parser: SceneParser) -> None:
@@ -128,8 +140,7 @@ class ParsedMattes:
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
         for parts in self._along(pictures, first):
-            front = parts[np.isin(PARTS, FOREGROUND)].sum(0)
-            yield Mattes(parts, tracker and tracker.figures(front))
+            yield Mattes(parts, tracker and tracker.figures(total_share(parts, *FOREGROUND)))
 
     def _parse(self, frame: _Frame) -> np.ndarray:
         key = hashlib.blake2b(frame.picture.tobytes()).digest()
@@ -141,68 +152,58 @@ class ParsedMattes:
 
     def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[np.ndarray]:
         """Find the shares of one group of frames in other threads, while the caller works on the group before."""
-        before: _Keyframe | None = None
-        begun: list[Future[np.ndarray]] = []
         with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
-            for *frames, last in groups_of(map(_Frame.of, pictures), first):
-                after = _Keyframe(last, pool.submit(self._parse, last))
-                if before is None:
-                    ready = [after.shares]
-                else:
-                    middle = pool.submit(self._middle, before, after, frames)
-                    mixed = (
-                        pool.submit(self._between, before, middle, after, frames, index)
-                        for index in range(len(frames))
-                    )
-                    ready, begun = begun, [*mixed, after.shares]
-                yield from map(Future.result, ready)
-                before = after
-            yield from map(Future.result, begun)
+            groups = groups_of(map(_Frame.of, pictures), first)
+            if not (frames := next(groups, None)):
+                return
+            parsed = pool.submit(self._parse, frames[0])
+            yield (shares := parsed.result())
+            begun: Future[list[np.ndarray]] | None = None
+            for group in groups:
+                frames = [frames[-1], *group]
+                before, parsed = parsed, pool.submit(self._parse, frames[-1])
+                window = pool.submit(_small_figures, before, parsed)
+                flows = [pool.submit(_flow, *pair, window) for pair in pairwise(frames)]
+                ready = begun.result() if begun else []
+                shares = ready[-1] if ready else shares
+                begun = pool.submit(self._after, shares, parsed.result, frames, flows)
+                yield from ready
+            yield from begun.result() if begun else ()
 
-    def _middle(
-        self, before: _Keyframe, after: _Keyframe, frames: list[_Frame]
-    ) -> _Keyframe | None:
-        """Parse the middle one of the frames between two keyframes, if the flow would lose heads and legs there."""
-        if len(frames) < 3:
-            return None
-        frame = frames[len(frames) // 2]
-        is_figure = np.isin(PARTS, FOREGROUND)
-        one, other = (_carry(each, frame)[0][is_figure].sum(0) > 0.5 for each in (before, after))
-        if (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS):
-            return None
-        middle = _Keyframe(frame, Future())
-        middle.shares.set_result(self._parse(frame))
-        return middle
-
-    def _between(
+    def _after(
         self,
-        before: _Keyframe,
-        middle: Future[_Keyframe | None],
-        after: _Keyframe,
+        first: np.ndarray,
+        parsed: Callable[[], np.ndarray],
         frames: list[_Frame],
-        index: int,
-    ) -> np.ndarray:
-        first, half, last = -1, len(frames) // 2, len(frames)
-        if (parsed := middle.result()) and index < half:
-            after, last = parsed, half
-        elif parsed:
-            before, first = parsed, half
-        return self._mixed(before, after, frames[index], (index - first) / (last - first))
+        flows: list[Future[np.ndarray]],
+    ) -> list[np.ndarray]:
+        """Return the shares of the frames after one keyframe, up to and including the next.
 
-    def _mixed(self, before: _Keyframe, after: _Keyframe, frame: _Frame, time: float) -> np.ndarray:
-        """Mix two keyframes' shares along the flow. A frame that resembles neither, as after a cut, is parsed itself."""
-        if np.array_equal(frame.picture, before.frame.picture):  # as in the film of a photograph
-            return before.shares.result()
-        earlier, earlier_trust = _carry(before, frame)
-        later, later_trust = _carry(after, frame)
-        earlier_weight = _same_shot(earlier_trust)
-        later_weight = _same_shot(later_trust)
-        same_shot = earlier_weight + later_weight > 0
-        if not same_shot or np.maximum(earlier_trust, later_trust).mean() < 0.5:
+        Args:
+            parsed: gives what the parser sees in the next.
+            frames: begin and end with the two.
+        """
+        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
+            return [first] * len(flows)  # as in the film of a photograph
+        *earlier, (known, trust) = _carried(first, frames, [each.result() for each in flows])
+        last = lerp(parsed(), known, MEMORY * trust)
+        backwards = [inverse_flow(each.result()) for each in flows[:0:-1]]
+        later = list(_carried(last, frames[:0:-1], backwards))[::-1]
+        half = len(frames) // 2
+        if len(earlier) >= 3 and not _agree(earlier[half - 1][0], later[half - 1][0]):
+            middle = partial(self._parse, frames[half])
+            head = self._after(first, middle, frames[: half + 1], flows[:half])
+            return head + self._after(head[-1], parsed, frames[half:], flows[half:])
+        pairs = enumerate(zip(earlier, later, strict=True), 1)
+        return [*(self._mixed(*pair, frames[n], n / len(flows)) for n, pair in pairs), last]
+
+    def _mixed(self, before: _Carried, after: _Carried, frame: _Frame, time: float) -> np.ndarray:
+        """Mix the shares from two keyframes. A frame that resembles neither, as after a cut, is parsed itself."""
+        (earlier, earlier_trust), (later, later_trust) = before, after
+        early, late = (1 - time) * earlier_trust, time * later_trust
+        if not (early + late).all():
             return self._parse(frame)
-        earlier_trust = (1 - time) * earlier_weight * (earlier_trust + 1e-3)
-        later_trust = time * later_weight * (later_trust + 1e-3)
-        return earlier + later_trust / (earlier_trust + later_trust) * (later - earlier)
+        return lerp(earlier, later, late / (early + late))
 
 
 def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
@@ -215,28 +216,47 @@ def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
         count = KEYFRAME_STEP - first % KEYFRAME_STEP
 
 
-def _same_shot(trust: np.ndarray) -> float:
-    """Return 0 for a keyframe beyond a cut, and 1 for one that shows the same scene."""
-    return float(np.clip(10 * trust.mean() - 4, 0, 1))
+def _agree(earlier: np.ndarray, later: np.ndarray) -> bool:
+    """Check that the flow has lost no heads and legs on its ways from two keyframes."""
+    one, other = (total_share(each, *FOREGROUND) > 0.5 for each in (earlier, later))
+    return (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS)
 
 
-def _carry(keyframe: _Keyframe, frame: _Frame) -> tuple[np.ndarray, np.ndarray]:
-    """Warp a keyframe's shares to another frame. Also return the confidence, in [0, 1]."""
-    light = frame.light
-    engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
-    engine.setFinestScale(1)  # or legs and arms would move with the background
-    flow = engine.calc(light, keyframe.frame.light, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
-    height, width = light.shape
-    x = flow[..., 0] + np.arange(width, dtype=np.float32)
-    y = flow[..., 1] + np.arange(height, dtype=np.float32)[:, None]
+def _small_figures(*keyframes: Future[np.ndarray]) -> tuple[slice, slice] | None:
+    """Return the rows and columns around the figures of some keyframes, if they are small."""
+    seen = np.any([total_share(each.result(), *FOREGROUND) > 0.5 for each in keyframes], 0)
+    box = bounds(seen) if seen.mean() < SMALL_FIGURES else None
+    return box and roi_box(box, seen.shape, pad=0.15, min_size=32).within(seen.shape)
 
-    def warped(values: np.ndarray) -> np.ndarray:
-        return cv2.remap(values, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
-    difference = cv2.absdiff(warped(keyframe.frame.light), light).astype(np.float32) / 255
-    trust = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
-    trust[(x < 0) | (y < 0) | (x > width - 1) | (y > height - 1)] = 0
-    return np.stack([warped(share) for share in keyframe.shares.result()]), trust
+def _flow(before: _Frame, frame: _Frame, window: Future[tuple[slice, slice] | None]) -> np.ndarray:
+    """Return the way (right, down) from each place of a frame to where it was in the one before. It is finer in a window."""
+    flow = np.zeros((*frame.light.shape, 2), np.float32)
+    for halvings, part in ((1, np.s_[:, :]), (0, window.result())):
+        if part and not np.array_equal(before.light, frame.light):
+            engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
+            engine.setFinestScale(halvings)
+            flow[part] = engine.calc(frame.light[part].copy(), before.light[part].copy(), None)  # pyright: ignore[reportCallIssue, reportArgumentType]
+    return flow
+
+
+def _carried(
+    shares: np.ndarray, frames: list[_Frame], flows: list[np.ndarray]
+) -> Iterator[_Carried]:
+    """Warp the shares of the first of some frames to each of the others. Beyond a cut, the confidence is 0."""
+    fields = [np.ones_like(shares[0]), *shares]
+    # OpenCV warps four channels nearly as fast as one.
+    packs = [cv2.merge(fields[start : start + 4]) for start in range(0, len(fields), 4)]
+    height, width = shares.shape[1:]
+    for (before, frame), flow in zip(pairwise(frames), flows, strict=True):
+        y, x = flow_ends(flow)
+        difference = cv2.absdiff(read(before.light, y, x), frame.light).astype(np.float32) / 255
+        trust = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
+        trust[(x < -0.5) | (y < -0.5) | (x > width - 0.5) | (y > height - 0.5)] = 0
+        packs = [read(pack, y, x) for pack in packs]
+        packs[0][..., 0] *= lerp(LEAST_TRUST, 1, trust) * (trust.mean() > SAME_SHOT)
+        carried = np.stack([field for pack in packs for field in cv2.split(pack)])
+        yield carried[1:], carried[0]
 
 
 def matte_source(models: str = EMBEDDED) -> ParsedMattes:

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Collection, Iterable, Iterator
+from pathlib import Path
+from typing import IO
 
 import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds
+from soundini.base.files import write_error
+from soundini.base.pixels import flow_ends, lerp, read
 from soundini.base.threads import one_thread
 from soundini.errors import MaskError
 
@@ -40,6 +44,11 @@ def dis_flow(here: np.ndarray, there: np.ndarray) -> np.ndarray:
         return estimator.calc(grey[0], grey[1], np.zeros((*grey[0].shape, 2), np.float32))
 
 
+def inverse_flow(flow: np.ndarray) -> np.ndarray:
+    """Return the way back from where a flow ends, by a step of fixed-point iteration."""
+    return -read(flow, *flow_ends(-flow))
+
+
 def move_mask(
     mask: np.ndarray, here: np.ndarray, there: np.ndarray, flow: Flow = dis_flow
 ) -> np.ndarray:
@@ -55,16 +64,8 @@ def move_mask(
     if ahead.shape[:2] != mask.shape:
         grow = np.array([width / ahead.shape[1], height / ahead.shape[0]], np.float32)
         ahead = cv2.resize(ahead, (width, height), interpolation=cv2.INTER_LINEAR) * grow
-    x, y = np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32))
-    from_x = x
-    from_y = y
-    for _ in range(2):  # where a pixel came from: q = p - ahead(q), by fixed-point iteration
-        step = cv2.remap(ahead, from_x, from_y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-        from_x = x - step[..., 0]
-        from_y = y - step[..., 1]
-    moved = cv2.remap(
-        mask, from_x, from_y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_CONSTANT, borderValue=0
-    )
+    rows, columns = flow_ends(inverse_flow(ahead))
+    moved = cv2.remap(mask, columns, rows, cv2.INTER_LINEAR)
     return np.clip((moved - 0.5) * 1.2 + 0.5, 0, 1).astype(np.float32)
 
 
@@ -118,13 +119,14 @@ def track_masks(
     previous: np.ndarray | None = None
     held = np.zeros(0)
     number = first - 1
-    with _Stretch() as stretch:
+    with tempfile.TemporaryFile() as file:
+        stretch = Reel(file)
         for number, frame in enumerate(map(_shrunk, frames), first):
             if number in keyframes:
                 stretch.append(frame)
                 after = mask_at(number)
-                yield from stretch.between(mask, after, flow)
-                stretch.clear()
+                yield from _between(stretch, mask, after, flow)
+                stretch = Reel(file)
                 stretch.append(frame)
                 mask = after
                 if strayed and number == last:
@@ -182,56 +184,44 @@ def _shrunk(frame: np.ndarray) -> np.ndarray:
     return cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
 
 
-class _Stretch:
-    """Frames between two keyframes in a temporary file. Use it as a context manager."""
+def _between(
+    reel: Reel, before: np.ndarray | None, after: np.ndarray, flow: Flow
+) -> Iterator[np.ndarray]:
+    """Yield the masks of the frames between the first and the last. Without a mask ``before``, the first gets one too."""
+    last = len(reel) - 1
+    numbers = range(before is not None, last)
+    with tempfile.TemporaryFile() as file:
+        backwards = Reel(file)
+        for number in reversed(numbers):
+            after = move_mask(after, reel[number + 1], reel[number], flow)
+            backwards.append(np.rint(after * 255).astype(np.uint8))
+        for number in numbers:
+            mask = backwards[last - 1 - number] / np.float32(255)
+            if before is not None:
+                before = move_mask(before, reel[number - 1], reel[number], flow)
+            yield mask if before is None else lerp(before, mask, number / last)
 
-    def __init__(self) -> None:
-        self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the stretch
-        self._shape: tuple[int, ...] = ()
-        self._count = 0
 
-    def __enter__(self) -> _Stretch:
-        return self
+class Reel:
+    """Pictures in a temporary file, so that they can be read backwards and memory does not grow. It overwrites the file."""
 
-    def __exit__(self, *_: object) -> None:
-        self._file.close()
+    def __init__(self, file: IO[bytes], suffix: str = ".bmp") -> None:
+        self._file = file
+        self._suffix = suffix
+        self._ends = [0]
 
-    def clear(self) -> None:
-        self._file.truncate(0)
-        self._count = 0
+    def __len__(self) -> int:
+        return len(self._ends) - 1
 
-    def append(self, frame: np.ndarray) -> None:
-        self._shape = frame.shape
-        self._file.seek(self._count * frame.nbytes)
-        self._file.write(frame.tobytes())
-        self._count += 1
+    def append(self, picture: np.ndarray) -> None:
+        _, data = cv2.imencode(self._suffix, picture[..., ::-1])
+        try:
+            self._ends.append(self._file.seek(self._ends[-1]) + self._file.write(data.tobytes()))
+        except OSError as error:
+            raise write_error(Path(tempfile.gettempdir()), error) from None
 
-    def frame(self, index: int) -> np.ndarray:
-        size = int(np.prod(self._shape))
-        self._file.seek(index * size)
-        return np.frombuffer(self._file.read(size), np.uint8).reshape(self._shape)
-
-    def between(
-        self, before: np.ndarray | None, after: np.ndarray, flow: Flow
-    ) -> Iterator[np.ndarray]:
-        """Yield the masks of the frames after one keyframe, up to the next.
-
-        If ``before`` is None, there is no first keyframe, and the first frame gets a mask too.
-        """
-        begin = 0 if before is None else 1
-        with tempfile.TemporaryFile() as spool:
-            mask = after
-            for i in range(self._count - 2, begin - 1, -1):
-                mask = move_mask(mask, self.frame(i + 1), self.frame(i), flow)
-                spool.write(np.rint(mask * 255).astype(np.uint8).tobytes())
-            forward = before
-            for i in range(begin, self._count - 1):
-                spool.seek((self._count - 2 - i) * mask.size)
-                levels = np.frombuffer(spool.read(mask.size), np.uint8).reshape(mask.shape)
-                backward = levels / np.float32(255)
-                if forward is None:
-                    yield backward
-                    continue
-                forward = move_mask(forward, self.frame(i - 1), self.frame(i), flow)
-                share = i / (self._count - 1)
-                yield ((1 - share) * forward + share * backward).astype(np.float32)
+    def __getitem__(self, frame: int) -> np.ndarray:
+        self._file.seek(self._ends[frame])
+        data = np.frombuffer(self._file.read(self._ends[frame + 1] - self._ends[frame]), np.uint8)
+        picture = np.asarray(cv2.imdecode(data, cv2.IMREAD_UNCHANGED))
+        return cv2.cvtColor(picture, cv2.COLOR_BGR2RGB) if picture.ndim == 3 else picture[..., ::-1]

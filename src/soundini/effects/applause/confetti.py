@@ -7,9 +7,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from soundini.base.pixels import smoothstep
+from soundini.kit.fragments import Sheet
 from soundini.kit.ground import nearness
 from soundini.kit.scene import Scene
-from soundini.kit.sprites import Sheet
 
 CORNERS = np.array([-1 - 1j, 1 - 1j, 1 + 1j, -1 + 1j]) / 2
 FALL = 0.3  # frame heights per second, of pieces of USUAL_LENGTH
@@ -80,6 +80,5 @@ def confetti(
     y = row[:, None] + corners.imag * (1 - (1 - FLAT) * landed)[:, None]
     colors = palette[(hue * len(palette)).astype(int)] * (0.62 + 0.38 * np.abs(face))[:, None]
     colors += (1 - colors) * (GLINT * (1 - landed) * np.cos(flip - 0.5).clip(0) ** 12)[:, None]
-    sheet = Sheet(scene, layer.defocus)
-    sheet.fill(np.stack([x, y], -1), colors * min(1.0, 0.7 + 0.4 * scene.brightness), shown)
-    return sheet
+    colors *= min(1.0, 0.7 + 0.4 * scene.brightness)
+    return Sheet(scene, layer.defocus).fill(x + 1j * y, colors, shown)

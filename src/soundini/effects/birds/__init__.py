@@ -17,9 +17,9 @@ from soundini.kit import (
     rgb,
     smoothstep,
 )
+from soundini.kit.action import recent_strikes
+from soundini.kit.fragments import Sheet
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows, sunrise
-from soundini.kit.sprites import Sheet
-from soundini.kit.strikes import recent_strikes
 from soundini.kit.volumes import steady
 
 SUNLIGHT = (1.0, 0.76, 0.42)

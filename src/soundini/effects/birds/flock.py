@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from soundini.kit.sprites import Sheet
+from soundini.kit.fragments import Sheet
 
 # Outlines as (forwards, upwards) of the body and (forwards, outwards) of a wing, in lengths of a wing.
 BODY = np.array(
@@ -61,7 +61,7 @@ def draw_birds(
     def fill(ahead: np.ndarray, above: np.ndarray, light: np.ndarray | float) -> None:
         points = middles + forwards * ahead + upwards * above
         colors = np.broadcast_to(light * color, (len(places), 3))
-        sheet.fill(np.stack([points.real, points.imag], -1), colors, opacity)
+        sheet.fill(points, colors, opacity)
 
     fill(WING[:, 0] + 0.4 * spread, 0.85 * raised - 0.55 * spread, FAR_WING_LIGHT)
     fill(BODY[:, 0], BODY[:, 1], 0.9)

@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import decontaminate, grey, scale, tint
+from soundini.base.pixels import add_scaled, decontaminate, grey, scale, tint
 from soundini.config.recipe import DriftConfig
 from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP
-from soundini.effects.explosion.fireball import FINER, fireball
+from soundini.effects.explosion.fireball import FINER as FINER
+from soundini.effects.explosion.fireball import fireball
 from soundini.kit import (
     Canvas,
     Color,
@@ -24,6 +25,7 @@ from soundini.kit import (
     recolor,
     smoothstep,
 )
+from soundini.kit.action import loudest
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.flames import FIRE
 from soundini.kit.layout import Spot
@@ -173,8 +175,7 @@ def burst_of(scene: Scene) -> Burst:
     """Choose where it bursts: at the chosen thing, where the user points, or by itself. It stays there when the camera moves."""
     height = scene.size[0]
     # A cloud does not shrink when the sound gets quieter.
-    loudest = min(1.0, scene.amount / max(scene.moment.decay, 0.01))
-    growth = 0.1 + 0.95 * loudest
+    growth = 0.1 + 0.95 * loudest(scene)
     if thing := scene.thing:
         row, column = thing.centre
         row += thing.reach[0]
@@ -187,11 +188,11 @@ def burst_of(scene: Scene) -> Burst:
         room = min(0.45 * scene.box_size[1], 0.6 * (row - scene.box[0].start))
         size = min(0.35 * height + 0.65 * row, room) * growth
     else:
-        row, column, size = _anywhere(scene, loudest, growth)
+        row, column, size = _anywhere(scene, growth)
     return Burst(row, column, max(scene.settings.size * size, 2.0))
 
 
-def _anywhere(scene: Scene, loudest: float, growth: float) -> tuple[float, float, float]:
+def _anywhere(scene: Scene, growth: float) -> tuple[float, float, float]:
     """Return the fields of a burst on the ground. Without any it is below the picture, and fills the room behind people."""
     height, width = scene.size
     right, down = scene.moment.camera_since_onset
@@ -201,7 +202,7 @@ def _anywhere(scene: Scene, loudest: float, growth: float) -> tuple[float, float
     free = float(np.average(scene.coarse_grid[1], weights=room)) - right
     row += scene.close_up * (1.1 * height - row)
     column += scene.close_up * (free - column)
-    size += scene.close_up * (max(1.1 * height, 0.75 * width) * loudest**0.7 - size)
+    size += scene.close_up * (max(1.1 * height, 0.75 * width) * loudest(scene) ** 0.7 - size)
     return row + down, column + right, size
 
 
@@ -243,32 +244,41 @@ def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
 def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.ndarray) -> np.ndarray:
     """Draw the cloud into a picture in place, as far as it is visible. Return how brightly each coarse cell burns."""
     age = scene.moment.age
+    rng, size, corner = cloud_place(scene, burst)
+    usual = scene.picture[::8, ::8].mean((0, 1))
+    daylight = 0.4 * usual + 0.6 * float(usual.mean()) + 0.3
+    cloud, burning = fireball(rng, age, daylight, scene.settings.color)
+    visible = visible * np.float32(1 - min(1, age) * max(0, 1 - 8 * scene.amount))
+    step = scene.size[0] / len(scene.coarse_grid[0])
+    way = np.column_stack([np.diag(size / burning.shape[::-1]), corner - step / 2]) / step
+    paste_cloud(picture, scene, burst, cloud, visible)
+    return cv2.warpAffine(cv2.blur(burning, (3, 3)), way, scene.coarse_grid[0].shape[::-1])
+
+
+def cloud_place(scene: Scene, burst: Burst) -> tuple[np.random.Generator, np.ndarray, np.ndarray]:
+    """Return the random numbers of a burst's cloud, the width and height of its picture, and its first column and row."""
+    age = scene.moment.age
     draws = scene.draws("burst", scene.moment.strike)
     size = burst.size * (1.05 - float(np.exp(-age / 0.2)) + 0.12 * age**0.8)
     column = burst.column + 0.15 * size * age * draws.between(-1, 1)
-    usual = scene.picture[::8, ::8].mean((0, 1))
-    daylight = 0.4 * usual + 0.6 * float(usual.mean()) + 0.3
-    cloud, burning = fireball(draws.rng, age, daylight, scene.settings.color)
-    visible = visible * np.float32(1 - min(1, age) * max(0, 1 - 8 * scene.amount))
-    down = (CLOUD_BOTTOM - CLOUD_TOP) * size / len(cloud)
-    right = 2 * CLOUD_SIDE * size / cloud.shape[1]
     corner = np.array([column - CLOUD_SIDE * size, burst.row + CLOUD_TOP * size])
-    step = scene.size[0] / len(scene.coarse_grid[0])
-    way = np.column_stack([FINER * np.diag([right, down]), corner - step / 2]) / step
-    burning = cv2.warpAffine(cv2.blur(burning, (3, 3)), way, scene.coarse_grid[0].shape[::-1])
-    left, top = np.maximum(corner - 1, 0).astype(int)
-    end = np.maximum(corner + np.array([right, down]) * cloud.shape[1::-1] + 2, 0).astype(int)
-    box = np.s_[top : end[1], left : end[0]]
-    picture = picture[box]
-    visible = visible[box]
+    return draws.rng, size * np.array([2 * CLOUD_SIDE, CLOUD_BOTTOM - CLOUD_TOP]), corner
+
+
+def paste_cloud(
+    picture: np.ndarray, scene: Scene, burst: Burst, cloud: np.ndarray, visible: np.ndarray
+) -> None:
+    """Composite a cloud, premultiplied ``[h, w, 4]``, into a picture in place."""
+    _, size, corner = cloud_place(scene, burst)
+    (left, top), (right, bottom) = np.maximum([corner - 1, corner + size + 2], 0).astype(int)
+    box = np.s_[top:bottom, left:right]
+    picture, visible = picture[box], visible[box]
     if not picture.size:
-        return burning
-    way = np.column_stack(
-        [np.diag([right, down]), corner + np.array([right / 2 - left, down / 2 - top])]
-    )
+        return
+    pixel = size / cloud.shape[1::-1]
+    way = np.column_stack([np.diag(pixel), corner + pixel / 2 - (left, top)])
     cloud = cv2.warpAffine(cloud, way, picture.shape[1::-1])
-    cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1)
-    colors = scale(cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)
-    decontaminate(picture, scene.layers.front[box], cover * visible)
-    np.add(scale(picture, 1 - cover * visible), colors, out=picture)
-    return burning
+    cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1) * visible
+    if scene.layers.has_solid_figures:
+        decontaminate(picture, scene.layers.front[box], cover)
+    add_scaled(scale(picture, 1 - cover, picture), cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)

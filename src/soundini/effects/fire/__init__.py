@@ -9,7 +9,7 @@ import numpy as np
 
 from soundini.base.pixels import distance_inside, grey, read, scale, tint
 from soundini.config.recipe import DriftConfig
-from soundini.effects.fire.fuel import FireSite, what_burns
+from soundini.effects.fire.fuel import FireSite, moved_site, what_burns
 from soundini.kit import (
     Canvas,
     Color,
@@ -30,7 +30,7 @@ from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, spar
 from soundini.kit.layout import Spot
 from soundini.kit.scene import COARSE_STEP, LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.layers import FOREGROUND, LIVING, bystanders
 
 LIGHT = (1.0, 0.6, 0.2)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)
@@ -63,10 +63,7 @@ TRAIL = 1.0  # see Flames.lean, of the fastest thing
 SPARED = 0.4  # fraction of the glow that is missing in front of it
 SINGED = 0.5  # how black it gets
 RIM = 0.07  # width of its rim, relative to its size
-PLACED = (
-    0.3,
-    0.65,
-)  # height of a fire that the user puts at the horizon, and at the picture's foot
+PLACED = (0.3, 0.65)  # height of a fire that the user puts at the horizon, and at the lowest row
 PLACED_WIDTH = 0.7  # relative to that height
 
 
@@ -84,16 +81,13 @@ class FireSettings(Settings):
 
 
 def _place(shot: Shot) -> list[dict[str, Any]]:
-    """Let one fire burn where the user points. Without a point, choose what burns."""
+    """Let one fire burn where the user points. Without a point, choose what burns, and find the farthest ground."""
     if not shot.pointed:
-        return what_burns(shot)
+        far = float(np.median([view.horizon - view.camera[1] for view in shot.views]))
+        return [{**sites, "farthest": far} for sites in what_burns(shot)]
     foot = min(shot.pointed, key=lambda point: abs(point[2] - 1))[0]  # as it was pointed at
     high = float(np.interp(foot, (min(shot.layout.horizon, 0.9), 1), PLACED))
-    half = PLACED_WIDTH * high / 2
-    sites = (
-        FireSite(row, column - grown * half, column + grown * half, grown * high)
-        for row, column, grown in shot.pointed
-    )
+    sites = moved_site(shot.pointed, FireSite(foot, 0.0, PLACED_WIDTH * high, high))
     return [{"vehicle": None, "ground": [vars(site)]} for site in sites]
 
 
@@ -194,7 +188,7 @@ def _light_scene(
 
 def _falling_light(scene: Scene, flames: Flames, near: np.ndarray, far: np.ndarray) -> np.ndarray:
     """Return how much of a fire's light falls on each coarse cell, given its glow with a narrow and a wide blur."""
-    pool = _around_feet(scene, flames, POOL)
+    pool = around_feet(scene, flames, POOL)
     pool = cv2.GaussianBlur(pool, (0, 0), 0.12 * len(pool), sigmaY=0.05 * len(pool))
     # The side of a figure that faces the fire is where its matte grows as the light falls.
     front = scene.coarse_parts(*FOREGROUND)
@@ -211,7 +205,7 @@ def ground_sites(scene: Scene) -> list[FireSite]:
     return [] if scene.has_region else [FireSite(**site) for site in scene.sites["ground"]]
 
 
-def _around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.ndarray:
+def around_feet(scene: Scene, flames: Flames, size: tuple[float, float]) -> np.ndarray:
     """Return a coarse field that is 1 in an ellipse at the foot of each flame. Its half axes are relative to the flame."""
     field = np.zeros(scene.coarse_grid[0].shape, np.float32)
     step = scene.size[0] / len(field)
@@ -230,7 +224,7 @@ def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> No
             np.minimum(2 * blur(scene.coarse(blaze.glow), 1.5), SINGED)
         )
     else:
-        black = blur(_around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
+        black = blur(around_feet(scene, flames, CHAR), 1.5) * scene.coarse(scene.soft_matte)
         if is_on_vehicle(scene):
             black *= scene.coarse_parts("vehicle")
         black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
@@ -392,7 +386,8 @@ def _in_region(scene: Scene) -> Flames:
 def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
     """Return possible flames, as the fields of :class:`Flames`, and how well it burns there: ``[N]``."""
     height, width = scene.size
-    horizon = scene.layers.horizon
+    far = scene.sites.get("farthest") if scene.layers.has_solid_figures else None
+    horizon = scene.horizon if far is None else far * height + scene.moment.camera[1]
     spacing = np.array(SPACING) * scene.unit
     camera = np.array(scene.moment.camera[::-1])
     people = blur(scene.coarse_parts(*LIVING), 1) * (not is_on_people(scene))
@@ -428,9 +423,7 @@ def _candidates(scene: Scene) -> tuple[np.ndarray, ...]:
 
 def is_on_people(scene: Scene) -> bool:
     """Return whether the chosen region is mostly people and animals, so that they burn themselves."""
-    matte = scene.coarse(scene.matte)
-    fraction = (matte * scene.coarse_parts(*LIVING)).sum()
-    return bool(matte.min() < 0.5 and fraction > 0.5 * matte.sum())
+    return scene.has_region and not bystanders(scene.layers.shares, scene.matte)
 
 
 def _room(scene: Scene) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -9,7 +10,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import smoothstep
-from soundini.kit.layout import GRID_ROWS, Shot, View
+from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, View
 from soundini.kit.subject import portrait_share
 from soundini.scene.layers import LIVING
 
@@ -57,7 +58,7 @@ def what_burns(shot: Shot) -> list[dict[str, Any]]:
         chosen = chosen or _choose_sites(shot, afloat=True)
         # Dark water can be taken for a bank. The wood drifts there.
         chosen = [(frame, replace(site, bare=True)) for frame, site in chosen]
-    paths = [_follow(shot, frame, site) for frame, site in chosen]
+    paths = [moved_site(shot.track(n, s.row, (s.left + s.right) / 2), s) for n, s in chosen]
     return [
         {"vehicle": vehicle, "ground": [vars(path[frame]) for path in paths]}
         | ({"lean": lean} if vehicle else {})
@@ -74,12 +75,12 @@ def _leans(shot: Shot) -> list[float]:
     return (LEAN * np.tanh(np.interp(range(len(shot)), frames, speeds) / TRAILING)).tolist()
 
 
-def _follow(shot: Shot, frame: int, site: FireSite) -> list[FireSite]:
-    """Return a site in each frame of a shot, given the frame in which it was chosen."""
+def moved_site(path: Sequence[tuple[float, float, float]], site: FireSite) -> list[FireSite]:
+    """Return a site at each point of a :meth:`Shot.track`."""
     half = (site.right - site.left) / 2
     return [
         FireSite(row, column - scale * half, column + scale * half, scale * site.height, site.bare)
-        for row, column, scale in shot.track(frame, site.row, site.left + half)
+        for row, column, scale in path
     ]
 
 
@@ -105,22 +106,16 @@ def _choose_sites(
     """
     sites = [_Ratings.of(view, afloat=afloat, portrait=portrait) for view in shot.views]
     shifts = shot.shifts
-    first = -shifts.max(0)
-    size = np.array(sites[0].worth.shape) - shifts.min(0) - first
     open_views = list(range(len(sites)))
     chosen: list[tuple[int, FireSite]] = []
     while open_views and len(chosen) < MAX_FIRES:
-        total = np.zeros(size, np.float32)
-        for number in open_views:
-            top, left = -shifts[number] - first
-            worth = sites[number].worth
-            total[top : top + worth.shape[0], left : left + worth.shape[1]] += worth
-        if float(total.max()) < MIN_WORTH * len(open_views):
+        total = SceneMap.total([sites[n].worth for n in open_views], shifts[open_views])
+        if float(total.values.max()) < MIN_WORTH * len(open_views):
             break
-        cell = np.array(np.unravel_index(int(total.argmax()), total.shape)) + first
-        best = max(open_views, key=lambda n: sites[n].worth_at(cell + shifts[n]))
+        cell = total.first + np.unravel_index(int(total.values.argmax()), total.values.shape)
+        best = max(open_views, key=lambda n: _at(sites[n].worth, cell + shifts[n]))
         chosen.append((shot.views[best].frame, sites[best].site(cell + shifts[best])))
-        left_over = [n for n in open_views if sites[n].seen_at(cell + shifts[n]) < 0.3]
+        left_over = [n for n in open_views if _at(sites[n].seen, cell + shifts[n]) < 0.3]
         open_views = [n for n in left_over if n != best]
     return chosen
 
@@ -168,12 +163,6 @@ class _Ratings:
         worth = ground * free * seen * (0.12 + 0.88 * near) + 1e-4 * seen
         return cls(fuel, cv2.blur(view.parts("plants"), around), worth, seen, heights[:, 0])
 
-    def worth_at(self, cell: np.ndarray) -> float:
-        return self._read(self.worth, cell)
-
-    def seen_at(self, cell: np.ndarray) -> float:
-        return self._read(self.seen, cell)
-
     def site(self, cell: np.ndarray) -> FireSite:
         """Return the fire at a cell. It spreads as far as what burns there, the farther the better it burns."""
         row, column = cell.tolist()
@@ -191,10 +180,10 @@ class _Ratings:
             bare=float(self.plants[row, column]) < NEEDS_WOOD,
         )
 
-    @staticmethod
-    def _read(field: np.ndarray, cell: np.ndarray) -> float:
-        inside = (cell >= 0).all() and (cell < field.shape).all()
-        return float(field[tuple(cell)]) if inside else 0.0
+
+def _at(field: np.ndarray, cell: np.ndarray) -> float:
+    inside = (cell >= 0).all() and (cell < field.shape).all()
+    return float(field[tuple(cell)]) if inside else 0.0
 
 
 def _fuel_in(view: View) -> np.ndarray:

@@ -8,7 +8,7 @@ from typing import Literal
 import cv2
 import numpy as np
 
-from soundini.base.pixels import LUMA, scale, tint
+from soundini.base.pixels import LUMA, scale, screen, tint
 from soundini.base.resize import shrink
 from soundini.effects.fireworks.shells import SECONDS, Shell
 from soundini.kit import (
@@ -26,10 +26,10 @@ from soundini.kit import (
     rgb,
     smoothstep,
 )
+from soundini.kit.action import recent_strikes
 from soundini.kit.dusk import dark_sky, darken, darkness
-from soundini.kit.lamps import SPACING, add_glow, figures, glow, illuminate
+from soundini.kit.lamps import SPACING, figures, glow, illuminate
 from soundini.kit.light import SMALL_SKY, far_backdrop, open_place, open_rows
-from soundini.kit.strikes import recent_strikes
 
 PALETTES = {
     "mixed": ("#ff3b4e", "#ffc14d", "#45a2ff", "#ff4fd8", "#4dff9a", "#ffd98a", "#a970ff"),
@@ -108,7 +108,7 @@ def fireworks(scene: Scene[FireworksSettings], canvas: Canvas) -> Iterator[Layer
         flash = 0.22 * np.exp(-away) + 1.5 * shell.light**4 * np.exp(-7 * away)
         air += tint(far * flash, color)
     illuminate(scene, canvas, light)
-    add_glow(scene, canvas.picture, cv2.scaleAdd(stars, 1.25, scene.enlarged(air)))
+    screen(canvas.picture, cv2.scaleAdd(stars, 1.25, scene.enlarged(air)))
 
 
 def _darken_backdrop(scene: Scene, canvas: Canvas, backdrop: np.ndarray) -> np.ndarray:

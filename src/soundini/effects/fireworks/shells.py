@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
 from soundini.base.pixels import smoothstep
-from soundini.kit.sprites import SUBPIXEL_BITS, subpixels
+from soundini.kit.strokes import draw_lines
 
 SECONDS = 2.6  # after which every shell has burnt out
 DRAG = 3.6  # per second
@@ -83,13 +82,15 @@ class Shell:
                 for segment in range(SEGMENTS):
                     fresh = (segment + 1) / SEGMENTS
                     paint = light * fresh**1.3 * (color + (EMBERS - color) * 0.6 * (1 - fresh))
-                    _lines(sheet, stars[:, segment : segment + 2], paint, unit)
+                    draw_lines(sheet, stars[:, segment : segment + 2], paint, max(unit, unit**0.5))
                 heads = stars[sparkles[group::GROUPS] > 3 * spent - 2.3, -1]
                 paint = light**0.5 * (color + (1 - color) * white)
-                _lines(sheet, np.stack([heads, heads], 1), paint, unit * (0.7 + near))
+                draw_lines(
+                    sheet, np.stack([heads, heads], 1), paint, max(unit, unit**0.5) * (0.7 + near)
+                )
 
     def _ways(self, burst: Starburst, count: int, rng: np.random.Generator) -> np.ndarray:
-        """Return the trails of stars that are spread evenly over a sphere, from tail to head: ``[N, SEGMENTS + 1, 2]``."""
+        """Return the trails of stars that are spread evenly over a sphere, from tail to head: ``[N, SEGMENTS + 1]``."""
         number = np.arange(count)
         depth = (number + 0.5) / count
         angle = GOLDEN_ANGLE * number + rng.normal(0, 0.09, count)
@@ -99,12 +100,4 @@ class Shell:
         flown = 1 - np.exp(-DRAG * times)
         points = burst.reach * (speed * np.exp(1j * angle))[:, None] * (0.85 * flown + 0.12 * times)
         points += 1j * SINKING * (times - flown / DRAG) * (0.5 + 0.35 * times)
-        points = complex(self.column, self.row) + self.radius * points
-        return subpixels(np.stack([points.real, points.imag], -1))
-
-
-def _lines(sheet: np.ndarray, lines: np.ndarray, paint: np.ndarray, width: float) -> None:
-    """Draw lines ``[N, 2, 2]``. Those thinner than a pixel are dimmer."""
-    color = (255 * paint * min(1.0, width**0.5)).tolist()
-    points = list(np.ascontiguousarray(lines))
-    cv2.polylines(sheet, points, False, color, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)
+        return complex(self.column, self.row) + self.radius * points

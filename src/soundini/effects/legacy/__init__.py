@@ -20,4 +20,5 @@ _DRAW: dict[str, Draw] = {
 
 def in_legacy_look(effect: Effect) -> Effect:
     """Return an effect with its earlier drawing. Its settings and sites are today's."""
-    return replace(effect, draw=_DRAW[effect.name]) if effect.name in _DRAW else effect
+    needs = effect.needs - {"layout"} if effect.name in ("rain", "snow_wind") else effect.needs
+    return replace(effect, draw=_DRAW.get(effect.name, effect.draw), needs=needs)

@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import grey, scale, tint
-from soundini.effects.explosion import Burst, ExplosionSettings, burst_of
-from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP, billows
+from soundini.effects.explosion import Burst, ExplosionSettings, burst_of, cloud_place, paste_cloud
+from soundini.effects.explosion.billows import billows
 from soundini.effects.legacy.fire import heat_color
 from soundini.kit import (
     Canvas,
@@ -18,7 +18,7 @@ from soundini.kit import (
     recolor,
 )
 from soundini.kit.flames import FIRE
-from soundini.kit.particles import GRAVITY
+from soundini.kit.particles import thrown
 
 LIGHT = (1.0, 0.56, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)
@@ -76,12 +76,9 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     """Draw the cloud into a picture in place, as far as it is visible."""
     age = scene.moment.age
     color = scene.settings.color
-    draws = scene.draws("burst", scene.moment.strike)
-    size = burst.size * (1.05 - float(np.exp(-age / 0.2)) + 0.12 * age**0.8)
-    column = burst.column + 0.15 * size * age * draws.between(-1, 1)
     usual = scene.picture[::8, ::8].mean((0, 1))
     daylight = 0.5 * usual + 0.5 * float(usual.mean()) + 0.25
-    seen = billows(draws.rng, age)
+    seen = billows(cloud_place(scene, burst)[0], age)
     colors = tint(seen.smoke, daylight * SOOT) + tint(seen.within, recolor(GLOW, FIRE, color))
     colors *= (1 - seen.burning / np.maximum(seen.cover, 1e-3))[..., None]
     colors += heat_color(seen.hot, color) * seen.burning[..., None]
@@ -89,39 +86,15 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     cloud *= 1 - min(1, age) * max(0, 1 - 5 * scene.amount)
     # Enlarging twice, smoothly and then linearly, is much faster than warping smoothly.
     cloud = cv2.resize(cloud, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
-    down = (CLOUD_BOTTOM - CLOUD_TOP) * size / len(cloud)
-    right = 2 * CLOUD_SIDE * size / cloud.shape[1]
-    corner = np.array([column - CLOUD_SIDE * size, burst.row + CLOUD_TOP * size])
-    left, top = np.maximum(corner - 1, 0).astype(int)
-    end = np.maximum(corner + np.array([right, down]) * cloud.shape[1::-1] + 2, 0).astype(int)
-    box = np.s_[top : end[1], left : end[0]]
-    picture = picture[box]
-    visible = visible[box]
-    if not picture.size:
-        return
-    way = np.column_stack(
-        [np.diag([right, down]), corner + np.array([right / 2 - left, down / 2 - top])]
-    )
-    cloud = cv2.warpAffine(cloud, way, picture.shape[1::-1])
-    cover = np.clip(cv2.extractChannel(cloud, 3), 0, 1)
-    colors = scale(cv2.cvtColor(cloud, cv2.COLOR_RGBA2RGB), visible)
-    np.add(scale(picture, 1 - cover * visible), colors, out=picture)
+    paste_cloud(picture, scene, burst, cloud, visible)
 
 
 def _debris(scene: Scene, row: float, column: float, size: float, count: int) -> np.ndarray:
     """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]`` in [0, 1]."""
     age = scene.moment.age
     random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
-    angle = np.pi * (0.06 + 0.88 * random[:, 0])
-    speed = size * (1.5 + 2.8 * random[:, 1])
-
-    def points(time: float) -> np.ndarray:
-        far = speed * (1 - np.exp(-1.4 * time)) / 1.4
-        y = row - far * np.sin(angle) + GRAVITY * size * time**2
-        return np.stack([column + far * np.cos(angle), y], -1)
-
-    ends = points(age)
-    starts = points(max(age - 0.05, 0))
+    flight = (row, column), size, random[:, 0], 1.5 + 2.8 * random[:, 1]
+    starts, ends = (thrown(*flight, time)[:, ::-1] for time in (max(age - 0.05, 0), age))
     glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
     glowing *= ends[:, 1] < row + 0.3 * size * random[:, 2]  # until it lands
     if not (glowing >= 1).any():

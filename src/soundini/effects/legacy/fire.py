@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -12,6 +11,7 @@ from soundini.base.pixels import read, scale, tint
 from soundini.base.resize import shrink
 from soundini.effects.fire import (
     FireSettings,
+    around_feet,
     flames_of,
     ground_sites,
     is_on_people,
@@ -20,14 +20,15 @@ from soundini.effects.fire import (
 )
 from soundini.effects.legacy.props import draw_wood
 from soundini.kit import Canvas, Scene, blend, blur, dots, recolor, smoothstep
+from soundini.kit.exposure import color_ramp
 from soundini.kit.flames import (
     FIRE,
     FLAME_COLUMNS,
     FLAME_FOOT,
     FLAME_ROWS,
-    FLAME_STEPS,
     Flames,
-    flame_film,
+    flame_at,
+    spark_points,
 )
 from soundini.scene.layers import FOREGROUND, LIVING
 
@@ -113,14 +114,8 @@ def _light_scene(
 
 def _charred(scene: Scene, flames: Flames) -> np.ndarray:
     """Return how black the ground is at the feet of flames, in [0, 1] at each coarse cell."""
-    black = np.zeros(scene.coarse_grid[0].shape, np.float32)
-    step = scene.size[0] / len(black)
-    for (row, column), high in zip(flames.feet.tolist(), flames.heights.tolist(), strict=True):
-        # OpenCV takes eighths of a pixel here, so that the ground does not jump while the camera moves.
-        middle = row - 0.6 * CHAR[0] * high
-        centre = round(8 * column / step - 4), round(8 * middle / step - 4)
-        axes = round(8 * CHAR[1] * high / step), round(8 * CHAR[0] * high / step)
-        cv2.ellipse(black, centre, axes, 0, 0, 360, 1, -1, cv2.LINE_8, 3)
+    raised = flames.feet - np.outer(0.6 * CHAR[0] * flames.heights, (1, 0))
+    black = around_feet(scene, Flames(raised, flames.heights, flames.random), CHAR)
     if is_on_vehicle(scene):
         return blur(black, 1) * scene.coarse_parts("vehicle")
     cell = (14 * scene.unit, 30 * scene.unit)
@@ -131,15 +126,8 @@ def _charred(scene: Scene, flames: Flames) -> np.ndarray:
 
 def heat_color(heat: np.ndarray, color: str) -> np.ndarray:
     """Return the colours of a fire: dark at 0, near ``color`` at a half, nearly white at 1. ``[H, W]`` -> ``[H, W, 3]``."""
-    table = _color_table(color)
+    table = recolor(color_ramp(np.linspace(0, 1, len(RAMP)), RAMP, 1024), FIRE, color)
     return table.take(np.clip(heat * (len(table) - 1), 0, len(table) - 1).astype(np.int32), 0)
-
-
-@lru_cache(maxsize=8)
-def _color_table(color: str) -> np.ndarray:
-    steps = np.linspace(0, len(RAMP) - 1, 1024)
-    channels = [np.interp(steps, range(len(RAMP)), channel) for channel in np.transpose(RAMP)]
-    return recolor(np.stack(channels, -1), FIRE, color)
 
 
 def _heat_of(scene: Scene, flames: Flames) -> np.ndarray:
@@ -147,17 +135,10 @@ def _heat_of(scene: Scene, flames: Flames) -> np.ndarray:
     height, width = scene.size
     unit = scene.unit
     total = np.zeros(scene.size, np.float32)
-    film = flame_film()
     for (row, column), high, random in zip(flames.feet, flames.heights, flames.random, strict=True):
         size = high / FLAME_ROWS
         wide = max(2, round(size * FLAME_COLUMNS * (0.65 + 0.4 * random[3])))
-        step, fraction = divmod(
-            scene.moment.time * (34 - 14 * random[2]) + FLAME_STEPS * random[3], 1
-        )
-        before = film[int(step) % FLAME_STEPS]
-        after = film[int(step + 1) % FLAME_STEPS]
-        weights = (1 - fraction) / 255, fraction / 255
-        flame = cv2.addWeighted(before, weights[0], after, weights[1], 0, dtype=cv2.CV_32F)
+        flame = flame_at(scene.moment.time, random, cv2.CV_32F) / 255
         if random[0] >= 0.5:
             flame = flame[:, ::-1]
         how = cv2.INTER_AREA if size < 1 else cv2.INTER_LINEAR
@@ -210,11 +191,7 @@ def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str
 
 def _sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
     """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
-    random = flames.random
-    age = (scene.moment.time / (0.7 + 0.9 * random) + 7 * random) % 1
-    sway = 0.1 * np.sin(9 * age + 50 * random) * age + 0.9 * (random - 0.5) * age
-    way = np.stack([-2.2 * (0.4 + random[:, ::-1]) * age**0.8, sway], -1)
-    points = (flames.feet[:, None] + way * flames.heights[:, None, None]).reshape(-1, 2)
+    age, points = spark_points(scene, Flames(flames.feet, flames.heights, flames.random))
     light = 0.8 * (1 - age).ravel()
     sparks = np.zeros(scene.size, np.float32)
     dots(sparks, points, light, 0.8 * scene.unit)

@@ -7,7 +7,7 @@ import numpy as np
 
 from soundini.base.pixels import scale, tint
 from soundini.effects.legacy.water import reflection, upright_foam, with_foam
-from soundini.effects.sea import WATER, SeaSettings
+from soundini.effects.sea import WATER, SeaSettings, bay
 from soundini.kit import (
     Canvas,
     Scene,
@@ -18,7 +18,7 @@ from soundini.kit import (
     smoothstep,
     water,
 )
-from soundini.kit.ground import FOCAL_LENGTH, Plane
+from soundini.kit.ground import Plane
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.waves import foam_texture, project_tile, waves
 
@@ -28,7 +28,6 @@ WET = 0.35  # fraction of the light that wet ground absorbs
 SHORE = 0.9  # its row at 1, as a fraction of the way from the horizon to the picture's foot
 SLANT = 0.25  # how much nearer a wave is for each step to the right
 PERIOD = 3.4  # seconds from one wave to the next
-BEACH = 0.25  # slope of the ground
 
 # Lengths are picture heights, as seen at its foot.
 FLOOD = 0.16  # the greatest depth
@@ -52,14 +51,12 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     light = water.daylight(scene)
     color = scene.settings.color
     deep = light * recolor(DEEP, WATER, color, glows=False)
+    still = bay(scene, basin, FLOOD, SHORE)
     if basin.own:
-        still = FLOOD * height * water.own_water(scene, basin)
         own = blur(scene.coarse(scene.picture), 1)
         deep = cv2.resize(
             lerp(deep, own, 0.75 if color == WATER else 0.25), (still.shape[1], height)
         )[first:]
-    else:
-        still = _bay(scene, basin)
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
     depth, *fields = _roll(scene, basin, still, plane, tile)
@@ -78,25 +75,6 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     wet = WET * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
     ground = scale(filled[first:], 1 - cv2.resize(wet, size) * scene.ground[first:])
     filled[first:] = blend(ground, cv2.resize(look, size), cover)
-
-
-def _bay(scene: Scene, basin: Basin) -> np.ndarray:
-    """Return how deep still water is over the ground, pixels of the lowest row, ``[R, w]``. Below 0, the ground is dry."""
-    height, width = scene.size
-    flood = FLOOD * height
-    columns = len(range(0, width, scene.layers.step))
-    if basin.in_front:
-        depth = np.where(basin.below_end > 0, flood, -3 * flood)
-        return np.repeat(depth.astype(np.float32), columns, 1)
-    rows = scene.box[0]
-    horizon = scene.layout.horizon * height + scene.moment.camera[1]
-    begin = min(max(horizon, 0.4 * height), rows.stop - 0.2 * height)
-    line = round(begin + (rows.stop - begin) * SHORE * scene.amount) - basin.first
-    shore = 1 / basin.near[min(max(0, line), len(basin.near) - 1)]
-    beach = BEACH * FOCAL_LENGTH * height * (1 / basin.near[: height - basin.first] - shore)
-    depth = np.repeat(np.clip(beach, -flood, flood)[:, None], columns, 1)
-    depth -= water.rim_height(scene, basin)
-    return water.with_rows_below(depth, basin)
 
 
 def _roll(

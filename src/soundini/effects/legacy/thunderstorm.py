@@ -85,7 +85,7 @@ def _storm_clouds(
     """Return how bright heavy clouds are. Lightning lights them from within."""
     thick, lit = map(scene.enlarged, clouds(scene, sky, roughness=1.0, spacing=4))
     height = scene.size[0]
-    above = np.clip(scene.layers.horizon - np.arange(height, dtype=np.float32), 0, None)
+    above = np.clip(scene.horizon - np.arange(height, dtype=np.float32), 0, None)
     low = np.exp(-above / (0.12 * height))[:, None]
     thin = 1 - smoothstep(thick, -0.25, 1.1)
     light = thin * lit
@@ -116,7 +116,7 @@ def _strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray,
     height = scene.size[0]
     rng = scene.draws("strike", scene.moment.strike).rng
     column = strike_column(scene, rng)
-    foot = max(scene.layers.horizon, HIGHEST_FOOT * height)
+    foot = max(scene.horizon, HIGHEST_FOOT * height)
     bolt = np.zeros(scene.size, np.float32)
     visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
     if visible > 0:

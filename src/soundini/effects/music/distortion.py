@@ -6,6 +6,7 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, grey, smoothstep, tint
+from soundini.kit.camera import smeared
 from soundini.kit.scene import Scene
 
 GHOST_OPACITY = 0.7
@@ -24,12 +25,8 @@ def zoomed(picture: np.ndarray, zoom: float, turn: float = 0.0, shift: complex =
 
 def rushing(picture: np.ndarray, zoom: float) -> np.ndarray:
     """Smear a picture outwards with coloured fringes, as if the lens zoomed in by a fraction while the shutter was open."""
-    levels = cv2.convertScaleAbs(picture, alpha=255)  # bytes are warped much faster
-    for step in (zoom / 2, zoom / 4, zoom / 8):
-        levels = cv2.addWeighted(levels, 0.6, zoomed(levels, 1 + step), 0.4, 0)
-    red, green, blue = cv2.split(levels)
-    fringed = cv2.merge([zoomed(red, 1 + zoom / 3), zoomed(green, 1 + zoom / 6), blue])
-    return np.divide(fringed, 255, dtype=np.float32)
+    red, green, blue = cv2.split(smeared(picture, 0.8 * zoom, *np.divide(picture.shape[:2], 2)))
+    return cv2.merge([zoomed(red, 1 + zoom / 3), zoomed(green, 1 + zoom / 6), blue])
 
 
 def split(picture: np.ndarray, shift: complex) -> np.ndarray:

@@ -9,8 +9,10 @@ import numpy as np
 
 from soundini.base.pixels import blur, grey, lerp, scale, screen, smoothstep, tint
 from soundini.base.resize import shrink
-from soundini.effects.music.stage_lights import burnt, darkened, draw_line, performers
+from soundini.effects.music.stage_lights import burnt, darkened, performers
+from soundini.kit.lamps import glow
 from soundini.kit.scene import Scene
+from soundini.kit.strokes import draw_lines
 
 SPACING = 2  # units between the points at which outlines are found
 OUTLINE_SHARE = 0.35  # of a figure at its outline
@@ -98,7 +100,7 @@ def _draw_trails(tubes: np.ndarray, scene: Scene, line: np.ndarray, colors: np.n
         step = reach * number * scene.unit
         copy = middle + (line - middle) * (1 + 10 * step / size) + 15 * step * swing
         color = lerp(colors[1], colors[0], number / TRAILS) * (1 - number / (TRAILS + 1.5))
-        draw_line(tubes, copy, color, (3.2 - 0.4 * number) * scene.unit, closed=True)
+        draw_lines(tubes, np.append(copy, copy[0]), color, (3.2 - 0.4 * number) * scene.unit)
 
 
 def _draw_outline(
@@ -113,8 +115,8 @@ def _draw_outline(
     closed = np.append(line, line[0])
     for start in range(0, len(line), STRETCH):
         color = level * lerp(colors[0], colors[1], tails[start])
-        draw_line(tubes, closed[start : start + STRETCH + 1], color, width, closed=False)
-    draw_line(tubes, line, np.full(3, level), 0.3 * width, closed=True)
+        draw_lines(tubes, closed[start : start + STRETCH + 1], color, width)
+    draw_lines(tubes, closed, np.full(3, level), 0.3 * width)
 
 
 def _edges(scene: Scene) -> np.ndarray:
@@ -140,5 +142,4 @@ def _glow(scene: Scene, light: np.ndarray) -> np.ndarray:
     """Return the glow around thin lights at a quarter of their size. It has their colour, without their white."""
     small = shrink(light, scene.grid_size(4))
     small -= 0.7 * np.minimum.reduce(cv2.split(small))[..., None]
-    wide = blur(shrink(small, scene.grid_size(12)), 3)
-    return 1.5 * blur(small, 1.5) + 2.2 * cv2.resize(wide, small.shape[1::-1])
+    return glow(scene, small, ((1.5, 6), (2.2, 36)))

@@ -9,7 +9,9 @@ import numpy as np
 
 from soundini.base.pixels import LUMA, blend, blur, lerp, scale, screen, smoothstep, tint
 from soundini.base.resize import shrink
+from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
+from soundini.kit.strokes import draw_lines
 
 NIGHT = (0.85, 0.8, 1.35)  # colour of what no lamp lights
 FIGURE_LIGHT = 0.42  # fraction of their own light that figures keep
@@ -23,7 +25,6 @@ HAZE_CELL = (60, 130)  # units
 HAZE_DRIFT = 25.0  # units a second
 LASERS = 9  # in each of two fans
 LASER_SECONDS = (3.0, 7.0)  # after a drop, between which they fade
-SUBPIXEL_BITS = 4
 
 
 @dataclass(frozen=True)
@@ -64,12 +65,8 @@ def on_stage(scene: Scene, colors: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
 
 def performers(scene: Scene) -> np.ndarray:
     """Return the figures that stand in front of the lights, ``[H, W]``. In a region that is a figure, the lights play on it."""
-    front = scene.subject
-    if not scene.has_region:
-        return front
-    matte = scene.coarse(scene.matte)
-    share = float((scene.coarse(front) * matte).sum()) / (float(matte.sum()) + 1e-3)
-    return front * (1 - smoothstep(share, 0.3, 0.5))
+    share = region_mean(scene, scene.coarse(scene.subject)) if scene.has_region else 0
+    return scene.subject * (1 - smoothstep(share, 0.3, 0.5))
 
 
 def darkened(scene: Scene, figures: np.ndarray) -> np.ndarray:
@@ -92,16 +89,6 @@ def burnt(light: np.ndarray) -> np.ndarray:
     return 1 - cv2.exp(-1.3 * (light + spilled * spilled))
 
 
-def draw_line(
-    picture: np.ndarray, points: np.ndarray, color: np.ndarray, width: float, *, closed: bool
-) -> None:
-    """Draw a line of light into ``uint8 [H, W, 3]``. Points are column + i row. A width below a pixel dims it."""
-    corners = np.rint(np.column_stack([np.real(points), np.imag(points)]) * 2**SUBPIXEL_BITS)
-    levels = (255 * min(1.0, width) * color).clip(0, 255).tolist()
-    lines = [corners.astype(np.int32)]
-    cv2.polylines(picture, lines, closed, levels, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS)
-
-
 def _beams(scene: Scene, colors: np.ndarray) -> list[Beam]:
     """Aim a row of lamps at the top of the picture. They sweep once in a bar, and take another formation in each."""
     music = scene.moment.music
@@ -113,7 +100,7 @@ def _beams(scene: Scene, colors: np.ndarray) -> list[Beam]:
     aims, depths = lerp(before, now, turned).tolist()
     # They gather and narrow before a drop, and burst apart with it.
     gathered = max(music.build**2, music.rush(0.12))
-    far = float(np.clip(_horizon(scene) + 0.12, 0.62, 0.9))
+    far = float(np.clip(scene.horizon / scene.size[0] + 0.12, 0.62, 0.9))
     kick = music.pulse(0.22)
     leading = scene.draws("chase", music.hit).rng.integers(2)
     steady = 0.35 + 0.15 * music.energy + 0.5 * music.swell + 0.25 * music.build + music.rush(0.4)
@@ -127,10 +114,6 @@ def _beams(scene: Scene, colors: np.ndarray) -> list[Beam]:
         target = complex(width * across, far + (0.97 - far) * depths[number])
         beams.append(Beam(lamp, target, spread, level * colors[pair]))
     return beams
-
-
-def _horizon(scene: Scene) -> float:
-    return scene.layout.horizon + scene.moment.camera[1] / scene.size[0]
 
 
 def _formation(scene: Scene, bar: int, places: np.ndarray) -> np.ndarray:
@@ -197,7 +180,7 @@ def _add_lasers(light: np.ndarray, scene: Scene, colors: np.ndarray) -> None:
         return
     height, width = scene.size
     lines = np.zeros((height, width, 3), np.uint8)
-    row = height * float(np.clip(_horizon(scene) + 0.05, 0.5, 0.85))
+    row = height * float(np.clip(scene.horizon / scene.size[0] + 0.05, 0.5, 0.85))
     angle = 2 * np.pi * music.phase
     for side, color in zip((-1, 1), colors, strict=True):
         source = complex(width * (0.5 + 0.36 * side), row)
@@ -206,6 +189,6 @@ def _add_lasers(light: np.ndarray, scene: Scene, colors: np.ndarray) -> None:
         cv2.circle(lines, centre, round(4 * scene.unit), (255, 255, 255), -1, cv2.LINE_AA)
         for way in middle + (0.6 + 0.2 * np.cos(angle)) * np.linspace(-1, 1, LASERS):
             points = np.array([source, source + (width + height) * np.exp(1j * way)])
-            draw_line(lines, points, 0.25 + 0.75 * color, 1.3 * scene.unit, closed=False)
+            draw_lines(lines, points, 0.25 + 0.75 * color, 1.3 * scene.unit)
     beams = np.multiply(lines, level * (0.45 + 0.3 * music.pulse(0.22)) / 255, dtype=np.float32)
     light += beams + scene.enlarged(1.6 * blur(shrink(beams, scene.grid_size(4)), 1.2))

@@ -19,6 +19,7 @@ from soundini.kit import Canvas, Factor, Particles, Scene, Settings, blur, effec
 from soundini.kit.action import eager
 from soundini.kit.fragments import ambient
 from soundini.kit.volumes import steady
+from soundini.kit.water import HAS_GROUND
 
 DUST = (0.78, 0.72, 0.64)
 THICKEST = 0.85  # its opacity
@@ -26,7 +27,6 @@ MURK = 0.42  # fraction of the light that it takes from the surroundings
 SHAKE = 13.0  # units
 ROLL = 0.9  # degrees
 OVERSCAN = 0.07  # zoom that keeps the border of the shaking picture out of sight
-ENOUGH_GROUND = 0.1  # fraction of the picture from which the ground cracks, and not the walls
 OPEN_AIR = (0.03, 0.2)  # fractions of sky between which less and less falls from above
 GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
 
@@ -59,14 +59,14 @@ def quake(scene: Scene[QuakeSettings], canvas: Canvas) -> None:
     settings = scene.settings
     layout = scene.layout
     roof = 1 - float(smoothstep(layout.sky, *OPEN_AIR))
-    on_ground = layout.ground - layout.water > ENOUGH_GROUND
+    on_ground = layout.ground - layout.water > HAS_GROUND
     opening = eager(scene.amount)
     if settings.cracks and on_ground:
         canvas.picture = crack_ground(canvas.picture, scene, opening, settings.cracks)
     if settings.cracks and (scene.has_region or (roof > 0.9 and not on_ground)):
         canvas.picture = crack_walls(canvas.picture, scene, opening, settings.cracks)
     if settings.dust:
-        horizon = max(layout.horizon + scene.moment.camera[1] / scene.size[0], 0.3)
+        horizon = max(scene.horizon / scene.size[0], 0.3)
         _raise_dust(scene, canvas, roof, horizon if on_ground else None)
     canvas.zoom(OVERSCAN * settings.shake)
     canvas.shake(SHAKE * settings.shake, roll=ROLL * settings.shake)

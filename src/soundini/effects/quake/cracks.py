@@ -12,9 +12,10 @@ import numpy as np
 from soundini.base.pixels import blur, grey, scale, smoothstep, tint
 from soundini.base.seeds import Draws
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
-from soundini.kit.ground import Plane, nearness
+from soundini.kit.ground import Plane, in_view, nearness
 from soundini.kit.scene import Scene
 from soundini.kit.settings import rgb
+from soundini.kit.surfaces import land
 
 TILE = 3.0  # side of the square after which the cracks repeat, picture heights
 FAULTS = 3  # main cracks in a tile
@@ -40,8 +41,8 @@ class Crack:
 
 
 @lru_cache(maxsize=4)
-def _cracks(seed: int) -> tuple[Crack, ...]:
-    """Return the cracks of a tile. The first main crack runs through the foot of the first frame."""
+def _cracks(seed: int) -> tuple[Crack, np.ndarray, np.ndarray]:
+    """Return all cracks of a tile as one, the direction in which each point opens, and the index at which each crack ends."""
     rng = Draws(seed, "cracks").rng
     cracks = []
 
@@ -69,17 +70,10 @@ def _cracks(seed: int) -> tuple[Crack, ...]:
             thinner = 0.42 * widths.item(at)
             grow(points[at], aside, max(5, count // 3), thinner, reached.item(at), depth + 1)
 
-    for number in range(FAULTS):
+    for number in range(FAULTS):  # the first runs through the foot of the first frame
         middle = number * TILE / FAULTS * (1 + 1j) + rng.uniform(-0.15, 0.15) + 0.5j
         way = TILE * 1j * np.exp(1j * (-1) ** number * rng.uniform(0.35, 0.8))
         grow(middle - way / 2, way, KINKS, WIDTH, 0.1 * number, 0)
-    return tuple(cracks)
-
-
-@lru_cache(maxsize=4)
-def _joined_cracks(seed: int) -> tuple[Crack, np.ndarray, np.ndarray]:
-    """Return all cracks of a tile as one, the direction in which each point opens, and the index at which each crack ends."""
-    cracks = _cracks(seed)
     joined = Crack(*map(np.concatenate, zip(*(vars(c).values() for c in cracks), strict=True)))
     # Both sides have the same kinks, as if they had been pulled apart.
     ways = [np.full(len(c.points), c.points[-1] - c.points[0]) for c in cracks]
@@ -96,7 +90,7 @@ def _gaps(
 ) -> np.ndarray:
     """Return where the cracks of some tiles are open, ``[H, W]`` in [0, 1]."""
     outlines = []
-    joined, across, ends = _joined_cracks(scene.seed)
+    joined, across, ends = _cracks(scene.seed)
     gap = width * joined.widths * np.clip((opening - joined.opens) / 0.4, 0, 1)
     sides = joined.points + np.outer((1, -1), across * gap)
     height, wide = scene.size
@@ -137,10 +131,7 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 
     tiles = _tiles_around(complex(-plane.slid, plane.advanced) / height, range(-1, 3))
     gaps = _gaps(scene, opening, width, tiles, project)
-    solid = (
-        scene.ground if scene.coverage("water") < 0.01 else scene.ground - scene.layers.of("water")
-    )
-    solid = smoothstep(solid, 0.4, 0.8) * smoothstep(near, FARTHEST, 2.5 * FARTHEST)[:, None]
+    solid = smoothstep(land(scene), 0.4, 0.8) * smoothstep(near, FARTHEST, 2.5 * FARTHEST)[:, None]
     depth = max(2, round(DEPTH * scene.unit))
     side = cv2.blur(1 - gaps, (1, depth), anchor=(0, depth - 1))
     light = grey(scene.picture)
@@ -159,10 +150,8 @@ def crack_ground(picture: np.ndarray, scene: Scene, opening: float, width: float
 def crack_walls(picture: np.ndarray, scene: Scene, opening: float, width: float) -> np.ndarray:
     """Return a picture with cracks in the walls of its shot, behind its figures."""
     gaps = np.maximum(*(_wall_gaps(scene, opening, width, *each) for each in WALL_FAULTS))
-    walls = scene.coarse_parts("building")
-    if scene.layout.walls:
-        (rows, columns), (right, down) = scene.coarse_grid, scene.moment.camera
-        walls = scene.layout.walls.at((rows - down) / len(gaps), (columns - right) / len(gaps))
+    known = scene.layout.walls
+    walls = in_view(scene, known) if known else scene.coarse_parts("building")
     walls = scene.enlarged(smoothstep(blur(walls, 1), 0.5, 0.9)) * (1 - scene.layers.front)
     lip = np.roll(gaps, max(1, round(2 * scene.unit)), (0, 1)) * (1 - gaps)
     shade = 0.7 * gaps + 0.25 * blur(gaps, 4 * scene.unit)

@@ -8,7 +8,7 @@ import numpy as np
 
 from soundini.base.pixels import blur, smoothstep
 from soundini.kit.cauliflower import TILE, read_heads
-from soundini.kit.fragments import ambient, draw_fragments, thing_unit, wrapped
+from soundini.kit.fragments import Sheet, ambient, thing_unit, wrapped
 from soundini.kit.scene import Scene
 
 SPACING = 3  # units between the points at which dust is computed
@@ -108,7 +108,8 @@ def drop_rubble(
     outlines = (columns + 1j * rows)[:, None, None] + radii[:, None, None] * facets
     colors = (light * (0.6 + 0.6 * pace[:, None]))[..., None] * (ambient(scene) * STONE)
     flying = rows < height * (foot + size * (1.2 - foot))
-    draw_fragments(picture, outlines[flying], colors[flying], unit * rubble.smear, seen)
+    sheet = Sheet(scene, smear=unit * rubble.smear)
+    sheet.fill(outlines[flying], colors[flying]).lay_over(picture, seen)
 
 
 def _positions(

@@ -38,13 +38,12 @@ def shower(
     right, down = speed * np.cos(angle) * (1 - 2 * side), speed * np.sin(angle)
     start = sources[side] / height
 
-    layout = scene.layout
-    horizon = min(layout.horizon + scene.moment.camera[1] / height + 0.08, 0.95)
+    horizon = min(scene.horizon / height + 0.08, 0.95)
     floor = np.maximum(horizon + (1.02 - horizon) * (0.15 + 0.85 * depth), start.imag + 0.1)
     landing = np.sqrt(down**2 + 2 * GRAVITY * (floor - start.imag))
     lands = (landing - down) / GRAVITY
     camera = complex(*scene.moment.camera) / height
-    solid = layout.low.at(floor - camera.imag, start.real + right * lands - camera.real) > 0.4
+    solid = scene.layout.low.at(floor - camera.imag, start.real + right * lands - camera.real) > 0.4
     times = np.maximum(age[:, None] - TRAIL, 0).T
     after = np.maximum(times - lands, 0) * solid
     before = times - after

@@ -29,6 +29,7 @@ from soundini.kit import (
     rgb,
     smoothstep,
 )
+from soundini.kit.action import loudest
 from soundini.kit.ground import vanishing_shift
 from soundini.kit.lamps import facing_right
 from soundini.kit.layout import Spot
@@ -108,9 +109,7 @@ def _spot(scene: Scene[StormSettings]) -> Spot:
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]:
     """Darken the day with a storm, in which lightning strikes at every clap of thunder."""
     settings = scene.settings
-    # A clap of hands is over long before its bolt.
-    loudest = scene.amount / max(scene.moment.decay, 0.01)
-    flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * loudest)
+    flash = max(0.0, flash_at(scene.moment.age) - UNSEEN_FLASH) * min(1.0, 1.6 * loudest(scene))
     weather = min(1.0, scene.amount / max(scene.moment.decay, 0.01) ** LINGERS)
     amount = canvas.amount = steady(weather) ** 1.25
     height, width = scene.size
@@ -254,6 +253,4 @@ def _backdrop(scene: Scene, sky: np.ndarray, foot: complex) -> np.ndarray:
     behind = sky * scene.matte
     if scene.has_region and float(behind[::8, ::8].mean()) < 0.01:
         return scene.matte * (1 - scene.layers.front)
-    if scene.has_region or scene.layout.sky >= SMALL_SKY:
-        return behind
-    return scene.behind(0)
+    return behind if scene.has_region or scene.layout.sky >= SMALL_SKY else scene.behind(0)

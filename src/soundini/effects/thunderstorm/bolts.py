@@ -10,8 +10,8 @@ import numpy as np
 from soundini.base.pixels import blur
 from soundini.base.seeds import Draws
 from soundini.kit.exposure import bloom
-from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.scene import Scene
+from soundini.kit.strokes import draw_lines
 
 WIDTH = 1.9  # of the main channel, units
 LEAN = 0.08  # deviation of its top from the column that it strikes, relative to its length
@@ -31,22 +31,13 @@ def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) ->
         size: factor on its width and on the length of its branches.
     """
     height = scene.size[0]
-    lean, lines = _shape(scene.seed, scene.moment.strike, size)
+    lean, pieces, strengths = _shape(scene.seed, scene.moment.strike, size)
     top = complex(foot.real + lean * height, -0.05 * height)
     canvas = np.zeros(scene.size, np.uint8)
-    for light, line in lines:
-        points = top + (foot - top) * line
-        corners = fixed_point(points)
-        pieces = range(0, len(points) - 1, 16)
-        for first in pieces:
-            # Branches die out, and the main channel reaches the ground.
-            strength = light * (1 - (0.85 if light < 1 else 0.25) * first / len(points))
-            width = size * WIDTH * scene.unit * strength
-            level = 255 * min(1.0, 0.2 + 0.75 * width)
-            piece = [corners[first : first + 17]]
-            cv2.polylines(
-                canvas, piece, False, level, max(1, round(width)), cv2.LINE_AA, SUBPIXEL_BITS
-            )
+    widths = np.round(size * WIDTH * scene.unit * strengths * 20) / 20
+    for width in np.unique(widths).tolist():
+        lines = top + (foot - top) * pieces[widths == width]
+        draw_lines(canvas, lines, 0.2 + 0.75 * width, max(1, width))
     left, _, wide, _ = cv2.boundingRect(canvas)
     bolt = np.zeros(scene.size, np.float32)
     if not wide:
@@ -60,11 +51,17 @@ def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) ->
 
 
 @lru_cache(maxsize=4)
-def _shape(seed: int, strike: int, size: float) -> tuple[float, list[tuple[float, np.ndarray]]]:
-    """Return how a bolt leans, and its channels from 0 to 1, the dimmest first."""
+def _shape(seed: int, strike: int, size: float) -> tuple[float, np.ndarray, np.ndarray]:
+    """Return how a bolt leans, the pieces of its channels from 0 to 1, ``[N, 17]``, and the light of each."""
     rng = Draws(seed, "bolt", strike).rng
     lean = rng.normal(0, LEAN)
-    return lean, sorted(_channels(0j, 1 + 0j, 1.0, size, rng, 0), key=lambda line: line[0])
+    channels = _channels(0j, 1 + 0j, 1.0, size, rng, 0)
+    starts = [(light, line, n) for light, line in channels for n in range(0, len(line) - 1, 16)]
+    # Branches die out, and the main channel reaches the ground.
+    left = [
+        light * (1 - (0.85 if light < 1 else 0.25) * n / len(line)) for light, line, n in starts
+    ]
+    return lean, np.array([line[n : n + 17] for _, line, n in starts]), np.array(left)
 
 
 def _channels(

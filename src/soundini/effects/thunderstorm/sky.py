@@ -7,6 +7,7 @@ import numpy as np
 
 from soundini.base.pixels import blur, smoothstep
 from soundini.kit.cauliflower import TILE, read_heads
+from soundini.kit.exposure import color_ramp
 from soundini.kit.scene import Scene
 
 SPACING = 3  # units between the points at which it is computed
@@ -24,13 +25,7 @@ TONES = {
     1.0: (1.0, 0.94, 0.78),
 }
 """Colours of the sky by its brightness."""
-_COLORS = np.stack(
-    [
-        np.interp(np.linspace(0, 1, 256), list(TONES), each)
-        for each in np.transpose([*TONES.values()])
-    ],
-    -1,
-).astype(np.float32)[None]
+_COLORS = color_ramp([*TONES], [*TONES.values()])[None]
 
 
 def storm_sky(

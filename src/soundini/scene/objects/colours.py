@@ -7,6 +7,7 @@ import numpy as np
 
 from soundini.base.boxes import bounds
 from soundini.base.resize import fit_within, shrink
+from soundini.scene.figures import pieces
 from soundini.scene.layers import FOREGROUND, PARTS, Layers
 from soundini.scene.objects.odds import (
     SPECK,
@@ -15,7 +16,6 @@ from soundini.scene.objects.odds import (
     cut,
     nowhere,
     pasted,
-    pieces,
     whole,
     window_around,
 )

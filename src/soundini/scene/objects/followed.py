@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from itertools import count
 
 import cv2
@@ -65,6 +65,14 @@ class FollowedObjects:
         """Yield the matte of the one object in each frame."""
         for row, picture in enumerate(pictures):
             yield next(iter(self.mattes(row, picture)), np.zeros(picture.shape[:2], np.float32))
+
+    def close_up(self, shot: ShotFootage) -> float:
+        """Rate a shot as a close-up of its objects, from 0 to 1, by their usual area."""
+        frames = range(0, 1 if self.footage.is_still else len(shot), -(-len(shot) // GLIMPSES))
+        seen = [(o, n) for o in self.shots[shot] for n in frames if all(n not in r for r in o.lost)]
+        area = sum(float((each.odds(frame) > 0).mean()) for each, frame in seen) / len(frames)
+        left, top, right, bottom = shot.edges
+        return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))
 
     @property
     def missing(self) -> list[range]:
@@ -159,6 +167,7 @@ class FollowedMattes:
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
         footage = self.objects.footage
+        close_up = cache(self.objects.close_up)
         waiting: list[np.ndarray] = []
         passed = (waiting.append(picture) or picture for picture in pictures)
         for row, parsed in zip(
@@ -168,16 +177,15 @@ class FollowedMattes:
             stage = shot.stage(row - shot.first)
             framed = stage.with_bars(fit_within(waiting.pop(0), READ_SIDE))
             alphas = [stage.inside(alpha) for alpha in self.objects.mattes(row, framed)]
-            yield _with_exact(parsed.parts, alphas, tracker)
+            yield _with_exact(parsed.parts, alphas, tracker, close_up(shot))
 
 
 def _with_exact(
-    parts: np.ndarray, alphas: Sequence[np.ndarray], tracker: FigureTracker | None
+    parts: np.ndarray, alphas: Sequence[np.ndarray], tracker: FigureTracker | None, close_up: float
 ) -> Mattes:
     """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim or a scrap."""
     size = parts.shape[2], parts.shape[1]
     front = parts[_IS_FIGURE].sum(0)
-    close_up = float(smoothstep(sum(float(alpha.mean()) for alpha in alphas), *CLOSE_UP))
     if close_up:
         alphas = [np.maximum(alpha, close_up * _core(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]

@@ -15,26 +15,29 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
-from itertools import groupby, pairwise
+from itertools import pairwise
 from pathlib import Path
-from typing import IO, TYPE_CHECKING
+from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 from zipfile import BadZipFile
 
 import cv2
 import numpy as np
 
-from soundini.base.files import file_hash, make_folder_of, write_error, write_whole
+from soundini.base.files import file_hash, make_folder_of, write_whole
 from soundini.base.installed import can_run_network
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file
+from soundini.scene.figures import pieces
 from soundini.scene.objects import store
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.library import fitting_library
-from soundini.scene.objects.odds import SURE, Sighting, Step, nowhere, overlap, pieces
+from soundini.scene.objects.odds import SURE, Sighting, Step, nowhere, overlap
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
+from soundini.scene.picture import runs
+from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
     from soundini.scene.objects.network import Sam
@@ -185,7 +188,7 @@ def follow(
     if not (folder / "done").is_file():
         seeker = seeker_of(network, parse)
         with tempfile.TemporaryFile() as file:
-            reel = _Reel(file)
+            reel = Reel(file, ".jpg")
             for picture in pictures():
                 reel.append(picture)
                 yield 0
@@ -227,26 +230,6 @@ def _first_frame(prompts: Sequence[Prompt], count: int) -> int:
     raise MaskError("these points only take away; add a point or a box on the object")
 
 
-class _Reel:
-    """The frames of a shot in a temporary file, so that they can be read backwards and memory does not grow."""
-
-    def __init__(self, file: IO[bytes]) -> None:
-        self._file = file
-        self._ends = [0]
-
-    def append(self, picture: np.ndarray) -> None:
-        _, data = cv2.imencode(".jpg", picture[..., ::-1], (cv2.IMWRITE_JPEG_QUALITY, 95))
-        try:
-            self._ends.append(self._ends[-1] + self._file.write(data.tobytes()))
-        except OSError as error:
-            raise write_error(Path(tempfile.gettempdir()), error) from None
-
-    def __getitem__(self, frame: int) -> np.ndarray:
-        self._file.seek(self._ends[frame])
-        data = np.frombuffer(self._file.read(self._ends[frame + 1] - self._ends[frame]), np.uint8)
-        return cv2.cvtColor(np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR)), cv2.COLOR_BGR2RGB)
-
-
 @dataclass
 class _Trail:
     """How far an object has been followed in one direction, and all that is needed to go on."""
@@ -282,7 +265,7 @@ class _Trail:
 class _Follower:
     def __init__(
         self,
-        reel: _Reel,
+        reel: Reel,
         prompts: Sequence[Prompt],
         seeker: NetworkSeeker | ColourSeeker,
         folder: Path,
@@ -440,8 +423,7 @@ def _lost(folder: Path, count: int) -> list[range]:
         empty = [_file(folder, frame).stat().st_size == 0 for frame in range(count)]
     except OSError:
         raise _gone(folder) from None
-    runs = [list(run) for is_empty, run in groupby(range(count), empty.__getitem__) if is_empty]
-    return [range(run[0], run[-1] + 1) for run in runs]
+    return [range(*run) for run in runs(np.array(empty))]
 
 
 def _gone(folder: Path) -> MaskError:

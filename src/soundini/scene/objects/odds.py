@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds, roi_box
-from soundini.base.pixels import read
+from soundini.base.pixels import flow_ends, read
 from soundini.base.resize import shrink
 from soundini.scene.tracking import dis_flow
 
@@ -76,14 +76,6 @@ def overlap(one: np.ndarray, other: np.ndarray) -> float:
     return float(np.count_nonzero((one > 0) & (other > 0)) / union) if union else 1.0
 
 
-def pieces(mask: np.ndarray, least: float) -> list[np.ndarray]:
-    """Return the connected areas of a mask that have at least some share of it, the largest first."""
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
-    areas = stats[1:, cv2.CC_STAT_AREA]
-    large = np.argsort(-areas, kind="stable")[: np.count_nonzero(areas >= least * areas.sum())]
-    return [labels == label + 1 for label in large]
-
-
 class Step:
     """The optical flow around an object from one frame to its neighbour."""
 
@@ -101,7 +93,7 @@ class Step:
         else:
             flow = _flow(shrink(cut(odds, window), small), here, there)
         self._trust = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
-        self._from = _places(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
+        self._from = flow_ends(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
 
     def covers(self, odds: np.ndarray) -> bool:
         return np.count_nonzero(cut(odds, self._window) > 0) == np.count_nonzero(odds > 0)
@@ -118,7 +110,7 @@ def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     flow = dis_flow(there, here)
     difference = _difference(here, there, flow)
     # What the object uncovers has no true flow, and would take its odds. With the object's own motion it leaves no trail.
-    is_inside = read(odds, *_places(flow)) > 0
+    is_inside = read(odds, *flow_ends(flow)) > 0
     weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
     own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
     return np.where(
@@ -159,11 +151,5 @@ def _landing(odds: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) ->
 
 def _difference(here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> np.ndarray:
     """Return how much the colour of each pixel of ``there`` differs from where a flow finds it in ``here``."""
-    difference = cv2.absdiff(read(here, *_places(flow)), there)
+    difference = cv2.absdiff(read(here, *flow_ends(flow)), there)
     return cv2.blur(difference.astype(np.float32) @ np.full(3, 1 / 3, np.float32), (3, 3))
-
-
-def _places(flow: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Return the row and the column that each pixel flows to."""
-    rows = flow[..., 1] + np.arange(flow.shape[0], dtype=np.float32)[:, None]
-    return rows, flow[..., 0] + np.arange(flow.shape[1], dtype=np.float32)

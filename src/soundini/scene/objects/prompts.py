@@ -8,7 +8,7 @@ import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.resize import fit_within
-from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.layers import FOREGROUND, total_share
 
 Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the shares of the parts of a ``uint8`` picture, ``[10, h, w]``."""
@@ -62,7 +62,7 @@ class Prompt:
 
 def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
     """Return the total share of some parts, at the size of a picture."""
-    return cv2.resize(shares[[PARTS.index(name) for name in names]].sum(0), shape[1::-1])
+    return cv2.resize(total_share(shares, *names), shape[1::-1])
 
 
 def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) -> list[Prompt]:

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds, roi_box
+from soundini.scene.figures import pieces
 from soundini.scene.layers import FOREGROUND
 from soundini.scene.objects.odds import (
     SPECK,
@@ -19,7 +20,6 @@ from soundini.scene.objects.odds import (
     nowhere,
     overlap,
     pasted,
-    pieces,
     whole,
     window_around,
 )

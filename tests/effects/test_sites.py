@@ -22,7 +22,7 @@ def view(camera=(0.0, 0.0), **places):
 
 
 def chosen(views):
-    return fire.sites_in(Shot(views))[0]
+    return {key: value for key, value in fire.sites_in(Shot(views))[0].items() if key != "farthest"}
 
 
 def sites(views):

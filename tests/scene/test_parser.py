@@ -189,14 +189,23 @@ def test_a_shirt_in_the_colour_of_the_wall_is_no_hole_in_a_person():
     assert front[:, :136].max() == 0
 
 
-def test_a_doubtful_patch_of_a_torso_is_filled_but_a_gap_is_not():
+def test_a_gap_between_arm_and_body_stays_open():
     shares = np.zeros((len(PARTS), 180, 320), np.float32)
     shares[PARTS.index("person"), :, 80:240] = 0.95
-    shares[PARTS.index("person"), 40:60, 150:170] = 0.3
-    shares[PARTS.index("person"), 120:140, 150:170] = 0.02
-    front = Layers(shares, np.full((180, 320, 3), 0.5, np.float32)).front
-    assert front[42:58, 152:168].min() == 1
+    shares[PARTS.index("person"), 120:140, 150:170] = 0.3
+    picture = np.dstack([shares.sum(0) > 0.5] * 3).astype(np.float32)
+    front = Layers(shares, picture).front
+    assert front[:118, 82:238].min() == 1
     assert front[122:138, 152:168].max() == 0
+
+
+def test_an_outline_has_details_that_are_finer_than_the_parser_sees():
+    rows, columns = np.mgrid[:720, :1280]
+    person = columns < 640 + 6 * (rows // 2 % 2)
+    picture = np.where(person[..., None], (0.3, 0.2, 0.1), (0.7, 0.8, 0.9)).astype(np.float32)
+    shares = np.zeros((len(PARTS), 112, 192), np.float32)
+    shares[PARTS.index("person")] = cv2.resize(1.0 * person, (192, 112), interpolation=cv2.INTER_AREA)
+    assert np.abs(Layers(shares, picture).front - person).max() < 0.1
 
 
 def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):

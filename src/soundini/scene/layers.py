@@ -41,9 +41,6 @@ FOREGROUND_COLUMNS = 480
 BESIDE = (-25 / 540, -10 / 540)
 """Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
 
-CHOKE = 0.65
-"""Level of the parser's blurred matte that becomes its outline. Above 0.5, because that matte is too wide."""
-
 SPECK = (0.015, 0.04)
 """Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
 
@@ -54,6 +51,9 @@ FIT_SIDE = 320
 
 FILTER_SIDE = 9
 """Side of the guided filter's window."""
+
+FIGURE_FILTER_SIDE = 5
+"""The same for figures, whose hands and feet a wider window would blur."""
 
 FLAT_VARIANCE = 1e-3
 """Variance of the luminance below which the guided filter sees no edge."""
@@ -82,14 +82,11 @@ FIT_ROUNDS = 3
 FIGURE_EVIDENCE = (-3.0, 3.0)
 """The same for figures, whose outlines the parser knows better."""
 
-SHARE_CONTRAST = 1.4
+SHARE_CONTRAST = 1.3
 """Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
 
-BODY_SIDE = 91
-"""Side of the square around a pixel that tells whether it is inside a large figure."""
-
-MATTE_CONTRAST = 4.0
-"""Gain from the fitted share to the matte."""
+MATTE_RAMP = (0.34, 0.68)
+"""Fitted shares between which a figure's alpha rises from 0 to 1."""
 
 ABSENT = 0.01
 """Largest share of a part that the frame does not show at all."""
@@ -273,73 +270,48 @@ class Layers:
         return _colour_bins(self._small)
 
     @cached_property
-    def _guide(self) -> "_Guide":
-        light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
-        small = cv2.cvtColor(self._small, cv2.COLOR_RGB2GRAY)
-        mean = _local_mean(small)
-        variance = _local_mean(small * small) - mean * mean
-        return _Guide(light, small, mean, variance + np.float32(FLAT_VARIANCE))
+    def _light(self) -> np.ndarray:
+        return cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
 
     def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
-        """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
+        """Fit parts to the picture's edges by colour, and enlarge them along those edges."""
         is_solid = self.has_solid_figures and set(names) <= set(FOREGROUND)
         if coarse.max() < (LEAST_SHARE if is_solid else ABSENT):
             return np.zeros(self.picture.shape[:2], np.float32)
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
-        if is_solid:
-            likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
-            part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
-            solid = blur(np.clip(MATTE_CONTRAST * (part - 0.5) + 0.5, 0, 1), 0.8)
-            outline = np.minimum(
-                0.3 + 0.8 * cv2.blur(solid, (15, 15)), CHOKE
-            )  # thin legs are not choked
-            matte = cv2.resize(2 * (solid - outline) + 0.5, self.picture.shape[1::-1])
-            return np.clip(matte, 0, 1, out=matte)
-        for _ in range(FIT_ROUNDS):
-            part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
-        return self._filtered(part)
-
-    def _filtered(self, part: np.ndarray) -> np.ndarray:
-        """Enlarge a part with the fast guided filter (He and Sun, arXiv 1505.00996).
-
-        It makes the part locally a linear function of the luminance.
-        """
-        guide = self._guide
-        average = _local_mean(part)
-        slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
-        offset = _local_mean(average - slope * guide.mean)
-        fitted = cv2.resize(offset, guide.light.shape[::-1])
-        slope = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
-        cv2.accumulateProduct(slope, guide.light, fitted)
-        return np.clip(fitted, 0, 1, out=fitted)
+        if not is_solid:
+            for _ in range(FIT_ROUNDS):
+                part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+            return _filtered(part, self._small, self._light, FILTER_SIDE)
+        likely = np.clip(SHARE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+        low, high = MATTE_RAMP
+        solid = (_fit_colours(likely, self._bins[box], FIGURE_EVIDENCE) - low) / (high - low)
+        matte = np.zeros(self.picture.shape[:2], np.float32)
+        large = tuple(
+            slice(round(each.start * scale), round(each.stop * scale))
+            for each, scale in zip(box, np.divide(matte.shape, part.shape), strict=True)
+        )
+        matte[large] = _filtered(solid, self._small[box], self._light[large], FIGURE_FILTER_SIDE)
+        return matte
 
 
-@dataclass(frozen=True)
-class _Guide:
-    """The picture to which parts are fitted.
+def _filtered(part: np.ndarray, small: np.ndarray, light: np.ndarray, side: int) -> np.ndarray:
+    """Enlarge a part of a small picture with the fast guided filter (He and Sun, arXiv 1505.00996).
 
-    Args:
-        light: luminance of the picture.
-        small: luminance of the small picture.
-        mean: its local mean.
-        variance: its local variance, plus :data:`FLAT_VARIANCE`.
+    It makes the part locally a linear function of ``light``, the luminance of the large picture.
     """
-
-    light: np.ndarray
-    small: np.ndarray
-    mean: np.ndarray
-    variance: np.ndarray
-
-
-def _local_mean(values: np.ndarray) -> np.ndarray:
-    return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
+    guide = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)
+    mean, average = _local_mean(guide, side), _local_mean(part, side)
+    variance = _local_mean(guide * guide, side) - mean * mean + np.float32(FLAT_VARIANCE)
+    slope = (_local_mean(guide * part, side) - mean * average) / variance
+    fitted = cv2.resize(_local_mean(average - slope * mean, side), light.shape[::-1])
+    cv2.accumulateProduct(cv2.resize(_local_mean(slope, side), light.shape[::-1]), light, fitted)
+    return np.clip(fitted, 0, 1, out=fitted)
 
 
-def _without_holes(figures: np.ndarray) -> np.ndarray:
-    """Fill holes in large figures by multiplying their share. A true gap, as between arm and body, is 0 and stays open."""
-    inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
-    return figures * (1 + 2 * inside)
+def _local_mean(values: np.ndarray, side: int = FILTER_SIDE) -> np.ndarray:
+    return cv2.blur(values, (side, side))
 
 
 def _surroundings(part: np.ndarray) -> tuple[slice, slice]:

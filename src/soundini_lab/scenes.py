@@ -1,7 +1,9 @@
 """Train the scene parser on photographs with label maps."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from copy import deepcopy
 from functools import cached_property
+from itertools import pairwise
 from pathlib import Path
 
 import cv2
@@ -9,6 +11,7 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
+from torch.func import functional_call
 
 from soundini.errors import MediaError
 from soundini.paper.perceptual.distances import (
@@ -38,8 +41,10 @@ _FIGURE_PARTS = [PARTS.index(part) for part in FOREGROUND]
 _SCENERY_PARTS = [number for number in range(len(PARTS)) if number not in _FIGURE_PARTS]
 _OUTLINE_WEIGHT = 5.0
 """Additional weight of pixels near the outline of a figure."""
-_CROP_SIDE = (0.45, 1.5)
+_CROP_SIDE = (0.52, 1.25)
 """Range of the side of a crop, as a share of the photograph's shorter side."""
+_GAP = 7
+"""Width, in cells of the output, below which a strip without labels is not left to the teacher: it is an unsure outline."""
 _MIN_FIGURE_PIXELS = 4000
 _PASTED_SIDE = (0.15, 0.7)
 """Range of the longer side of a pasted figure, as a share of the crop's."""
@@ -59,7 +64,7 @@ class SceneNetwork(nn.Module):
         super().__init__()
         self.backbone = EfficientNetFeatures()
         finest, *skips, deepest = SCALE_CHANNELS
-        self.top = _normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
+        self.top = _Normed(nn.Conv2d(deepest, DECODER_CHANNELS, 1, bias=False))
         self.context = nn.Conv2d(deepest, DECODER_CHANNELS, 1)
         self.skips = nn.ModuleList(nn.Conv2d(skip, DECODER_CHANNELS, 1) for skip in skips)
         self.mixes = nn.ModuleList(_separable(DECODER_CHANNELS, 5) for _ in skips)
@@ -84,7 +89,17 @@ class SceneNetwork(nn.Module):
             - input: ``[B, 3, H, W]`` in [-1, 1], sides divisible by 32
             - output: ``[B, parts, H/2, W/2]``
         """
-        finest, *features, deepest = self.backbone(frames)
+        return self.decode(self.early(frames))
+
+    def early(self, frames: Tensor) -> list[Tensor]:
+        """Return the features at strides 2, 4 and 8, which training does not change."""
+        x = _run([self.backbone.conv_stem, self.backbone.bn1, nn.ReLU6(inplace=True)], frames)
+        return _stage_outputs(list(self.backbone.blocks)[:_FROZEN_STAGES], x)
+
+    def decode(self, early: list[Tensor]) -> Tensor:
+        """Compute the logits from the result of :meth:`early`."""
+        _, middle, _, deepest = _stage_outputs(list(self.backbone.blocks)[_FROZEN_STAGES:], early[-1])
+        finest, *features = *early, middle
         x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
         for level in reversed(range(len(features))):
             x = self.mixes[level](_doubled(x) + self.skips[level](features[level]))
@@ -97,7 +112,7 @@ class _Outline(nn.Module):
     def __init__(self, finest: int, parts: int) -> None:
         super().__init__()
         self.narrow = nn.Conv2d(DECODER_CHANNELS, OUTLINE_CHANNELS, 1)
-        self.skip = _normed(nn.Conv2d(finest, OUTLINE_CHANNELS, 1, bias=False))
+        self.skip = _Normed(nn.Conv2d(finest, OUTLINE_CHANNELS, 1, bias=False))
         self.mix = _separable(OUTLINE_CHANNELS, 3)
         self.last = nn.Conv2d(OUTLINE_CHANNELS, parts, 1)
         for weights in self.last.parameters():
@@ -120,13 +135,42 @@ def _random_network(seed: int) -> SceneNetwork:
 
 def _separable(width: int, side: int) -> nn.Module:
     depthwise = nn.Conv2d(width, width, side, padding=side // 2, groups=width, bias=False)
-    return nn.Sequential(_normed(depthwise), _normed(nn.Conv2d(width, width, 1, bias=False)))
+    return nn.Sequential(_Normed(depthwise), _Normed(nn.Conv2d(width, width, 1, bias=False)))
 
 
-def _normed(convolution: nn.Conv2d) -> nn.Module:
-    return nn.Sequential(
-        convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
-    )
+class _Normed(nn.Sequential):
+    def __init__(self, convolution: nn.Conv2d) -> None:
+        super().__init__(convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return super().forward(x) if self.training else _run(self, x)
+
+
+def _stage_outputs(stages: Iterable[nn.Module], x: Tensor) -> list[Tensor]:
+    outputs = []
+    for stage in stages:
+        first, *residual = stage.children()
+        x = _run(first.children(), x)
+        for block in residual:
+            x = x + _run(block.children(), x)
+        outputs.append(x)
+    return outputs
+
+
+def _run(layers: Iterable[nn.Module], x: Tensor) -> Tensor:
+    """Apply layers, and fold into each convolution the frozen batch norm after it. This saves a fifth of a step on a CPU."""
+    remaining = iter(layers)
+    for layer in remaining:
+        if isinstance(layer, nn.Conv2d):
+            norm = next(remaining)
+            assert isinstance(norm, nn.BatchNorm2d)
+            scale = norm.weight.detach() * (norm.get_buffer("running_var") + norm.eps).rsqrt()
+            bias = norm.bias - norm.get_buffer("running_mean") * scale
+            weight = layer.weight * scale[:, None, None, None]
+            x = functional_call(layer, {"weight": weight, "bias": bias}, (x,))
+        else:
+            x = layer(x)
+    return x
 
 
 class LabelledScenes:
@@ -275,32 +319,71 @@ def begin_parser(seed: int) -> SceneNetwork:
 
 
 def train_parser(
-    network: SceneNetwork, scenes: LabelledScenes, recipe: SceneRecipe, folder: Path
+    network: SceneNetwork, scenes: LabelledScenes, recipe: SceneRecipe, folder: Path, *, is_trained: bool = False
 ) -> Iterator[TrainEvent]:
     """Train a scene parser and yield every step.
 
     A run resumes from ``folder``. The backbone's batch norms keep their statistics from ImageNet.
+
+    Args:
+        is_trained: the network is a parser already. It keeps all its statistics, and teaches what the labels leave open.
     """
-    network.train().to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
+    network.train(not is_trained).to(memory_format=torch.channels_last)  # pyright: ignore[reportCallIssue]
     backbone = network.backbone.eval()
     backbone.conv_stem.requires_grad_(False)
     backbone.bn1.requires_grad_(False)
     backbone.blocks[:_FROZEN_STAGES].requires_grad_(False)  # pyright: ignore[reportIndexIssue]
+    teacher = None
+    if is_trained:
+        teacher = deepcopy(network).requires_grad_(False)
+        for layer, norm in pairwise(network.modules()):
+            # These have few weights, whose gradients take a quarter of a step.
+            if isinstance(layer, nn.Conv2d) and layer.groups > OUTLINE_CHANNELS:
+                layer.requires_grad_(False)
+                norm.requires_grad_(False)
     decoder = [part for part in network.children() if part is not backbone]
     rates = [(backbone, recipe.lr * recipe.backbone_lr), *((part, recipe.lr) for part in decoder)]
     trainer = Trainer(network, adamw(rates), recipe, folder, recipe.steps)
     for step in range(trainer.done, recipe.steps):
         rng = np.random.default_rng((recipe.seed, step))
         pictures, labels = scenes.crops(recipe.batch, recipe.size, rng, recipe.pasted)
-        logits = network(pictures)
-        target = labels[:, 1::2, 1::2]
-        target = target.where(target != NO_FIGURE, UNKNOWN)
-        loss = F.cross_entropy(logits, target, ignore_index=UNKNOWN, label_smoothing=0.02)
-        loss = loss + _matte_loss(logits, labels)
-        accuracy = (logits.argmax(1) == target)[target != UNKNOWN].float().mean()
+        early = network.early(pictures)
+        logits = network.decode(early)
+        # The losses are fastest with the channels first, and the network with them last.
+        logits.register_hook(lambda grad: grad.contiguous(memory_format=torch.channels_last))
+        logits = logits.contiguous()
+        cells = labels[:, 1::2, 1::2]
+        named = cells < len(PARTS)
+        loss = _matte_loss(logits, labels) + F.cross_entropy(
+            logits, cells.where(named, UNKNOWN), ignore_index=UNKNOWN, reduction="none", label_smoothing=0.02
+        ).mean()
+        if teacher:
+            loss = loss + _forgetting(logits, teacher.decode(early).contiguous(), cells)
+        right = logits.detach().max(1).indices == cells
+        accuracy = right.sum() / named.sum().clamp(min=1)
         factor = lr_factor(step, recipe.steps, warmup=recipe.warmup, decay=1.0)
         yield from trainer.learn(step, loss, factor, {"right": accuracy})
     trainer.finish()
+
+
+def _forgetting(logits: Tensor, taught: Tensor, cells: Tensor) -> Tensor:
+    """Return the divergence from a teacher where the labels name no part (Li and Hoiem, ECCV 2016).
+
+    The teacher's figures do not count where there is known to be none.
+
+    Shape:
+        ``logits`` and ``taught``: ``[B, parts, h, w]``; ``cells``: their labels, ``[B, h, w]``.
+    """
+    empty = cells == NO_FIGURE
+    unknown = _local_mean((cells != UNKNOWN).float(), _GAP) == 0
+    taught = taught.clone()
+    taught[:, _FIGURE_PARTS] -= 20 * empty[:, None]
+    divergence = F.kl_div(logits.log_softmax(1), taught.log_softmax(1), reduction="none", log_target=True)
+    return (divergence.sum(1) * (empty | unknown)).mean()
+
+
+def _local_mean(maps: Tensor, side: int) -> Tensor:
+    return torch.from_numpy(np.stack([cv2.blur(each, (side, side)) for each in maps.numpy()]))
 
 
 def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
@@ -312,9 +395,9 @@ def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
         ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.
     """
     odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
-    wanted = F.avg_pool2d(torch.isin(labels, torch.tensor(_FIGURE_PARTS)).float(), 2)
+    wanted = F.avg_pool2d(torch.isin(torch.arange(256), torch.tensor(_FIGURE_PARTS)).float()[labels], 2)
     known = F.avg_pool2d((labels != UNKNOWN).float(), 2) == 1
-    around = F.avg_pool2d(wanted, 11, stride=1, padding=5, count_include_pad=False)
+    around = _local_mean(wanted, 11)
     weight = known * (1 + _OUTLINE_WEIGHT * (around - wanted).abs())
     entropy = F.binary_cross_entropy_with_logits(odds, wanted, weight)
     shared = (weight * odds.sigmoid() * wanted).sum((1, 2))

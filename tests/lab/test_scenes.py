@@ -11,7 +11,7 @@ from soundini.cli import main
 from soundini.errors import MediaError
 from soundini.scene.layers import PARTS
 from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
-from soundini_lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _matte_loss
+from soundini_lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _forgetting, _matte_loss
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
 
@@ -77,6 +77,19 @@ def test_a_figure_is_wrong_where_there_is_known_to_be_none():
     assert _matte_loss(person, labels) > 5
     assert _matte_loss(sky, labels) < 0.01
     assert _matte_loss(person, torch.full_like(labels, UNKNOWN)) == 0
+
+
+def test_the_teacher_counts_only_where_the_labels_leave_it_open():
+    sky, ground, person = (
+        torch.zeros(1, len(PARTS), 16, 16).index_fill(1, torch.tensor(part), 9)
+        for part in (SKY, GROUND, PARTS.index("person"))
+    )
+    named, empty, unknown = (torch.full((1, 16, 16), n) for n in (SKY, NO_FIGURE, UNKNOWN))
+    assert _forgetting(sky, ground, empty) > 5
+    assert _forgetting(sky, 2 * person + sky, unknown) > 5
+    assert _forgetting(sky, 2 * person + sky, empty) < 0.01
+    named[:, 5:9] = UNKNOWN  # an unsure outline
+    assert _forgetting(sky, ground, named) == 0
 
 
 def test_training_can_start_from_a_parser(data, tmp_path):

@@ -202,7 +202,7 @@ class TrainSceneParser(RunOptions):
         recipe = self.settings(SceneRecipe)
         scenes = LabelledScenes(self.data)
         network = SceneNetwork.load(self.start) if self.start else begin_parser(recipe.seed)
-        events = train_parser(network, scenes, recipe, self.run_folder)
+        events = train_parser(network, scenes, recipe, self.run_folder, is_trained=bool(self.start))
         watch(events, self.run_folder, "scene parser")
         write_half(network.state_dict(), self.output / WEIGHTS_FILE)
         return 0

@@ -168,9 +168,8 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def base_light(self) -> np.ndarray:
         """The luminance without its fine structure, by a guided filter. Edges of shadows and things stay sharp."""
-        light = grey(self.picture)
-        small = shrink(light, self.grid_size())
-        return guided(small, small, light, side=7, flat=0.004)
+        small = self.shrunk(self.grid_size())
+        return guided(grey(small), small, grey(self.picture), side=7, flat=0.004)
 
     @cached_property
     def is_masked(self) -> bool:

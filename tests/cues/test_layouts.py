@@ -143,7 +143,7 @@ def packed(ground_below):
 
 def assert_same(layouts, others):
     for one, other in zip(layouts, others, strict=True):
-        maps = dict.fromkeys(("open", "low", "walls"))
+        maps = dict.fromkeys(("open", "low", "walls", "waters"))
         assert vars(one) | maps == vars(other) | maps
         for name in maps:
             np.testing.assert_equal(vars(getattr(one, name)), vars(getattr(other, name)))
@@ -151,16 +151,16 @@ def assert_same(layouts, others):
 
 def test_stored_layouts_come_back_as_they_were(packed):
     found, arrays, facts = packed
-    assert len(arrays) == 12
+    assert len(arrays) == 16
     assert_same(found, unpack_layouts({**arrays, "more": np.zeros(1)}, {**facts, "more": 1}))
 
 
 def test_layouts_without_the_later_decisions_are_read_and_stored_again(packed):
     _, arrays, facts = packed
     for frame in facts["frames"]:
-        del frame["close_up"], frame["sure_sky"], frame["walls"]
+        del frame["close_up"], frame["sure_sky"], frame["walls"], frame["waters"]
     first, *_ = unpack_layouts(*pack_layouts(unpack_layouts(arrays, facts)))
-    assert first.close_up is first.sure_sky is first.walls is None
+    assert first.close_up is first.sure_sky is first.walls is first.waters is None
 
 
 def test_the_places_of_earlier_releases_are_read(packed):
@@ -168,6 +168,8 @@ def test_the_places_of_earlier_releases_are_read(packed):
     for frame in facts["frames"]:
         hearths = [{**site, "view": 0} for site in frame.pop("sites")["fire"]["ground"]]
         frame.update(hearths=hearths, vehicle=None, behind=False)
+    for layout in found:
+        del layout.sites["fire"]["farthest"]  # they did not store it
     assert_same(found, unpack_layouts(arrays, facts))
 
 

@@ -107,7 +107,11 @@ def darkened(scene: Scene, rng: np.random.Generator) -> Scene:
 def collections(sources: Path, photographs: Path) -> dict[str, list[Scene]]:
     rng = np.random.default_rng(0)
     houses = sorted((sources / "Houses-dataset").rglob("*.jpg"))
-    rooms = [read(path) for path in houses if path.stem.endswith(("bedroom", "0_kitchen", "1_kitchen", "2_bathroom"))]
+    rooms = [
+        read(path)
+        for path in houses
+        if path.stem.endswith(("bedroom", "0_kitchen", "1_kitchen", "2_bathroom"))
+    ]
     portraits = [
         masked(path, path.parents[1] / "train_mask" / f"{path.stem}.png", PERSON)
         for path in sorted((sources / "HumanSegmentation/data/train").glob("*.jpg"))
@@ -158,7 +162,10 @@ def furnished(first: Path, sources: Path) -> dict[str, list[Scene]]:
     return {
         "first": written("*.jpg", 3),
         "portraits": portraits[::2],
-        "moved": [moved(each, (beds + things)[rng.integers(len(beds + things))], rng) for each in portraits[1::2]],
+        "moved": [
+            moved(each, (beds + things)[rng.integers(len(beds + things))], rng)
+            for each in portraits[1::2]
+        ],
         "things": empty,
         "dark": [darkened(scene, rng) for scene in empty[::3]],
     }

@@ -33,7 +33,8 @@ def scores(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:
     lines = [each > cv2.erode(each.view(np.uint8), np.ones((3, 3))) for each in (found, wanted)]
     reach = TOLERANCE * np.hypot(*mask.shape)
     precision, recall = (
-        (cv2.distanceTransform((~other).view(np.uint8), cv2.DIST_L2, 5)[line] <= reach).sum() / max(1, line.sum())
+        (cv2.distanceTransform((~other).view(np.uint8), cv2.DIST_L2, 5)[line] <= reach).sum()
+        / max(1, line.sum())
         for line, other in (lines, lines[::-1])
     )
     return overlap, 2 * precision * recall / max(precision + recall, 1e-9)
@@ -62,7 +63,9 @@ def main() -> None:
             )
         if empty:
             found = sum(share > FOUND for share in empty)
-            print(f"{folder.name}: a figure in {found} of {len(empty)}, on {np.mean(empty):.2%} of all pixels")
+            print(
+                f"{folder.name}: a figure in {found} of {len(empty)}, on {np.mean(empty):.2%} of all pixels"
+            )
 
 
 if __name__ == "__main__":

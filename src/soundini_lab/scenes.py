@@ -98,7 +98,9 @@ class SceneNetwork(nn.Module):
 
     def decode(self, early: list[Tensor]) -> Tensor:
         """Compute the logits from the result of :meth:`early`."""
-        _, middle, _, deepest = _stage_outputs(list(self.backbone.blocks)[_FROZEN_STAGES:], early[-1])
+        _, middle, _, deepest = _stage_outputs(
+            list(self.backbone.blocks)[_FROZEN_STAGES:], early[-1]
+        )
         finest, *features = *early, middle
         x = self.top(deepest) + self.context(deepest.mean((2, 3), keepdim=True))
         for level in reversed(range(len(features))):
@@ -140,7 +142,9 @@ def _separable(width: int, side: int) -> nn.Module:
 
 class _Normed(nn.Sequential):
     def __init__(self, convolution: nn.Conv2d) -> None:
-        super().__init__(convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True))
+        super().__init__(
+            convolution, nn.BatchNorm2d(convolution.out_channels), nn.ReLU(inplace=True)
+        )
 
     def forward(self, x: Tensor) -> Tensor:
         return super().forward(x) if self.training else _run(self, x)
@@ -319,7 +323,12 @@ def begin_parser(seed: int) -> SceneNetwork:
 
 
 def train_parser(
-    network: SceneNetwork, scenes: LabelledScenes, recipe: SceneRecipe, folder: Path, *, is_trained: bool = False
+    network: SceneNetwork,
+    scenes: LabelledScenes,
+    recipe: SceneRecipe,
+    folder: Path,
+    *,
+    is_trained: bool = False,
 ) -> Iterator[TrainEvent]:
     """Train a scene parser and yield every step.
 
@@ -354,9 +363,16 @@ def train_parser(
         logits = logits.contiguous()
         cells = labels[:, 1::2, 1::2]
         named = cells < len(PARTS)
-        loss = _matte_loss(logits, labels) + F.cross_entropy(
-            logits, cells.where(named, UNKNOWN), ignore_index=UNKNOWN, reduction="none", label_smoothing=0.02
-        ).mean()
+        loss = (
+            _matte_loss(logits, labels)
+            + F.cross_entropy(
+                logits,
+                cells.where(named, UNKNOWN),
+                ignore_index=UNKNOWN,
+                reduction="none",
+                label_smoothing=0.02,
+            ).mean()
+        )
         if teacher:
             loss = loss + _forgetting(logits, teacher.decode(early).contiguous(), cells)
         right = logits.detach().max(1).indices == cells
@@ -378,7 +394,9 @@ def _forgetting(logits: Tensor, taught: Tensor, cells: Tensor) -> Tensor:
     unknown = _local_mean((cells != UNKNOWN).float(), _GAP) == 0
     taught = taught.clone()
     taught[:, _FIGURE_PARTS] -= 20 * empty[:, None]
-    divergence = F.kl_div(logits.log_softmax(1), taught.log_softmax(1), reduction="none", log_target=True)
+    divergence = F.kl_div(
+        logits.log_softmax(1), taught.log_softmax(1), reduction="none", log_target=True
+    )
     return (divergence.sum(1) * (empty | unknown)).mean()
 
 
@@ -395,7 +413,9 @@ def _matte_loss(logits: Tensor, labels: Tensor) -> Tensor:
         ``logits``: ``[B, parts, S/2, S/2]``; ``labels``: ``[B, S, S]``.
     """
     odds = logits[:, _FIGURE_PARTS].logsumexp(1) - logits[:, _SCENERY_PARTS].logsumexp(1)
-    wanted = F.avg_pool2d(torch.isin(torch.arange(256), torch.tensor(_FIGURE_PARTS)).float()[labels], 2)
+    wanted = F.avg_pool2d(
+        torch.isin(torch.arange(256), torch.tensor(_FIGURE_PARTS)).float()[labels], 2
+    )
     known = F.avg_pool2d((labels != UNKNOWN).float(), 2) == 1
     around = _local_mean(wanted, 11)
     weight = known * (1 + _OUTLINE_WEIGHT * (around - wanted).abs())

@@ -11,7 +11,14 @@ from soundini.cli import main
 from soundini.errors import MediaError
 from soundini.scene.layers import PARTS
 from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
-from soundini_lab.scenes import NO_FIGURE, UNKNOWN, LabelledScenes, SceneNetwork, _forgetting, _matte_loss
+from soundini_lab.scenes import (
+    NO_FIGURE,
+    UNKNOWN,
+    LabelledScenes,
+    SceneNetwork,
+    _forgetting,
+    _matte_loss,
+)
 
 SKY, GROUND = PARTS.index("sky"), PARTS.index("ground")
 

@@ -204,7 +204,9 @@ def test_an_outline_has_details_that_are_finer_than_the_parser_sees():
     person = columns < 640 + 6 * (rows // 2 % 2)
     picture = np.where(person[..., None], (0.3, 0.2, 0.1), (0.7, 0.8, 0.9)).astype(np.float32)
     shares = np.zeros((len(PARTS), 112, 192), np.float32)
-    shares[PARTS.index("person")] = cv2.resize(1.0 * person, (192, 112), interpolation=cv2.INTER_AREA)
+    shares[PARTS.index("person")] = cv2.resize(
+        1.0 * person, (192, 112), interpolation=cv2.INTER_AREA
+    )
     assert np.abs(Layers(shares, picture).front - person).max() < 0.1
 
 

@@ -52,7 +52,7 @@ FIT_SIDE = 320
 FILTER_SIDE = 9
 """Side of the guided filter's window."""
 
-FIGURE_FILTER_SIDE = 5
+FIGURE_FILTER_SIDE = 3
 """The same for figures, whose hands and feet a wider window would blur."""
 
 FLAT_VARIANCE = 1e-3
@@ -85,7 +85,7 @@ FIGURE_EVIDENCE = (-3.0, 3.0)
 SHARE_CONTRAST = 1.3
 """Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
 
-MATTE_RAMP = (0.34, 0.68)
+MATTE_RAMP = (0.33, 0.67)
 """Fitted shares between which a figure's alpha rises from 0 to 1."""
 
 ABSENT = 0.01

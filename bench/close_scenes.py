@@ -34,7 +34,9 @@ LIKE_TESTS = {
     1175, 1211, 1221, 1225, 1234, 1237, 1246, 1276, 1314,
 }  # fmt: skip
 """Portraits that resemble pictures of EG1800 or AISegment."""
-WITH_FIGURES = ("ILSVRC", "n028", "n029", "n0312", "n0313", "n0337", "n0351", "n0371", "n0377", "n0379", "n0402", "n0437", "n0450")  # fmt: skip
+WITH_FIGURES = (
+    "ILSVRC", "n028", "n029", "n0312", "n0313", "n0337", "n0351", "n0371", "n0377", "n0379", "n0402", "n0437", "n0450",
+)  # fmt: skip
 """How the names in DUTS begin whose photographs often show people or vehicles."""
 HOUSEHOLD = ("n0333", "n03761", "n03782", "n04026", "n04070", "n04099", "n04256", "n04330", "n04344", "n04554")  # fmt: skip
 """The same for sofas, cabinets, bags and appliances."""

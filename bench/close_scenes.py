@@ -34,7 +34,9 @@ LIKE_TESTS = {
     1175, 1211, 1221, 1225, 1234, 1237, 1246, 1276, 1314,
 }  # fmt: skip
 """Portraits that resemble pictures of EG1800 or AISegment."""
-WITH_FIGURES = ("ILSVRC", "n028", "n029", "n0312", "n0313", "n0337", "n0351", "n0371", "n0377", "n0379", "n0402", "n0437", "n0450")  # fmt: skip
+WITH_FIGURES = (
+    "ILSVRC", "n028", "n029", "n0312", "n0313", "n0337", "n0351", "n0371", "n0377", "n0379", "n0402", "n0437", "n0450",
+)  # fmt: skip
 """How the names in DUTS begin whose photographs often show people or vehicles."""
 HOUSEHOLD = ("n0333", "n03761", "n03782", "n04026", "n04070", "n04099", "n04256", "n04330", "n04344", "n04554")  # fmt: skip
 """The same for sofas, cabinets, bags and appliances."""
@@ -107,7 +109,11 @@ def darkened(scene: Scene, rng: np.random.Generator) -> Scene:
 def collections(sources: Path, photographs: Path) -> dict[str, list[Scene]]:
     rng = np.random.default_rng(0)
     houses = sorted((sources / "Houses-dataset").rglob("*.jpg"))
-    rooms = [read(path) for path in houses if path.stem.endswith(("bedroom", "0_kitchen", "1_kitchen", "2_bathroom"))]
+    rooms = [
+        read(path)
+        for path in houses
+        if path.stem.endswith(("bedroom", "0_kitchen", "1_kitchen", "2_bathroom"))
+    ]
     portraits = [
         masked(path, path.parents[1] / "train_mask" / f"{path.stem}.png", PERSON)
         for path in sorted((sources / "HumanSegmentation/data/train").glob("*.jpg"))
@@ -158,7 +164,10 @@ def furnished(first: Path, sources: Path) -> dict[str, list[Scene]]:
     return {
         "first": written("*.jpg", 3),
         "portraits": portraits[::2],
-        "moved": [moved(each, (beds + things)[rng.integers(len(beds + things))], rng) for each in portraits[1::2]],
+        "moved": [
+            moved(each, (beds + things)[rng.integers(len(beds + things))], rng)
+            for each in portraits[1::2]
+        ],
         "things": empty,
         "dark": [darkened(scene, rng) for scene in empty[::3]],
     }

@@ -95,16 +95,25 @@ def test_parts_move_with_the_picture():
     assert begins == pytest.approx(list(horizons), abs=10)
 
 
-def test_shares_depend_on_the_group_of_a_frame_alone():
-    """Frames 5 to 16 are the same whether the run begins at frame 0 or at 5."""
-    pictures = [meadow(horizon) for horizon in range(104, 138, 2)]
-    whole = list(parse_along(pictures))
-    part = list(parse_along(pictures[5:], first=5))
-    assert len(whole) == len(pictures)
-    assert np.array_equal(whole[5:], part)
+def test_a_lapse_of_the_parser_is_bridged_and_a_lasting_change_is_believed():
+    seen = iter([1, 0, 1, 0, 0, 0, 0, 0])
+
+    def parse(_):
+        shares = np.zeros((len(PARTS), 112, 192), np.float32)
+        shares[PARTS.index("animal"), 50:56, 90:96] = next(seen)
+        return shares
+
+    pictures = np.full((43, 224, 384, 3), 90, np.uint8)
+    pictures[:, 0, 0, 0] = range(43)
+    found = ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5)
+    animal = [each.parts[PARTS.index("animal"), 53, 93] for each in found]
+    assert len(animal) == len(pictures)
+    assert min(animal[:13]) > 0.5
+    assert np.abs(np.diff(animal)).max() < 0.1
+    assert animal[-1] < 0.1
 
 
-@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (40, 3)])
+@pytest.mark.parametrize(("speed", "parsed"), [(1, 2), (130, 3)])
 def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
     calls = []
 
@@ -116,7 +125,7 @@ def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
 
     pictures = np.full((7, 224, 384, 3), 90, np.uint8)
     for number, picture in enumerate(pictures):
-        picture[80:140, 20 + speed * number :][:, :40] = 255
+        picture[80:140, 20 + speed * number % 300 :][:, :40] = 255
     found = list(ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5))
     assert len(calls) == parsed
     assert found[3].parts.sum(0)[pictures[3, ::2, ::2, 0] == 255].mean() > 0.9
@@ -130,17 +139,9 @@ def test_parts_change_at_a_cut():
     assert np.abs(shares[3] - load_parser()(after)).mean() < 0.02
 
 
-def test_a_frame_that_shows_a_third_of_each_keyframe_is_parsed_itself(monkeypatch):
-    thirds = iter((0, 2))
-
-    def carry(keyframe, frame):
-        trust = np.zeros(frame.light.shape, np.float32)
-        trust[next(thirds) :: 3] = 1
-        return keyframe.shares.result(), trust
-
-    monkeypatch.setattr("soundini.scene.mattes._carry", carry)
-    _, between, _ = parse_along(map(meadow, (100, 120, 140)))
-    assert np.array_equal(between, matte_source().parts(meadow(120)))
+def test_a_frame_that_resembles_neither_keyframe_is_parsed_itself():
+    _, between, _ = parse_along([meadow(100), meadow(120) // 4, meadow(140)])
+    assert np.array_equal(between, matte_source().parts(meadow(120) // 4))
 
 
 def test_mattes_read_few_frames_ahead_and_leave_no_thread_when_they_are_given_up():
@@ -189,14 +190,25 @@ def test_a_shirt_in_the_colour_of_the_wall_is_no_hole_in_a_person():
     assert front[:, :136].max() == 0
 
 
-def test_a_doubtful_patch_of_a_torso_is_filled_but_a_gap_is_not():
+def test_a_gap_between_arm_and_body_stays_open():
     shares = np.zeros((len(PARTS), 180, 320), np.float32)
     shares[PARTS.index("person"), :, 80:240] = 0.95
-    shares[PARTS.index("person"), 40:60, 150:170] = 0.3
-    shares[PARTS.index("person"), 120:140, 150:170] = 0.02
-    front = Layers(shares, np.full((180, 320, 3), 0.5, np.float32)).front
-    assert front[42:58, 152:168].min() == 1
+    shares[PARTS.index("person"), 120:140, 150:170] = 0.3
+    picture = np.dstack([shares.sum(0) > 0.5] * 3).astype(np.float32)
+    front = Layers(shares, picture).front
+    assert front[:118, 82:238].min() == 1
     assert front[122:138, 152:168].max() == 0
+
+
+def test_an_outline_has_details_that_are_finer_than_the_parser_sees():
+    rows, columns = np.mgrid[:720, :1280]
+    person = columns < 640 + 6 * (rows // 2 % 2)
+    picture = np.where(person[..., None], (0.3, 0.2, 0.1), (0.7, 0.8, 0.9)).astype(np.float32)
+    shares = np.zeros((len(PARTS), 112, 192), np.float32)
+    shares[PARTS.index("person")] = cv2.resize(
+        1.0 * person, (192, 112), interpolation=cv2.INTER_AREA
+    )
+    assert np.abs(Layers(shares, picture).front - person).max() < 0.1
 
 
 def test_a_parser_without_the_stage_for_outlines_is_read(tmp_path):

@@ -29,20 +29,11 @@ LIVING = ("person", "animal")
 FOREGROUND = (*LIVING, "vehicle")
 """Parts that move by themselves, and stand in front of effects."""
 
-HORIZON_SHARE = 0.15
-"""Share of a row that must be ground or water, or sky, for the row to count as such."""
-
-DEFAULT_HORIZON = 0.45
-"""Horizon of a frame without ground and sky, as a share of its height."""
-
 FOREGROUND_COLUMNS = 480
 """Approximate number of columns of :attr:`Layers.foreground`."""
 
 BESIDE = (-25 / 540, -10 / 540)
 """Frame heights from a row to the feet of a figure, between which it comes to stand in front of what is on that row."""
-
-CHOKE = 0.65
-"""Level of the parser's blurred matte that becomes its outline. Above 0.5, because that matte is too wide."""
 
 SPECK = (0.015, 0.04)
 """Areas, relative to the largest figure, below which a piece of the matte is dropped, and above which it is kept."""
@@ -54,6 +45,9 @@ FIT_SIDE = 320
 
 FILTER_SIDE = 9
 """Side of the guided filter's window."""
+
+FIGURE_FILTER_SIDE = 3
+"""The same for figures, whose hands and feet a wider window would blur."""
 
 FLAT_VARIANCE = 1e-3
 """Variance of the luminance below which the guided filter sees no edge."""
@@ -82,14 +76,11 @@ FIT_ROUNDS = 3
 FIGURE_EVIDENCE = (-3.0, 3.0)
 """The same for figures, whose outlines the parser knows better."""
 
-SHARE_CONTRAST = 1.4
+SHARE_CONTRAST = 1.3
 """Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
 
-BODY_SIDE = 91
-"""Side of the square around a pixel that tells whether it is inside a large figure."""
-
-MATTE_CONTRAST = 4.0
-"""Gain from the fitted share to the matte."""
+MATTE_RAMP = (0.33, 0.67)
+"""Fitted shares between which a figure's alpha rises from 0 to 1."""
 
 ABSENT = 0.01
 """Largest share of a part that the frame does not show at all."""
@@ -176,19 +167,6 @@ class Layers:
         """Fraction of the frame that each of :data:`PARTS` covers."""
         return self.shares.mean((1, 2), np.float32)
 
-    @cached_property
-    def horizon(self) -> float:
-        """Row of the picture where the ground begins, or the sky ends."""
-        sky, ground, water = self.shares[:3]
-        scale = len(self.picture) / len(sky)
-        ground_rows = np.flatnonzero((ground + water > 0.5).mean(1) > HORIZON_SHARE)
-        if len(ground_rows):
-            return scale * float(ground_rows[0])
-        sky_rows = np.flatnonzero((sky > 0.5).mean(1) > HORIZON_SHARE)
-        if len(sky_rows):
-            return scale * float(sky_rows[-1] + 1)
-        return DEFAULT_HORIZON * len(self.picture)
-
     @property
     def step(self) -> int:
         """Step between the columns of :attr:`foreground`."""
@@ -224,6 +202,7 @@ class Layers:
         """Return how much figures hide of something that stands on a row of the ground, ``[H, W]``.
 
         This is the rule for what hides what: a figure is in front if its feet are on that row or nearer.
+        The result may be shared, so do not change it.
 
         Args:
             parts: the kinds of figure that can hide it, see :func:`bystanders`.
@@ -233,22 +212,23 @@ class Layers:
         def in_front(feet: np.ndarray | float) -> np.ndarray:
             return smoothstep(feet - row, *(height * np.array(BESIDE)).tolist())
 
-        hidden = self._parsed(parts).copy()
+        hidden = self._parsed(parts)
         if not self.has_solid_figures:  # as in release 0.4
             hidden = smoothstep(cv2.morphologyEx(hidden, cv2.MORPH_CLOSE, SQUARE), 0.5, 0.95)
         if row > 0 and ((near := in_front(self.foreground.bottom))[1:] < 1).any():
             near[0] = 0
-            around = blur(cv2.dilate(near.take(self.foreground.labels), SQUARE), 1)
-            hidden *= cv2.resize(around, (width, height))
+            step = self.step if self.has_solid_figures else 1
+            around = blur(cv2.dilate(near.take(self.foreground.labels[::step]), SQUARE), 1)
+            hidden = hidden * cv2.resize(around, (width, height))
         for each, alpha in self._exact:
             if each.exact_part in parts:
-                np.maximum(hidden, alpha * in_front(each.foot * height - 1), out=hidden)
+                hidden = cv2.max(hidden, alpha * in_front(each.foot * height - 1))
         return hidden
 
     def _parsed(self, names: tuple[str, ...]) -> np.ndarray:
         """Return the fitted share of some parts, without the exact figures."""
         if names not in self._fitted:
-            coarse = sum((self.shares[PARTS.index(name)] for name in names), np.float32(0))
+            coarse = total_share(self.shares, *names)
             for each, alpha in self._exact:
                 if each.exact_part in names:
                     coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
@@ -273,73 +253,50 @@ class Layers:
         return _colour_bins(self._small)
 
     @cached_property
-    def _guide(self) -> "_Guide":
-        light = cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
-        small = cv2.cvtColor(self._small, cv2.COLOR_RGB2GRAY)
-        mean = _local_mean(small)
-        variance = _local_mean(small * small) - mean * mean
-        return _Guide(light, small, mean, variance + np.float32(FLAT_VARIANCE))
+    def _light(self) -> np.ndarray:
+        return cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
 
     def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
-        """Fit parts to the picture's edges by colour. Figures then become solid, and the scenery is filtered."""
+        """Fit parts to the picture's edges by colour, and enlarge them along those edges."""
         is_solid = self.has_solid_figures and set(names) <= set(FOREGROUND)
         if coarse.max() < (LEAST_SHARE if is_solid else ABSENT):
             return np.zeros(self.picture.shape[:2], np.float32)
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
-        if is_solid:
-            likely = np.clip(SHARE_CONTRAST * (_without_holes(part)[box] - 0.5) + 0.5, 0, 1)
-            part[box] = _fit_colours(likely, self._bins[box], FIGURE_EVIDENCE)
-            solid = blur(np.clip(MATTE_CONTRAST * (part - 0.5) + 0.5, 0, 1), 0.8)
-            outline = np.minimum(
-                0.3 + 0.8 * cv2.blur(solid, (15, 15)), CHOKE
-            )  # thin legs are not choked
-            matte = cv2.resize(2 * (solid - outline) + 0.5, self.picture.shape[1::-1])
-            return np.clip(matte, 0, 1, out=matte)
-        for _ in range(FIT_ROUNDS):
-            part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
-        return self._filtered(part)
-
-    def _filtered(self, part: np.ndarray) -> np.ndarray:
-        """Enlarge a part with the fast guided filter (He and Sun, arXiv 1505.00996).
-
-        It makes the part locally a linear function of the luminance.
-        """
-        guide = self._guide
-        average = _local_mean(part)
-        slope = (_local_mean(guide.small * part) - guide.mean * average) / guide.variance
-        offset = _local_mean(average - slope * guide.mean)
-        fitted = cv2.resize(offset, guide.light.shape[::-1])
-        slope = cv2.resize(_local_mean(slope), guide.light.shape[::-1])
-        cv2.accumulateProduct(slope, guide.light, fitted)
-        return np.clip(fitted, 0, 1, out=fitted)
+        if not is_solid:
+            for _ in range(FIT_ROUNDS):
+                part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+            return guided(part, self._small, self._light, FILTER_SIDE)
+        likely = np.clip(SHARE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+        low, high = MATTE_RAMP
+        solid = (_fit_colours(likely, self._bins[box], FIGURE_EVIDENCE) - low) / (high - low)
+        matte = np.zeros(self.picture.shape[:2], np.float32)
+        large = tuple(
+            slice(round(each.start * scale), round(each.stop * scale))
+            for each, scale in zip(box, np.divide(matte.shape, part.shape), strict=True)
+        )
+        matte[large] = guided(solid, self._small[box], self._light[large], FIGURE_FILTER_SIDE)
+        return matte
 
 
-@dataclass(frozen=True)
-class _Guide:
-    """The picture to which parts are fitted.
+def guided(
+    part: np.ndarray, small: np.ndarray, light: np.ndarray, side: int, flat: float = FLAT_VARIANCE
+) -> np.ndarray:
+    """Enlarge a part of a small picture with the fast guided filter (He and Sun, arXiv 1505.00996).
 
-    Args:
-        light: luminance of the picture.
-        small: luminance of the small picture.
-        mean: its local mean.
-        variance: its local variance, plus :data:`FLAT_VARIANCE`.
+    It makes the part locally a linear function of ``light``, the luminance of the large picture.
     """
-
-    light: np.ndarray
-    small: np.ndarray
-    mean: np.ndarray
-    variance: np.ndarray
-
-
-def _local_mean(values: np.ndarray) -> np.ndarray:
-    return cv2.blur(values, (FILTER_SIDE, FILTER_SIDE))
+    guide = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)
+    mean, average = _local_mean(guide, side), _local_mean(part, side)
+    variance = _local_mean(guide * guide, side) - mean * mean + np.float32(flat)
+    slope = (_local_mean(guide * part, side) - mean * average) / variance
+    fitted = cv2.resize(_local_mean(average - slope * mean, side), light.shape[::-1])
+    cv2.accumulateProduct(cv2.resize(_local_mean(slope, side), light.shape[::-1]), light, fitted)
+    return np.clip(fitted, 0, 1, out=fitted)
 
 
-def _without_holes(figures: np.ndarray) -> np.ndarray:
-    """Fill holes in large figures by multiplying their share. A true gap, as between arm and body, is 0 and stays open."""
-    inside = np.clip(5 * cv2.blur(figures, (BODY_SIDE, BODY_SIDE)) - 2.5, 0, 1)
-    return figures * (1 + 2 * inside)
+def _local_mean(values: np.ndarray, side: int = FILTER_SIDE) -> np.ndarray:
+    return cv2.blur(values, (side, side))
 
 
 def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
@@ -393,8 +350,13 @@ def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]
     if region is None:
         return FOREGROUND
     inside = shrink(region, (shares.shape[2], shares.shape[1]))
-    living = (shares[np.isin(PARTS, LIVING)] * inside).sum()
+    living = (total_share(shares, *LIVING) * inside).sum()
     return () if living > 0.5 * inside.sum() else LIVING
+
+
+def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
+    """Add up some parts, ``[10, h, w]`` -> ``float32 [h, w]``."""
+    return shares[[PARTS.index(name) for name in names]].sum(0, np.float32)
 
 
 def unknown(picture: np.ndarray) -> Layers:

@@ -51,6 +51,7 @@ nav:
   - Research:
       - The models: model-cards.md
       - The paper's method: paper-scale.md
+      - Materials: materials.md
       - Training: training.md
       - The paper's claims: comparison.md
       - The models, measured: measured.md

@@ -29,7 +29,7 @@ _OBJECT = (
     "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
     " It is rough without soundini's extra 'objects' and its network."
 )
-_MODELS = "Or paper-small, paper-cpu, or a folder."
+_MODELS = "Or materials, paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
 PARTS = "sky, ground, water, plants, building, mountain, person, animal, vehicle"
 _PREVIEW = 512
@@ -238,7 +238,7 @@ def _following_on_gpu(recipe: Recipe) -> Recipe:
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    recipe = preset_for(models, preset) if models in ("paper-small", "paper-cpu") else load_preset(preset)
+    recipe = preset_for(models, preset) if models in ("materials", "paper-small", "paper-cpu") else load_preset(preset)
     recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
     return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
 

@@ -71,6 +71,7 @@ class StepDone:
         total: all evaluations of this edit.
         losses: mean of each guidance term over the window, unweighted.
         preview: the middle frame of the window as the model sees it now, ``uint8 [H, W, 3]``.
+        share: the fraction of the work that is done, if steps may differ in their cost.
     """
 
     window: int
@@ -78,6 +79,12 @@ class StepDone:
     total: int
     losses: Mapping[str, float]
     preview: np.ndarray
+    share: float | None = None
+
+    @property
+    def done(self) -> float:
+        """The fraction of the work that is done, from which to tell the time that is left."""
+        return self.step / self.total if self.share is None else self.share
 
 
 @dataclass(frozen=True)

@@ -89,7 +89,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
     page.unroute_all(behavior="ignoreErrors")
     visitor.set("sampling.steps=900", *BRIEF)
     page.get_by_text("Takes about").wait_for()
-    page.get_by_label("What should appear?").fill("lava")
+    page.get_by_label("What should appear?").fill("a meadow")
     if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
         visitor.click("Make it")
         page.get_by_text("605 MB from huggingface.co").wait_for()
@@ -103,10 +103,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
     visitor.click("Cancel", within=".describing")
     visitor.state("cancelled")
     visitor.set("sampling.steps=2", *BRIEF)
-    if screen == "desktop":  # the sound that came with an effect goes with it
-        visitor.click("Delete the chosen bar")
-        visitor.take("fire")
-    visitor.click("gold")
+    visitor.click("Make it")
     visitor.until("!document.querySelector('.stage .source').paused")
     visitor.drawn()
     with page.expect_response(
@@ -114,8 +111,7 @@ def test_a_description_becomes_a_picture(visit, server, media, axe, screen):
     ) as played:
         page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     assert played.value.ok
-    assert played.value.request.post_data_json["description"] == "gold"
-    assert bool(played.value.request.post_data_json["sound"]) == (screen != "desktop")
+    assert played.value.request.post_data_json["description"] == "a meadow"
     visitor.click("Pause")
     assert visitor.faults(axe) == []
     assert page.locator(".job").count() == 2

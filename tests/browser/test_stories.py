@@ -47,6 +47,7 @@ def test_the_first_visit_ends_with_a_download(visit, screen, axe, tmp_path):
     visitor = visit(has_examples=True, **screen)
     visitor.until("document.querySelector('.showcase img')?.naturalWidth > 100")
     assert visitor.in_sight(".example:has-text('paper')")
+    assert visitor.in_sight(".example:has-text('Materials')")
     visitor.until("document.querySelector('.showcase .of-edit')?.currentTime > 0")
     visitor.until("document.querySelector('.example img').naturalWidth > 100")
     is_sound(visitor, axe)

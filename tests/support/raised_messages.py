@@ -13,7 +13,7 @@ ERRORS = {
 }
 REACHED = (
     *("web", "media", "masks", "request", "soundtrack", "editing", "jobs", "config"),
-    "models/store.py",
+    *("models/store.py", "models/ready.py"),
     *("cues", "drawing", "effects", "kit", "scene", "paper/sampling", "hearing/table.py"),
     *("base/settings_files.py", "base/files.py", "errors.py"),
     # a visitor's settings may ask for weights
@@ -43,7 +43,7 @@ NOT_REACHED = {
     "models/pack.py:sound_classes": "the server's models",
     "web/jobs.py:_run": "a defect",
     "editing/editor.py": "arrays and arguments from Python",
-    "editing/method.py:with_models": "the server names its models",
+    "editing/method.py:_needs_clip": "the server names its models",
     "base/settings_files.py:construct_mapping": "YAML is for files of the command line",
     "base/settings_files.py:_table_with": "tables are for files of the command line",
     "base/settings_files.py:load": "YAML is for files of the command line",

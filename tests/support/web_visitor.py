@@ -217,10 +217,10 @@ class Visitor:
             folded.locator("summary").first.click()
         return folded.locator(selector)
 
-    def paint(self, *points: tuple[float, float]) -> Visitor:
+    def paint(self, *points: tuple[float, float], tool: str = "Brush") -> Visitor:
         """One stroke with the mouse, through points in shares of the frame."""
         self.choose_where()
-        self.page.get_by_role("button", name="Brush").click()
+        self.page.get_by_role("button", name=tool).click()
         canvas = self.page.locator(".stage .above")
         canvas.scroll_into_view_if_needed()
         box = canvas.bounding_box()

@@ -131,6 +131,8 @@ def test_a_material_is_painted_again_without_sampling(service, form, home, monke
 
     assert change() > 2 * change(strength=0.2)
     assert change() > 2 * change(settings=(*BRIEF, "sound.offset=0.7"))
+    gold = {"description": "gold", "material": "ready"}
+    assert dict(service.play(ME, EditForm.model_validate({**dict(form), "also": [gold]}), step=9))
     rain = {"sound": form.sound, "heard_as": "rain"}
     both = EditForm.model_validate({**dict(form), "also": [rain], "end": "6"})
     job = wait(service, ME, service.submit(ME, both))
@@ -172,6 +174,18 @@ def test_a_thing_turns_into_gold_without_a_sound(service, form, home, tmp_path):
     assert not Video(film).info.has_audio
     recipe = str(service.result(ME, job.id).recipe)
     assert main(["edit", "--recipe", recipe, "-o", str(tmp_path / "again.mp4")]) == 0
+
+
+def test_a_ready_material_needs_no_clip_and_comes_back_from_its_recipe(service, form):
+    form = form.model_copy(update={"material": "ready", "settings": (), "at": 0, "end": "2"})
+    with pytest.raises(ConfigError, match="no ready material 'jade'"):
+        service.submit(ME, form.model_copy(update={"description": "jade"}))
+    with pytest.raises(MissingError):
+        service.material_picture(YOU, form.video, 0, "gold")
+    job = wait(service, ME, service.submit(ME, form))
+    recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
+    restored = service.restored(YOU, recipe).form
+    assert (restored.description, restored.material, restored.preset) == ("lava", "ready", "fast")
 
 
 def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monkeypatch):

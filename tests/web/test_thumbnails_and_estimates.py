@@ -99,8 +99,8 @@ def test_a_finished_edit_corrects_the_estimate(monkeypatch):
 @pytest.mark.long
 def test_examples_are_brought_once_and_are_edited(service_in, visitor):
     service = service_in()
-    assert set(example_names()) == KNOWN
-    for name in example_names():
+    assert set(example_names()) == {*KNOWN, "material"}
+    for name in KNOWN:
         form = service.try_example(ME, name)
         assert form == service.try_example(ME, name)
         assert (form.heard_as, form.generate) == (("", True) if name == "paper" else (name, False))

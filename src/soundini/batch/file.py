@@ -19,6 +19,7 @@ from soundini.config.section import Section, settings_from, suggest
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.config.written import with_curve
 from soundini.errors import ConfigError, Message
+from soundini.models.ready import READY_PACK
 from soundini.models.store import PACKS
 from soundini.request.edit import (
     NO_SOUND,
@@ -34,7 +35,7 @@ from soundini.request.plugins import require_plugins
 from soundini.request.record import Record, read_request
 
 MAX_EDITS = 10_000
-_PACKS = ("embedded", "debug", *PACKS)
+_PACKS = ("embedded", "debug", READY_PACK, *PACKS)
 _SLOT = re.compile(r"\{(\w*)\}")
 _JSON_LINES = {".jsonl", ".ndjson"}
 _NO_TABLES = {".yaml", ".yml", ".json"}

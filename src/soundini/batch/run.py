@@ -26,6 +26,7 @@ from soundini.errors import ConfigError, Message, Option, SoundiniError
 from soundini.events import EditDone, EditEvent, FileDone
 from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_folder, read_record
 from soundini.media.layer import layer_files
+from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.request.own_files import keep_other_files
 from soundini.request.part import keep_earlier_layer
@@ -175,6 +176,10 @@ def _as_begun(row: Row, jobs: Path) -> Row:
     except ConfigError:
         return row
     is_old = record.state != "done" and record.versions.get("soundini") != __version__
+    begun = record.request
+    chosen = {"models": LIGHT_PACK, "recipe": begun.recipe, "also": begun.also}
+    if is_old and row.any_models and row.edit.model_copy(update=chosen).is_same(begun):
+        return replace(row, request=begun, any_models=False)  # today, its material may be ready
     return (
         replace(row, any_models=False)
         if is_old and record.request.models == row.edit.models

@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
 _FLASH = 0.2
 """Seconds after a burst of sound begins in which its flash hides the rest of the effect."""
+_SPREAD = 1.0
+"""Seconds after which a material has risen over its object."""
 _WITHOUT_HIT = 2**-4
 """Weight of frames far from the times that the user gave."""
 
@@ -43,7 +45,11 @@ _WITHOUT_HIT = 2**-4
 class Edit(EditOptions):
     """Edit a video so that it follows a sound.
 
-    For example: soundini edit in.mp4 --sound fire.wav --box 0.2,0.3,0.4,0.5 -o out.mp4
+    Effects: soundini edit in.mp4 --sound fire.wav --box 0.2,0.3,0.4,0.5 -o out.mp4
+
+    Materials: soundini edit in.mp4 --text marble --object subject -o out.mp4
+
+    The paper's method: soundini edit in.mp4 --sound fire.wav --region ground --models paper-small -o out.mp4
 
     Several sounds at once, each in its place: ... --sound fire.wav --region building --and --sound rain.wav --region ground
     """
@@ -222,6 +228,6 @@ def choose(edit: FileEdit, wanted: int) -> list[int]:
     strength = edit.track.strength * (least_strength(one.driver) + _WITHOUT_HIT)
     loudest = max(covered, key=lambda i: float(strength[i]))
     # A burst begins with a flash that hides it.
-    seen = edit.times[loudest] + _FLASH
+    seen = edit.times[loudest] + (_SPREAD if one.sampler and one.sampler.paints else _FLASH)
     later = [i for i in covered if i >= loudest and edit.times[i] <= seen]
     return [max(later, key=lambda i: (float(edit.track.strength[i]) > 0, i))]

@@ -1,9 +1,10 @@
-"""``soundini effects``: the effects that can be drawn, from their declarations."""
+"""``soundini effects``: the effects from their declarations, and the ready materials."""
 
 from __future__ import annotations
 
 import json
 import sys
+import textwrap
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
@@ -18,7 +19,7 @@ SOUND_SECONDS = 8.0
 
 @dataclass(frozen=True)
 class Effects:
-    """List the effects that --effect takes, with those of other packages, and the settings of each."""
+    """List the effects that --effect takes, with their settings, and the materials that --text takes."""
 
     json: FlagCreatePairsOff[bool] = False
     """Print one JSON object an effect and line."""
@@ -47,9 +48,21 @@ class Effects:
             print(
                 "For example: soundini edit in.mp4 --effect fire --set effect.settings.size=1.5 -o out.mp4"
             )
+            _print_materials()
         for why in broken_effects().values():
             print(f"warning: {shown(why)}", file=sys.stderr)
         return 0
+
+
+def _print_materials() -> None:
+    from soundini.models.ready import ready_materials
+
+    names = (" or ".join((each.name, *each.other_names)) for each in ready_materials().values())
+    listed = textwrap.fill(
+        ", ".join(names), 110, initial_indent=f"{'materials':<14}", subsequent_indent=" " * 14
+    )
+    print(f"\n{listed}\n")
+    print("For example: soundini edit in.mp4 --text marble --object subject -o out.mp4")
 
 
 def _write_sounds(folder: Path) -> int:

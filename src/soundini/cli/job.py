@@ -60,7 +60,7 @@ def prepare(
 def _offer_clip() -> None:
     from soundini.cli.fetching import fetch
 
-    print("no effect draws this sound, and sampling it needs CLIP")
+    print("this is no effect and no ready material, and sampling it needs CLIP")
     fetch(["paper-cpu"])
 
 
@@ -218,27 +218,32 @@ def print_sounds(edit: FileEdit) -> None:
         name = f"{request.sound_path}: " if is_named else ""
         print(f"{name}{describe_sound(one)}", flush=True)
         if request.recipe.sound.passages == "all":
-            _print_timeline(one, is_shared=any(other.completes(request) for other in requests))
+            rest = (
+                p
+                for p, other in zip(edit.passes, requests, strict=True)
+                if other.completes(request)
+            )
+            _print_timeline(one, next(rest, None))
         for warning in edit.warnings_of(number):
             print_warning(f"{name}{shown(warning)}")
     for note in edit.notes:
         print_warning(note)
 
 
-def _print_timeline(one: Pass, *, is_shared: bool) -> None:
-    """Print what becomes of each passage of a sound, if it has several."""
+def _print_timeline(one: Pass, rest: Pass | None) -> None:
+    """Print what becomes of each passage of a sound, if it has several. Another pass may take those that are not drawn."""
     from soundini.hearing.listener import NO_EFFECT
     from soundini.soundtrack.hearing import is_drawn
     from soundini.soundtrack.passages import passages, short_name
 
     found = passages(one.track)
     for each in found[:_LISTED_PASSAGES] if len(found) > 1 else ():
-        name, method = short_name(each.name), one.method
+        name, method = short_name(each.name), _way_of(one)
         if each.effect == NO_EFFECT:
             name, method = "speech or silence", "unchanged"
-        elif is_shared and each.is_sampled:
-            method = "sampled"
-        elif not each.weight or (method != "sampled" and not is_drawn(each.effect)):
+        elif rest and each.is_sampled:
+            method = _way_of(rest)
+        elif not each.weight or (one.method != "sampled" and not is_drawn(each.effect)):
             method = "unchanged"
         began = one.track.aligned.began
         span = f"{began + each.begin:.1f} to {began + each.end:.1f} s"
@@ -247,10 +252,17 @@ def _print_timeline(one: Pass, *, is_shared: bool) -> None:
         print(f"  and {len(found) - _LISTED_PASSAGES} more; soundini hear lists all")
 
 
+def _way_of(one: Pass) -> str:
+    return "material" if one.is_ready_material else one.method
+
+
 def _print_way(edit: FileEdit, console: Console) -> None:
     """Print how the picture is made, and how long that takes, where that can be told in a moment."""
     from soundini.editing.cost import rough_seconds
 
+    if any(one.is_ready_material for one in edit.passes):
+        print("nothing is sampled; --models paper-cpu samples a material anew", flush=True)
+        return
     with console.status("measuring a step"):
         seconds = rough_seconds(edit)
     if seconds:
@@ -277,13 +289,17 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         ends += f"; it is edited as {label}, as you say"
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
-    if one.sampler and (look := one.sampler.look):
+    if one.sampler and one.is_ready_material:
+        ends += f'; it shows the ready material "{one.sampler.look}"'
+    elif one.sampler and (look := one.sampler.look):
         row = track.table.get(look)
         is_coated = one.region.is_object and one.sampler.paints
         shown_as = row and ((is_coated and row.thing) or row.phrases[0])
         ends += f'; it shows "{shown_as}"' if row else f"; the kind of material is {look}"
     if region := one.region.chosen:
         ends += f"; the region that suits it is {region} (choose another with --region)"
+    if track.sound is None and not one.is_driven:
+        return f"there is no sound{ends}"
     best = format_shares(track.summary)
     return f"the sound is heard as {best}{ends}" if best else f"the sound is ready{ends}"
 

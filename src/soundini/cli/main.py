@@ -53,7 +53,7 @@ Command = (
     | Annotated[Doctor, tyro.conf.subcommand("doctor")]
     | Annotated[Weights, tyro.conf.subcommand("weights")]
 )
-DESCRIPTION = "Edit a video so that it follows a sound."
+DESCRIPTION = "Edit a video so that it follows a sound: by the paper's method, with materials, or with effects."
 INTERRUPTED = 130
 _KINDS = {"INT": "a whole number", "FLOAT": "a number, such as 0.5"}
 NEW_OBJECTS = 50_000

@@ -148,7 +148,7 @@ class RecipeOptions:
     """How to edit."""
 
     sound: Annotated[str | None, option("SOUND", "-s")] = None
-    """An audio file, any video with sound, or "self" for the sound of VIDEO. With --effect it may be left out."""
+    """An audio file, any video with sound, or "self" for the sound of VIDEO. With --effect or --text it may be left out."""
     driven_by: Annotated[str | None, option("SOUND")] = None
     """Another sound that sets the strength of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
@@ -156,8 +156,9 @@ class RecipeOptions:
     fast."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
-    models: Annotated[str | None, option(_PACKS)] = None
-    """The model pack; debug is tiny and random. By default embedded draws, and paper-cpu samples sounds that no effect draws."""
+    models: Annotated[str | None, option(f"materials|{_PACKS}")] = None
+    """embedded draws effects; materials paints ready materials, and paper-cpu samples others; paper-small and the larger packs
+    run the paper's method; debug is tiny and random. By default, the sound and the text choose among the first three."""
     table: Table = None
     """Your own rows for the table of what each class of sound looks like."""
     recipe: Annotated[Path | None, option("FILE")] = None

@@ -128,7 +128,8 @@ class EditProgress(_Bars):
                 self._fitted += now - self._seen
                 self._bar.update(self._fit, visible=event.step < event.total)
             task = self._fit if fits else self._task
-            self._bar.update(task, completed=event.step, total=event.total, losses=losses)
+            done = event.step if fits else event.done * event.total
+            self._bar.update(task, completed=done, total=event.total, losses=losses)
             if self._is_due() or (event.step == event.total and not self._console.is_terminal):
                 self._print_line(event, losses)
         self._seen = time.perf_counter()
@@ -140,7 +141,7 @@ class EditProgress(_Bars):
                 f"fit {event.step}/{event.total} of window {event.window + 1}, {now:.0f} s, {losses}"
             )
             return
-        left = (now - self._fitted) / event.step * (event.total - event.step)
+        left = (now - self._fitted) / event.done * (1 - event.done)
         fits_left = self._windows - event.window - 1
         left += self._fitted / (event.window + 1) * fits_left
         parts = [f"step {event.step}/{event.total}", f"{now:.0f} s", f"about {left:.0f} s left"]

@@ -168,7 +168,8 @@ class GuidanceConfig(Section):
     min_change: float = Field(default=1e-2, ge=0, le=2)
     """L_DSG: ignore pairs of frames whose sounds are closer than this in the joint space (the paper: 0)."""
     text: str = ""
-    """A description of what the region should look like. It needs CLIP: ``soundini weights fetch clip_vit_b32``."""
+    """A material that ``soundini effects`` lists, or a description of what the region should look like. A description needs
+    CLIP: ``soundini weights fetch clip_vit_b32``."""
     lambda_text: float = Field(default=1.0, ge=0)
     """L_text: the region looks as ``text`` says."""
     lambda_flow: float = Field(default=20.0, ge=0)

@@ -48,7 +48,9 @@ def run_passes(
     for one in passes[1:]:
         stream = one.run(stream, progress, windows)
         windows += one.windows
-    size = first.region.frame_size if first.sampler is None else first.sampler.windows[0].size
+    size = first.region.frame_size
+    if first.sampler is not None and not first.is_ready_material:
+        size = first.sampler.windows[0].size
     yield MasksReady(len(first.cues), windows, progress.total, size)
     index = 0
     for item in stream:

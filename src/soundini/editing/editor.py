@@ -125,7 +125,8 @@ class SoundEditor:
         """Load models.
 
         Args:
-            name: ``embedded`` (inside the package), ``debug`` (tiny and random), or a model pack's folder.
+            name: ``embedded`` (inside the package), ``materials`` (the ready ones), ``debug`` (tiny and random), or a model
+                pack's folder.
             device: ``auto``, ``cpu``, ``cuda``, ...
             dtype: ``auto``, ``float32``, ``float16`` or ``bfloat16``: arithmetic of the diffusion model.
             flow: ``auto``, ``dis`` or ``raft``.
@@ -473,8 +474,8 @@ def edit_file(
         during: seconds of the video in which the effect and its sound are there: ``(0, 3)``, ``[(0, 3), (5, 8)]`` or
             ``"0s-3s"``. Overrides ``sound.during``.
         driven_by: another sound, which says how strong the effect is while ``sound`` says what it is.
-        models: the name or the folder of a pack. By default, the embedded one draws, and ``"paper-cpu"`` samples sounds that
-            no effect draws.
+        models: the name or the folder of a pack. By default, the embedded one draws effects, ``"materials"`` paints ready
+            materials, and ``"paper-cpu"`` samples others.
         paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
             this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``place``, ``size``,

@@ -37,7 +37,7 @@ from soundini.media.photograph import Photograph, open_pictures
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
-from soundini.models.store import LAPTOP_PACKS
+from soundini.models.ready import DESCRIBED_PACKS
 from soundini.paper.packs import with_prior
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.part import FootageKey, key_of
@@ -203,7 +203,7 @@ def _read_pass(
     notes += sound_notes(request)
     mask = request.mask
     chosen = ""
-    if request.models in LAPTOP_PACKS and not (mask.has_region or mask.whole_frame):
+    if request.models in DESCRIBED_PACKS and not (mask.has_region or mask.whole_frame):
         frames = (frame.rgb for frame in part.reader.frames(*part.key[1:]))
         chosen = suited_region(load(), recipe, sound, part.span, frames, part.source.mattes)
         mask = mask_of(chosen)
@@ -271,7 +271,7 @@ def suited_region(
 ) -> str:
     """Name the parts of the scene that suit what a pack for laptops samples, or else nothing."""
     is_drawn = recipe.effect.name or recipe.method == "drawn"
-    if is_drawn or not pack.has_prior or pack.name not in LAPTOP_PACKS:
+    if is_drawn or not pack.has_prior or pack.name not in DESCRIBED_PACKS:
         return ""
     from soundini.paper.sampling import painting
 

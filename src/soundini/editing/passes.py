@@ -24,7 +24,8 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.models.pack import Pack
-from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK
+from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
+from soundini.models.store import LIGHT_PACK
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.film import like_the_film
 from soundini.paper.sampling.plan import within_shots
@@ -98,6 +99,10 @@ class Pass:
     def steps(self) -> int:
         """Network evaluations, each over the frames of a window."""
         return 0 if self.sampler is None else self.sampler.steps
+
+    @property
+    def is_ready_material(self) -> bool:
+        return self.sampler is not None and self.sampler.pack.name == READY_PACK
 
     @property
     def windows(self) -> int:
@@ -229,7 +234,7 @@ def plan_pass(
     if method == "sampled" and pack.reads_texts:  # CLIP makes the picture, and no effect does
         nothing = Classes((), track.meant.shares[:, :0])
         cues = write_cues(footage, nothing, driving, recipe)
-        if track.table and pack.name in LAPTOP_PACKS and not recipe.guidance.words:
+        if track.table and pack.name in DESCRIBED_PACKS and not recipe.guidance.words:
             cues = replace(cues, strength=cues.strength * beside_speech(track.heard))
     else:
         cues = write_cues(footage, track.meant, driving, recipe)
@@ -290,7 +295,7 @@ def track_of(pack: Pack, recipe: Recipe, sound: AlignedSound) -> SoundTrack:
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
         return replace(track, meant=meant, is_said=True)
     if sound.sound is None:
-        if recipe.guidance.words and pack.models in LAPTOP_PACKS:  # words replace what is heard
+        if recipe.guidance.words and pack.models in DESCRIBED_PACKS:  # words replace what is heard
             return listen(sound, None)
         raise ConfigError("name a sound, or an effect with {option}", option=Option("effect.name"))
     listener = pack.listener

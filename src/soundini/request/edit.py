@@ -17,6 +17,7 @@ from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
 from soundini.config.section import Section, with_values
 from soundini.models.config import EMBEDDED, preset_changes
+from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
 
@@ -26,6 +27,11 @@ OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 
 _QUALITY = {"sampling.steps": 64, "output.x264_preset": "medium"}
 _LIGHT_PRESETS = {"fast": {}, "quality": {**_QUALITY, "guidance.augment.views": 4}}
+_READY_PRESETS = {
+    "fast": {"window.stride": 4},
+    "quality": {"window.stride": 4, "output.x264_preset": "medium"},
+}
+"""Their windows are short, because a window's frames wait in memory."""
 _SMALL_PRESETS = {
     "fast": {},
     "quality": {**_QUALITY, "guidance.augment.views": 8, "region.size": 272},
@@ -270,6 +276,8 @@ def preset_for(models: str | Path, name: str) -> Recipe:
 
     With a pack for laptops, ``fast`` is its own preset, and ``quality`` takes more steps and views.
     """
+    if str(models) == READY_PACK and name in _READY_PRESETS:
+        return with_values(load_preset(LIGHT_PACK), _READY_PRESETS[name])
     own = {LIGHT_PACK: _LIGHT_PRESETS, SMALL_PACK: _SMALL_PRESETS}.get(str(models), {})
     if name in own:
         return with_values(load_preset(str(models)), own[name])

@@ -16,6 +16,7 @@ from starlette.requests import ClientDisconnect
 
 from soundini.config.presets import preset_names
 from soundini.drawing.catalog import EffectEntry
+from soundini.models.ready import ready_names
 from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
@@ -107,6 +108,11 @@ def make_router(service: EditService) -> APIRouter:
     def effects() -> list[EffectEntry]:
         """List the effects that can be drawn, with those of other packages."""
         return service.effects
+
+    @router.get("/materials", tags=["settings"])
+    def materials() -> list[str]:
+        """List the names of the ready materials."""
+        return ready_names()
 
     @router.get("/limits", tags=["settings"])
     def limits() -> Limits:
@@ -229,6 +235,15 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         """Get a small picture of an effect on a frame of a video."""
         picture = service.effect_picture(owner, file_id, index, name, setting or ())
         return picture_reply(picture, "JPEG")
+
+    @router.get(
+        "/files/{file_id}/frames/{index}/materials/{name}.jpg",
+        tags=["files"],
+        response_class=Response,
+    )
+    def material_picture(owner: Owner, file_id: str, index: int, name: str) -> Response:
+        """Get a small picture of a ready material on a frame of a video."""
+        return picture_reply(service.material_picture(owner, file_id, index, name), "JPEG")
 
     @router.post("/effects/{name}/sound", tags=["examples"])
     def effect_sound(

@@ -1,4 +1,4 @@
-"""Draw a small picture of each effect on a visitor's frame, to choose from."""
+"""Draw a small picture of each effect and material on a visitor's frame, to choose from."""
 
 from __future__ import annotations
 
@@ -9,23 +9,30 @@ from contextlib import closing
 from fractions import Fraction
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 from soundini.base.generators import finish
+from soundini.base.resize import fit_within
 from soundini.config.presets import override
+from soundini.editing.editor import SoundEditor
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.models import ModelCache
 from soundini.events import FrameDone
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
+from soundini.models.ready import READY_PACK, ready_material
 from soundini.request.edit import EditRequest, preset_for
 from soundini.scene.footage import Footage
+from soundini.web.downloads import refuse_while_installing
 from soundini.web.examples import synthetic_sound
 from soundini.web.playing import play_request
 
 SIDE = 256
 """Maximum length of a side of a picture, in pixels."""
+PAINTED_SIDE = 512
+"""The same for the frame of which a material's picture shows a part."""
 _SECONDS = 3
 _FRAME_RATE = 4
 """The frame is held for so long, at this rate, so that an effect can develop."""
@@ -82,6 +89,21 @@ class EffectPictures:
                 events = list(one.run([source.rgb for source in one.sources()]))
             return next(event.rgb for event in events if isinstance(event, FrameDone))
 
+    def paint(self, picture: np.ndarray, name: str, loading: threading.Lock) -> np.ndarray:
+        """Return the part of a frame that a ready material takes.
+
+        Args:
+            loading: held while torch is imported.
+        """
+        recipe = preset_for(READY_PACK, "fast").replace(guidance__text=ready_material(name).name)
+        request = EditRequest(video=Path(), output=Path(), models=READY_PACK, recipe=recipe)
+        refuse_while_installing(request)
+        with self._working:
+            with loading:
+                editor = SoundEditor(self._models.open(request))
+            (painted,) = editor(picture[None], recipe=recipe).frames
+        return fit_within(_around_change(painted, picture), SIDE)
+
     def _still(self, key: tuple[str, int], frame: Callable[[], np.ndarray]) -> Path:
         """Return a film of one frame. The latest ones are kept, with what was found in them."""
         if key in self._stills:
@@ -101,6 +123,20 @@ class EffectPictures:
                 writer.write(picture, number * step, step)
         self._stills[key] = path
         return path
+
+
+def _around_change(painted: np.ndarray, source: np.ndarray) -> np.ndarray:
+    """Cut out a square around the largest patch that has changed. In a tile of the whole frame, a figure has a few pixels."""
+    count, _, patches, _ = cv2.connectedComponentsWithStats(
+        (painted != source).any(2).astype(np.uint8)
+    )
+    if count < 2:
+        return painted
+    x, y, width, height, _ = max(patches[1:].tolist(), key=lambda patch: patch[-1])
+    side = min(max(width, height, SIDE // 4), *painted.shape[:2])
+    left = np.clip(x + (width - side) // 2, 0, painted.shape[1] - side)
+    top = np.clip(y - side // 10, 0, len(painted) - side)
+    return painted[top : top + side, left : left + side]
 
 
 def _best_seen(strength: np.ndarray) -> int:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from soundini.errors import MediaError
 from soundini.media.synthetic import demo_clip
-from soundini.web.form import EditForm, PaintedMask
+from soundini.web.form import READY, EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
 
@@ -16,18 +16,21 @@ Play = Callable[[EditForm], Generator[tuple[int, bytes], None, None]]
 
 _SECONDS = 2
 _SYNTHESISING = threading.Lock()
-_SCENES = {"street": (140, 186), "cellar": (214, 242)}
+_SCENES = {"street": (140, 186), "cellar": (214, 242), "cyclist": (114, 136)}
 """Scenes of the clip: the first frame of each, and one past the last."""
 PAPER = "paper"
 """The example in which a fire is to be generated."""
+MATERIAL = "material"
+"""The example in which the figures turn into gold."""
 _EXAMPLES = {
     "fire": ("cellar", "0.695,0.44,0.925,0.44,0.925,0.77,0.70,0.74"),
+    "music": ("street", ""),
     "rain": ("street", ""),
     "snow_wind": ("street", ""),
     "thunderstorm": ("street", ""),
     "sea": ("street", "0.0,0.46,1,0.46,1,1,0,1"),
     "underwater": ("street", ""),
-    "music": ("street", ""),
+    MATERIAL: ("cyclist", ""),
     PAPER: ("cellar", "0.4,0.08,0.82,0.08,0.82,0.82,0.4,0.82"),
 }
 """For each effect: the scene, and the polygon to edit, in shares of the frame. Without one, the whole frame is edited."""
@@ -85,10 +88,12 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
     made = folder / "examples"
     made.mkdir(exist_ok=True)
     clip = made / f"{scene}.mp4"
-    sound = synthetic_sound("fire" if name == PAPER else name, _SECONDS, folder)
     mask = made / f"{name}.png"
     if not clip.exists():
         _write_clip(scene, clip)
+    if name == MATERIAL:
+        return EditForm(video=keep("video", clip), description="gold", material=READY)
+    sound = synthetic_sound("fire" if name == PAPER else name, _SECONDS, folder)
     form = EditForm(video=keep("video", clip), sound=keep("sound", sound), heard_as=name)
     if name == PAPER:
         form = form.model_copy(update={"heard_as": "", "description": "", "generate": True})

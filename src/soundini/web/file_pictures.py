@@ -86,6 +86,13 @@ class FilePictures:
             settings,
         )
 
+    def material_picture(self, owner: str, file_id: str, index: int, name: str) -> np.ndarray:
+        """Return a small picture of a ready material on a frame of a video, from near, ``uint8 [H, W, 3]``."""
+        from soundini.web.effect_pictures import PAINTED_SIDE
+
+        picture = self.small_frame(owner, file_id, index, PAINTED_SIDE)
+        return self._effect_pictures.paint(picture, name, self._loading)
+
     @cached_property
     def _effect_pictures(self) -> EffectPictures:
         from soundini.web.effect_pictures import EffectPictures

@@ -13,6 +13,7 @@ from soundini.config.recipe import Method, Recipe
 from soundini.config.section import Section, with_values
 from soundini.config.written import parse_moment
 from soundini.errors import ConfigError, Message
+from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.edit import preset_for
 from soundini.web.limits import Limits, about
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
 FileId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
 Place = Annotated[float, Field(ge=-1, le=1)]
 Scope = Literal["frame", "eight", "all"]
+READY = "ready"
+"""The ``material`` of a form whose description names a ready one."""
 FIELD_SETTINGS = {
     "seed": "seed",
     "method": "method",
@@ -65,7 +68,7 @@ class FurtherSound(Section):
     times: str = Field(default="auto", max_length=200_000)
     during: str = Field(default="", max_length=20_000)
     description: str | None = Field(default=None, max_length=500)
-    material: FileId | Literal[""] = ""
+    material: FileId | Literal["", "ready"] = ""
     generate: bool = False
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
     """Settings of the section ``sound``, and those of its effect."""
@@ -118,8 +121,9 @@ class EditForm(Section):
     """Seconds of the video in which the effect and its sound are there, as ``sound.during``: ``0s-3s,5s-8s``."""
     description: str | None = Field(default=None, max_length=500)
     """Words for a picture that ``paper-cpu`` samples in place of an effect. If they are empty, it shows the sound."""
-    material: FileId | Literal[""] = ""
-    """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled."""
+    material: FileId | Literal["", "ready"] = ""
+    """A finished preview with a ``description``. What it sampled is painted again, and nothing is sampled. Or ``ready``, if
+    the ``description`` is a name from ``GET /api/v1/materials``: that needs no CLIP."""
     generate: bool = False
     """Sample the frames themselves for the ``description``, by the paper's method with ``paper-small``, and no material."""
     strength: float = Field(default=1.0, ge=0, le=4)
@@ -176,12 +180,21 @@ class EditForm(Section):
     @property
     def has_fixed_masks(self) -> bool:
         """Whether all masks are known without looking at a frame. Objects count: a draft shows what is known of them."""
-        return not any(one.tracks or one.region or one.description is not None for one in self.each)
+        return not self.needs_clip and not any(
+            one.tracks or one.region or (one.is_described and not (one.object or one.masks))
+            for one in self.each
+        )
 
     @property
     def is_described(self) -> bool:
         """Whether any of its sounds has a description."""
         return any(alone.description is not None for alone in (self, *self.also))
+
+    @property
+    def needs_clip(self) -> bool:
+        return any(
+            one.description is not None and one.material != READY for one in (self, *self.also)
+        )
 
     @property
     def is_generated(self) -> bool:
@@ -190,7 +203,9 @@ class EditForm(Section):
 
     def pack(self, usual: str) -> str:
         """Return the models that it needs on a server that usually has others."""
-        return SMALL_PACK if self.is_generated else LIGHT_PACK if self.is_described else usual
+        if self.is_generated:
+            return SMALL_PACK
+        return LIGHT_PACK if self.needs_clip else READY_PACK if self.is_described else usual
 
     @property
     def files(self) -> list[str]:

@@ -114,11 +114,9 @@ def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
 
 def _position_of(edit: FileEdit, number: int) -> WindowShown:
     """Return which frame a window's previews show, and their position in it."""
-    windows = [
-        w for p in edit.passes for w in (p.sampler.windows if p.sampler else [None] * p.windows)
-    ]
-    window = windows[number]
-    assert window is not None
+    sampler, index = [(one.sampler, i) for one in edit.passes for i in range(one.windows)][number]
+    assert sampler is not None
+    window = sampler.windows[index]
     assert window.box is not None
     info = edit.info
     box = window.box
@@ -128,12 +126,7 @@ def _position_of(edit: FileEdit, number: int) -> WindowShown:
         box.width / info.width,
         box.height / info.height,
     )
-    recipes = [p.recipe for p in edit.passes for _ in range(p.windows)]
-    before = windows[number - 1] if window.index and recipes[number].window.chained else None
-    is_linked = before is not None and before.stop > window.start  # its first keyframe is done
-    sampled = window.sampled[is_linked:]
-    middle = sampled[len(sampled) // 2]
-    return WindowShown(edit.frames[window.start + middle], place)
+    return WindowShown(edit.frames[sampler.previewed(window)], place)
 
 
 def write_source(edit: FileEdit, path: Path) -> None:

@@ -99,7 +99,8 @@ class LiveJob:
     is_unbroken: bool = False
     _place: WindowShown | None = None
     _masks_reported: float = 0.0
-    _began: tuple[float, int] | None = None
+    _began: tuple[float, float] | None = None
+    _done: float = 0.0
     _last: float = 0.0
     _end: EditDone | None = None
     _last_event: int = 0
@@ -136,7 +137,8 @@ class LiveJob:
                 self._last = time.monotonic()
                 self.preview = event.preview
                 # the time of the step before is unknown, so the pace is measured from here
-                self._began = self._began or (self._last, event.step)
+                self._began = self._began or (self._last, event.done)
+                self._done = event.done
                 changes = {"step": event.step, "steps": event.total, "losses": dict(event.losses)}
                 if (place := self._place) is not None:
                     changes |= {"preview_frame": place.frame, "preview_box": place.box}
@@ -186,15 +188,11 @@ class LiveJob:
 
     def _eta_seconds(self) -> float | None:
         """Estimate the seconds left, or return None before the second step."""
-        step = self.shown.step
-        steps = self.shown.steps
-        if self.shown.state != "running" or self._began is None or step <= self._began[1]:
+        if self.shown.state != "running" or self._began is None or self._done <= self._began[1]:
             return None
-        if step >= steps:
-            return 0.0
-        first_time, first_step = self._began
-        pace = (self._last - first_time) / (step - first_step)
-        return max(0.0, pace * (steps - step) - (time.monotonic() - self._last))
+        first_time, first_done = self._began
+        pace = (self._last - first_time) / (self._done - first_done)
+        return max(0.0, pace * (1 - self._done) - (time.monotonic() - self._last))
 
     def _summary_of(self, done: FileDone) -> Summary[SavedMessage]:
         end = self._end

@@ -12,6 +12,7 @@ import numpy as np
 from soundini.base.files import write_whole
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
+from soundini.models.ready import FOLDER
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 
 MATERIAL = "material.npy"
@@ -49,8 +50,12 @@ def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
     passes = list(edit.passes)
     for number, path in enumerate(materials):
         if path is not None and (sampler := passes[number].sampler) is not None:
+            from soundini.paper.sampling.ready import ReadySampler
             from soundini.paper.sampling.repainting import Repainting
 
+            if path.parent == FOLDER:  # beside a sampled material, it was planned as one
+                passes[number] = replace(passes[number], sampler=ReadySampler.of(sampler))
+                continue
             if not (latents := np.load(path)).size:
                 raise no_material()
             passes[number] = replace(passes[number], sampler=Repainting.of(sampler, latents))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import time
 from typing import TYPE_CHECKING
 
@@ -11,6 +10,8 @@ import numpy as np
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
 from soundini.paper.packs import with_prior
+from soundini.paper.sampling.plan import at_hits
+from soundini.paper.sampling.stages import step_costs
 from soundini.request.edit import is_sampled
 from soundini.scene.objects.following import load_network
 from soundini.web.form import EditForm, steps_of
@@ -35,7 +36,7 @@ VIEW_PRODUCTS = 62
 LOADING_PRODUCTS = 3500
 """Times of a view in a step of the light pack, and of loading it, in products of two stacks of matrices."""
 PIXEL_PRODUCTS = 0.003
-"""Time of a pixel of a keyframe in a step of ``paper-small``, beside its views."""
+"""Time of a unit of :func:`~soundini.paper.sampling.stages.step_costs`."""
 _MATRICES = 512, 64, 64
 """They are so small that one thread multiplies them. On a busy machine, several would mostly wait for each other."""
 _TIMED_PRODUCTS = 16
@@ -132,11 +133,10 @@ class Pace:
         """Estimate the seconds in which ``paper-small`` samples the keyframes of a sound. Hits and cuts add some."""
         spans = parse_during(recipe.sound.during) or (part,)
         lengths = (round((min(b, part[1]) - max(a, part[0])) * frame_rate) for a, b in spans)
-        keyframes = sum(math.ceil((n - 1) / recipe.window.stride) + 1 for n in lengths if n > 0)
-        step = (
-            VIEW_PRODUCTS * recipe.guidance.augment.views + PIXEL_PRODUCTS * recipe.region.size**2
-        )
-        products = LOADING_PRODUCTS + keyframes * steps_of(recipe) * step
+        plans = (at_hits((0, length), (), recipe.window) for length in lengths if length > 0)
+        keyframes = sum(len({row for *_, rows in plan for row in rows}) for plan in plans)
+        pixels = float(step_costs(recipe, (recipe.region.size, recipe.region.size)).sum())
+        products = LOADING_PRODUCTS + PIXEL_PRODUCTS * keyframes * recipe.sampling.repeats * pixels
         threads = max(1, self._threads) ** THREADS_POWER
         return self._generated * products * _product_seconds()[0] / threads
 

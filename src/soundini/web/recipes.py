@@ -14,12 +14,13 @@ from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
 from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
-from soundini.models.store import LAPTOP_PACKS, SMALL_PACK
+from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
+from soundini.models.store import SMALL_PACK
 from soundini.request.edit import SELF, AddedSound, MaskRequest, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
-from soundini.web.form import FIELD_SETTINGS, EditForm, FurtherSound
+from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
@@ -75,7 +76,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
     settings = read_request(path)
     recipe = settings["recipe"]
     used = settings.get("models", models)
-    is_described = used in LAPTOP_PACKS and used != models and recipe.method != "drawn"
+    is_described = used in DESCRIBED_PACKS and used != models and recipe.method != "drawn"
     models = used if is_described else models
     presets = {name: differing(recipe, preset_for(models, name)) for name in preset_names()}
     description = recipe.guidance.text if is_described else None
@@ -121,6 +122,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str) -> Restored:
         "video": video,
         "sound": sound,
         "description": description,
+        "material": READY if description and used == READY_PACK else "",
         "generate": is_described and used == SMALL_PACK,
         "preset": preset,
         "settings": changed,

@@ -24,6 +24,7 @@ from soundini.base.files import home_folder, take_lock, write_error
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
+from soundini.models.ready import ready_material
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
 from soundini.request.paths import sidecar_path
@@ -31,7 +32,7 @@ from soundini.request.record import with_masks
 from soundini.web.downloads import SharedModel, refuse_while_installing
 from soundini.web.examples import bring_example, write_film, write_picture
 from soundini.web.file_pictures import FilePictures, shrunk
-from soundini.web.form import EditForm, part_times, recipe_of, refuse_gaps
+from soundini.web.form import READY, EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, OUTPUT, SOURCE, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
@@ -369,7 +370,7 @@ class EditService(FilePictures):
 
         found: list[Path | None] = [None] * len(form.each)
         with about("description"):
-            if form.is_described and self.clip.view().state != "ready":
+            if form.needs_clip and self.clip.view().state != "ready":
                 raise ModelError(
                     "a description needs CLIP, which is not installed; download it first"
                 )
@@ -377,7 +378,11 @@ class EditService(FilePictures):
                 if alone.description is None or not (alone.material or of_all):
                     continue
                 with suppress(MissingError):
-                    found[number] = self.queue.find(owner, alone.material).folder / MATERIAL
+                    found[number] = (
+                        ready_material(alone.description).file
+                        if alone.material == READY
+                        else self.queue.find(owner, alone.material).folder / MATERIAL
+                    )
                 if (path := found[number]) is None or not path.is_file() or alone.generate:
                     raise no_material()
         return found

@@ -238,7 +238,7 @@ class ExampleView(JsonRecord):
     """An example to try."""
 
     name: str
-    """The class of its sound, which is synthesised, or ``paper`` for a fire that is to be generated."""
+    """The class of its synthetic sound, ``material`` for gold, or ``paper`` for a fire that is to be generated."""
 
 
 class Summary(JsonRecord, Generic[Words]):

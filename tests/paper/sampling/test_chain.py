@@ -201,3 +201,11 @@ def test_a_batch_samples_each_row(media, tmp_path, asked):
     assert main(["batch", str(tmp_path / "batch.json")]) == 0
     assert {path.stem for path in tmp_path.glob("*.mp4")} == {"in", "heard", "told"}
     assert not torch.allclose(asked[0].sound_embeds[0], asked[-1].sound_embeds[0])
+
+
+def test_coarse_steps_count_for_less_of_the_time(pack, fire):
+    events = SoundEditor(pack).stream(make.texture(64, 96)[None], fire, mask=MASK, recipe=RECIPE)
+    done = [event.done for event in events if isinstance(event, StepDone)]
+    first, *_, last = np.diff([0, *done])
+    assert 0 < 1.2 * first < last
+    assert done[-1] == pytest.approx(1)

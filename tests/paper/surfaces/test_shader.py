@@ -137,7 +137,26 @@ def test_a_finish_changes_only_the_thing_and_can_be_guided(body, finish):
 def test_the_scene_shows_through_clear_materials_only(body):
     other = replace(body, behind=1 - body.behind.round())
     for name, finish in FINISHES.items():
-        assert torch.equal(painted(body, name), painted(other, name)) == (finish.clear == 0)
+        assert torch.equal(painted(body, name), painted(other, name)) != finish.is_clear
+
+
+@pytest.mark.parametrize("finish", ["dull", "wooden", "soft"])
+def test_a_dull_ball_is_round_under_a_harsh_pattern(finish):
+    mask = cv2.circle(np.zeros((120, 160), np.float32), (80, 60), 50, 1, -1)
+    _, ball = body_of(np.full((120, 160, 3), 128, np.uint8), mask)
+    plain = DECODER(0 * LATENT)
+    harsh = replace(plain, material=DECODER.tiles(4 * LATENT))
+    light = shade(harsh, FINISHES[finish], ball).colours.mean(1).flatten()
+    towards_lamp = -ball.place.sum(1).flatten()
+    assert np.corrcoef(light, towards_lamp)[0, 1] > 0.7
+
+
+def test_a_matte_that_crumbles_gives_a_whole_thing():
+    frame, mask, _ = scene()
+    crumbled = mask.copy()
+    crumbled[54:68:4, 45:95:5] = 0.3
+    crumbled[20:30:4, 45:95:5] = 1
+    np.testing.assert_array_equal(*(body_of(frame, each)[0].solid for each in (crumbled, mask)))
 
 
 def test_water_flows_and_gold_does_not(body):

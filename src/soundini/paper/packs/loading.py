@@ -13,6 +13,7 @@ from soundini.errors import ModelError
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import embedded_folder, read_config
 from soundini.models.pack import VQGAN_FOLDER, find_pack, joint_folder
+from soundini.models.ready import READY_PACK
 from soundini.models.store import (
     LAPTOP_PACKS,
     LIGHT_PACK,
@@ -36,6 +37,7 @@ from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.debug import debug_pack
 from soundini.paper.packs.pack import PRIOR_FILES, Encoders, ModelPack, check_sound_encoder
+from soundini.paper.packs.ready import ReadyPack
 from soundini.paper.state_files import loading
 from soundini.paper.surfaces.prior import MaterialDecoder, light_denoiser
 from soundini.paper.weights.importing import UNETS, paper_weights
@@ -180,8 +182,8 @@ def load_pack(
     Without RAFT weights, DIS computes the flow. Without LPIPS weights, the ImageNet network compares backgrounds.
 
     Args:
-        name: ``embedded``, ``debug``, ``paper-small``, ``paper-cpu``, ``paper-256``, ``paper-512``, ``paper-512-uncond``, or
-            a folder.
+        name: ``embedded``, ``debug``, ``materials``, ``paper-small``, ``paper-cpu``, ``paper-256``, ``paper-512``,
+            ``paper-512-uncond``, or a folder.
         dtype: arithmetic of the denoiser: None for float32, otherwise the type for autocast. On a GPU, the weights of the
             paper's packs are stored in this type.
         flow: ``auto``, ``dis`` or ``raft``.
@@ -193,6 +195,9 @@ def load_pack(
     if str(name) == "debug":
         check_sound_encoder(name, sound_encoder)
         return debug_pack(device)
+    if str(name) == READY_PACK:
+        check_sound_encoder(name, sound_encoder)
+        return ReadyPack.on(device)
     encoders = load_encoders(name, device=device, flow=flow, sound_encoder=sound_encoder)
     if str(name) == LIGHT_PACK:
         denoiser = light_denoiser().to(device)
@@ -237,7 +242,7 @@ def load_encoders(
     check_sound_encoder(name, sound_encoder)
     if str(name) == "debug":
         return debug_pack(device)
-    folder = find_pack(name)
+    folder = embedded_folder() if str(name) == READY_PACK else find_pack(name)
     return Encoders(
         read_config(folder)["name"],
         folder,

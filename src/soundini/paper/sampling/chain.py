@@ -76,9 +76,12 @@ class ChainSampler(Sampler):
         loud = super().at_full_strength()
         return replace(loud, dynamics=replace(self.dynamics, level=loud.cues.strength))
 
-    def sampled_frames(self, window: Window) -> int:
+    def new_keyframes(self, window: Window) -> list[int]:
         is_linked = window.index > 0 and self.windows[window.index - 1].stop > window.start
-        return int(np.count_nonzero(self.dynamics.level[window.sampled_rows[is_linked:]]))
+        return window.sampled_rows[is_linked:]
+
+    def sampled_frames(self, window: Window) -> int:
+        return int(np.count_nonzero(self.dynamics.level[self.new_keyframes(window)]))
 
     def editor(self, steps: Steps) -> WindowEditor:
         return lambda batch: _Link(self, batch).edit(steps)

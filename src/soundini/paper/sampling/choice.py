@@ -6,11 +6,13 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.packs.ready import ReadyPack, refuse_sampling
 from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.course import MaterialCourse, embed_materials
 from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.painting import MaterialSampler
+from soundini.paper.sampling.ready import ReadySampler, called_for, turns_of
 from soundini.paper.sampling.sampler import Sampler
 from soundini.paper.sampling.targets import embed_track, typical_targets
 from soundini.paper.sampling.window import OwnTerm, check_settings
@@ -42,7 +44,6 @@ def plan_sampling(
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
     """
-    check_settings(pack, recipe)
     common = {
         "pack": pack,
         "recipe": recipe,
@@ -50,12 +51,27 @@ def plan_sampling(
         "frame_size": frame_size,
         "terms": terms,
     }
+    spills = spills or is_thing or recipe.region.spread
+    if isinstance(pack, ReadyPack):
+        if terms or recipe.method not in ("auto", "soundini"):
+            refuse_sampling()
+        materials = called_for(track, recipe.guidance.words)
+        course = MaterialCourse.of(materials, "", cues, driver or track.aligned)
+        ready = ReadySampler(
+            embeds=materials.embeds,
+            course=course,
+            turns=turns_of(course, cues.times),
+            spills=spills,
+            is_thing=is_thing,
+            **common,
+        )
+        return ready.planned(recipe, bounds)
+    check_settings(pack, recipe)
     is_chained = recipe.window.chained and pack.reads_texts
     if not paints(pack) and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds)
     materials = embed_materials(track, pack, recipe.guidance.words)
-    spills = spills or is_thing or recipe.region.spread
     if not paints(pack):
         speed = recipe.sampling.drift.speed
         dynamics = Dynamics.of(cues, driver or track.aligned, materials, speed)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain, pairwise
 
 import cv2
@@ -30,14 +31,16 @@ from soundini.paper.sampling.sampler import Sampler, WindowFrames
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
 from soundini.paper.surfaces.body import Body, Follower, Pose
 from soundini.paper.surfaces.coat import coated, lit, ripple
-from soundini.paper.surfaces.finishes import Finish
-from soundini.paper.surfaces.shader import Shader, ShaderDecoder, shade
+from soundini.paper.surfaces.shader import Finish, Shader, ShaderDecoder, shade
 
 WIDER_VIEWS = (1.6, 2.6)
 """Factors on the least and the largest side of a view of a thing, so that CLIP sees all of it at times."""
 PATTERNED = 0.7
 """``Finish.pattern`` from which CLIP also looks at the texture alone."""
 TEXTURE_WEIGHT = 2.0
+
+Coat = tuple[Shader, Finish, float]
+"""A material, and the fraction of the covered height that it has reached."""
 
 
 @dataclass(frozen=True)
@@ -149,19 +152,23 @@ def thing_latent(
 class Coater:
     """Follows a thing through the windows of an edit, and makes it of their materials."""
 
-    def __init__(self, sampler: Sampler, course: MaterialCourse, *, spills: bool) -> None:
+    def __init__(
+        self, sampler: Sampler, course: MaterialCourse, *, spills: bool, is_clear: bool
+    ) -> None:
         self._sampler = sampler
         self._course = course
         self._spills = spills
         self._pack = sampler.pack
-        self._finish = sampler.pack.looks.finish
-        self._follower = Follower(self._pack.flow, self._pack.device)
+        self._new_follower = partial(
+            Follower, self._pack.flow, self._pack.device, is_clear=is_clear
+        )
+        self._follower = self._new_follower()
         self._poses: list[Pose | None] = []
 
     def follow(self, batch: WindowFrames) -> None:
         """Find the thing's pose in each frame of the next window."""
         if not batch.shared:
-            self._follower = Follower(self._pack.flow, self._pack.device)
+            self._follower = self._new_follower()
         self._poses = self._poses[len(self._poses) - batch.shared :]
         for frame in batch.frames[batch.shared :]:
             self._poses.append(self._follower(frame.seen, frame.source, frame.mask))
@@ -190,23 +197,36 @@ class Coater:
         keyframes = window.sampled_rows
         shaders = ShaderDecoder(self._pack.decoder)(torch.stack([m.latent for m in materials]))
         stuffs = [self._course.stuff(material.row) for material in materials]
-        for row, (frame, pose) in enumerate(
-            zip(batch.frames, self._poses, strict=True), window.start
-        ):
-            cover = float(self._course.cover[row])
-            if cover == 0 or pose is None:
-                yield frame.source
-                continue
+        finishes = [self._pack.looks.finish(stuff) for stuff in stuffs]
+
+        def coats(row: int) -> list[Coat]:
             first, fraction = window.place_of(row - window.start)
             second = min(first + 1, len(keyframes) - 1)
-            between = range(keyframes[first], keyframes[second] + 1)
             if stuffs[first] == stuffs[second]:
-                layers = [(shaders.between(first, fraction), stuffs[first], cover)]
+                return [(shaders.between(first, fraction), finishes[first], 1)]
+            between = range(keyframes[first], keyframes[second] + 1)
+            turned = self._turned(row, list(between), stuffs[first], stuffs[second])
+            shares = ((first, turned < 1), (second, turned))
+            return [(shaders.between(i, 0), finishes[i], share) for i, share in shares]
+
+        return self.coat(batch, coats)
+
+    def coat(
+        self, batch: WindowFrames, coats: Callable[[int], Sequence[Coat]]
+    ) -> Iterator[np.ndarray]:
+        """Coat the thing in the window's frames, given the materials of each, the lowest first."""
+        for i, (frame, pose) in enumerate(zip(batch.frames, self._poses, strict=True)):
+            row = batch.window.start + i
+            cover = float(self._course.cover[row])
+            if i < batch.shared:
+                yield frame.edited
+            elif cover == 0 or pose is None:
+                yield frame.source
             else:
-                turned = self._turned(row, list(between), stuffs[first], stuffs[second])
-                shares = ((first, cover * (turned < 1)), (second, cover * turned))
-                layers = [(shaders.between(i, 0), stuffs[i], share) for i, share in shares if share]
-            yield self._coated(frame, pose, row, layers)
+                shown = [
+                    (shader, finish, cover * share) for shader, finish, share in coats(row) if share
+                ]
+                yield self._coated(frame, pose, row, shown)
 
     def _turned(self, row: int, rows: list[int], old: str, new: str) -> float:
         """Return how far a frame has turned from one material into another, around the moment at which the sound does."""
@@ -217,16 +237,14 @@ class Coater:
         end = min(times[rows[-1]], begin + SPREADING)
         return float(np.interp(times[row], (begin, end), (0, 1)))
 
-    def _coated(
-        self, frame: Frame, pose: Pose, row: int, layers: Sequence[tuple[Shader, str, float]]
-    ) -> np.ndarray:
+    def _coated(self, frame: Frame, pose: Pose, row: int, layers: Sequence[Coat]) -> np.ndarray:
         view = pose.view
         body = self._body(pose, frame)
         seconds = float(self._sampler.cues.times[row]) * self._sampler.recipe.sampling.drift.speed
         rings = ripple(body, float(self._course.ages[row]))
         shaded = [
-            (shade(shader, self._finish(stuff), body, seconds=seconds, ripple=rings), share)
-            for shader, stuff, share in layers
+            (shade(shader, finish, body, seconds=seconds, ripple=rings), share)
+            for shader, finish, share in layers
         ]
         picture, emitted = coated(body, shaded)
         edited = frame.source.copy()
@@ -234,8 +252,8 @@ class Coater:
         if not emitted.any():
             return edited
         glow = 0.0
-        for _, stuff, share in layers:
-            glow += share * (self._spills * self._finish(stuff).glow - glow)
+        for _, finish, share in layers:
+            glow += share * (self._spills * finish.glows - glow)
         light, matte = (_array(body.scattered(values)) for values in (emitted, body.matte))
         shining = lit(edited, light, matte, pose, glow)
         return (

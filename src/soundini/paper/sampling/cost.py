@@ -19,8 +19,9 @@ from soundini.paper.sampling.footprint import footprint
 from soundini.paper.sampling.methods import METHODS
 from soundini.paper.sampling.painting import MaterialSampler
 from soundini.paper.sampling.plan import Window, place_keyframes
+from soundini.paper.sampling.ready import ReadySampler
 from soundini.paper.sampling.sampler import Sampler
-from soundini.paper.sampling.stages import mean_step_cost, stages_of
+from soundini.paper.sampling.stages import stages_of, step_costs
 from soundini.paper.sampling.store import Progress
 
 _TIMED_FRAMES = 4
@@ -108,7 +109,8 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
 
 def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     """Return a function that counts, for some settings, the bytes of a step and the native frames that its window holds."""
-    taken = footprint(sampler.pack, sampler.recipe, sampler.windows[0].size)
+    is_ready = isinstance(sampler, ReadySampler)
+    taken = None if is_ready else footprint(sampler.pack, sampler.recipe, sampler.windows[0].size)
     painting = 0
     if isinstance(sampler, MaterialSampler) and sampler.pack.device.type == "cpu":
         painting = _PAINTING_BYTES * sampler.frame_size[0] * sampler.frame_size[1]
@@ -116,7 +118,8 @@ def step_bytes(sampler: Sampler) -> Callable[[Recipe], tuple[int, int]]:
     def need(recipe: Recipe) -> tuple[int, int]:
         window = METHODS[sampler.recipe.method].settings(recipe).window
         together = min(window.frames, len(sampler.cues))
-        step = taken.need(together, recipe.compute, exact=recipe.guidance.gradient == "exact")
+        exact = recipe.guidance.gradient == "exact"
+        step = taken.need(together, recipe.compute, exact=exact) if taken else 0
         after_last = 1 if window.overlap else window.stride
         native = min((together - 1) * window.stride + after_last, len(sampler.cues))
         return max(step, painting), native
@@ -130,18 +133,34 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     Args:
         read: returns some of the frames.
     """
+    if isinstance(sampler, ReadySampler):
+        return _time_painting(sampler, read)
     method = METHODS[sampler.recipe.method]
     count = min(_TIMED_FRAMES, max(len(window.sampled) for window in sampler.windows))
     step, fit_step = _time_steps(sampler, count, read)
     fits = setting(sampler.recipe, method.fit_steps) if method.fit_steps else 0
     seconds = sampler.evaluations * step / method.pictures(count)
     size = sampler.windows[0].size
-    seconds *= mean_step_cost(sampler.recipe, size, sampler.pack.joint.image_size)
+    costs = step_costs(sampler.recipe, size, sampler.pack.joint.image_size)
+    seconds *= float(costs.mean() / costs[0])
     seconds += fits * len(sampler.sampled_windows) * fit_step
     if isinstance(sampler, MaterialSampler):
         frames = sum(map(len, filter(sampler.is_edited, sampler.windows)))
         seconds += _PAINTING_STEPS * step * frames * sampler.frame_size[0] * sampler.frame_size[1]
     return seconds
+
+
+def _time_painting(sampler: ReadySampler, read: Callable[[range], Sequence[Frame]]) -> float:
+    """Return the seconds that all frames take, from those of the window that is covered most."""
+    if not (edited := list(filter(sampler.is_edited, sampler.windows))):
+        return 0.0
+    window = max(edited, key=lambda each: sampler.course.cover[each.start : each.stop].sum())
+    timed = range(window.start, window.stop)
+    few = replace(sampler.picked(list(timed)), windows=[replace(window, start=0, stop=len(timed))])
+    frames = read(timed)
+    began = time.perf_counter()
+    list(few.run(iter(frames), Progress(None, 0)))
+    return (time.perf_counter() - began) / len(timed) * sum(map(len, edited))
 
 
 def _time_steps(

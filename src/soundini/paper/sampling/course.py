@@ -96,8 +96,13 @@ def embed_materials(track: SoundTrack, pack: ModelPack, words: str) -> Materials
     embeds = F.normalize(_steadied(embed_track(track, pack.joint, inside=True), track), dim=-1)
     if not track.table:
         return pack.looks.materials(embeds)
+    return Materials(embeds, track.table, class_shares(track))
+
+
+def class_shares(track: SoundTrack) -> Tensor:
+    """Return how much each frame is to show each class of the table, ``[T, classes]``."""
     shares = _steadied(torch.from_numpy(shown_shares(track.tags.shares, track.table)), track)
-    return Materials(embeds, track.table, F.normalize(shares, p=1, dim=-1))
+    return F.normalize(shares, p=1, dim=-1)
 
 
 def _steadied(rows: Tensor, track: SoundTrack) -> Tensor:

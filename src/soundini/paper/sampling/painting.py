@@ -18,6 +18,7 @@ from soundini.events import EditEvent
 from soundini.hearing.table import SAMPLED
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND
+from soundini.models.ready import READY_PACK
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.coating import Coater
 from soundini.paper.sampling.course import MaterialCourse, embed_materials
@@ -33,6 +34,8 @@ from soundini.soundtrack.hearing import SoundTrack
 
 LEAST_CHOSEN = 0.035
 """Smallest share of the video that a part must fill to be chosen for an edit."""
+LEAST_FIGURE = 0.01
+"""The same for the figures that a ready material takes."""
 LITTLE_GROUND = 0.2
 """Share of ground and water below which a subject is chosen instead."""
 
@@ -48,6 +51,9 @@ def suited_region(
     """
     parts = list(parts)
     shares = dict(zip(PARTS, _shares(parts), strict=True))
+    if pack.name == READY_PACK:
+        figures = first_seen(["person,animal", "vehicle"], parts, LEAST_FIGURE)
+        return first_seen(["ground,water"], parts) if figures == BACKGROUND else figures
     is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
     has_subject = max(shares[part] for part in FOREGROUND) >= LEAST_CHOSEN
     if is_undrawn and has_subject and shares["ground"] + shares["water"] < LITTLE_GROUND:
@@ -58,11 +64,13 @@ def suited_region(
     return first_seen(takewhile(BACKGROUND.__ne__, regions), parts)
 
 
-def first_seen(regions: Iterable[str], parts: Iterable[np.ndarray]) -> str:
+def first_seen(
+    regions: Iterable[str], parts: Iterable[np.ndarray], least: float = LEAST_CHOSEN
+) -> str:
     """Return the first region that is large enough in the parts of some frames to be edited, or else the background."""
     shares = _shares(parts)
     for region in regions:
-        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= LEAST_CHOSEN:
+        if sum(shares[PARTS.index(part)] for part in region.split(",")) >= least:
             return region
     return BACKGROUND
 
@@ -127,6 +135,29 @@ class MaterialSampler(Sampler):
     def editor(self, steps: Steps) -> WindowEditor:
         return Painter(self, steps).edit
 
+    @property
+    def may_be_clear(self) -> bool:
+        """Whether the scene may show through one of its materials."""
+        return True
+
+    def is_shaded(self, parts: np.ndarray, mask: np.ndarray) -> bool:
+        """Return whether a region takes the shader, given the shares of the parts of its frame."""
+        return outlines_thing(parts, mask)
+
+    def brush_for(self, batch: WindowFrames) -> Brush:
+        """Choose between a shader and a tile, by the first window."""
+
+        def shows_thing(i: int) -> bool:
+            frame = batch.frames[i]
+            assert frame.seen.mattes is not None
+            mask = self.cues.stage(batch.window.start + i).inside(frame.mask)
+            return self.is_shaded(frame.seen.mattes.parts, mask)
+
+        # The parser loses a figure in some frames, such as a rider against the sky.
+        if self.is_thing or any(map(shows_thing, batch.shown_keyframes)):
+            return Coater(self, self.course, spills=self.spills, is_clear=self.may_be_clear)
+        return Tiler(self, self.course, spills=self.spills)
+
 
 class Painter:
     """Paints the windows of an edit in their order, and remembers the materials that were sampled."""
@@ -142,7 +173,7 @@ class Painter:
         """Paint a window with materials that are sampled now, or were for earlier ones."""
         window = batch.window
         steps = self._steps
-        brush = self._brush = self._brush or self._brush_for(batch)
+        brush = self._brush = self._brush or self._sampler.brush_for(batch)
         brush.follow(batch)
         carried = self._last if batch.shared else []
         is_sampled = window in self._sampler.sampled_windows
@@ -180,19 +211,6 @@ class Painter:
                 alike = [each for each in self._known if self._sampler.is_alike(row, each.row)]
                 keyframes.append(alike[-1 - i % len(alike)])
         return carried + keyframes[len(carried) :]
-
-    def _brush_for(self, batch: WindowFrames) -> Brush:
-        sampler = self._sampler
-
-        def shows_thing(i: int) -> bool:
-            frame = batch.frames[i]
-            assert frame.seen.mattes is not None
-            mask = sampler.cues.stage(batch.window.start + i).inside(frame.mask)
-            return outlines_thing(frame.seen.mattes.parts, mask)
-
-        # The parser loses a figure in some frames, such as a rider against the sky.
-        is_thing = sampler.is_thing or any(map(shows_thing, batch.shown_keyframes))
-        return (Coater if is_thing else Tiler)(sampler, sampler.course, spills=sampler.spills)
 
     def _sample(
         self,

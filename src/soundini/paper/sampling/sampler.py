@@ -24,6 +24,7 @@ from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.finite import check_steps
 from soundini.paper.sampling.methods import METHODS, applied
 from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.stages import step_costs
 from soundini.paper.sampling.store import FinishedWindow, Progress, RunningWindow, WarpSums
 from soundini.paper.sampling.window import OwnTerm
 
@@ -98,6 +99,15 @@ class Sampler(ABC):
     @abstractmethod
     def editor(self, steps: Steps) -> WindowEditor:
         """Return what edits the windows of one run, in their order."""
+
+    def new_keyframes(self, window: Window) -> list[int]:
+        """Return the frames that the steps of a window show."""
+        return window.sampled_rows
+
+    def previewed(self, window: Window) -> int:
+        """Return the frame in the previews of a window's steps."""
+        rows = self.new_keyframes(window)
+        return rows[len(rows) // 2]
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         """Return the same sampling with other settings, and windows for them."""
@@ -229,6 +239,7 @@ class Steps:
             losses = running.losses
             x = state.x
             done += state.index
+        lag = self._lag(window)
         for step in check_steps(sample(state)):
             if isinstance(step, FitStep):
                 yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
@@ -238,8 +249,15 @@ class Steps:
             losses = _read_back(step.diagnostics) or losses
             if resumes and progress.store is not None:
                 progress.store.save(number, _running(step.state, losses, began))
-            yield StepDone(number, done, progress.total, losses, _preview(step.pred_xstart))
+            share = (done - lag(done - progress.steps)) / max(1, progress.total)
+            yield StepDone(number, done, progress.total, losses, _preview(step.pred_xstart), share)
         return x, losses
+
+    def _lag(self, window: Window) -> Callable[[int], float]:
+        """Return by how many average steps the work is behind the count, after some steps of a window. Coarse ones are quick."""
+        costs = np.cumsum([0, *step_costs(self.sampler.recipe, window.size)])
+        steps = np.linspace(0, self.sampler.window_steps, len(costs))
+        return lambda taken: taken - float(np.interp(taken, steps, costs / costs[-1] * steps[-1]))
 
 
 def _running(state: SamplingState, losses: Mapping[str, float], began: float) -> RunningWindow:

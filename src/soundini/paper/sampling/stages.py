@@ -90,8 +90,8 @@ def _with_views(recipe: Recipe, stage: int) -> Recipe:
     )
 
 
-def mean_step_cost(recipe: Recipe, size: tuple[int, int], view: int) -> float:
-    """Return the time of an average step, relative to one of the first stage.
+def step_costs(recipe: Recipe, size: tuple[int, int], view: int = 224) -> np.ndarray:
+    """Return the time of each step of a frame, in pixels that pass the image encoder.
 
     Args:
         view: side of the image encoder's own pictures.
@@ -103,4 +103,4 @@ def mean_step_cost(recipe: Recipe, size: tuple[int, int], view: int) -> float:
         prior = _PRIOR_COST * stage.scale**2 * math.prod(size)
         costs.append(prior + augment.views * (augment.size or view) ** 2)
     steps = [stage.recipe.sampling.steps for stage in stages]
-    return float(np.average(costs, weights=steps)) / costs[0]
+    return np.repeat(costs, steps)

@@ -109,8 +109,8 @@ class Tiler:
             zip(batch.frames, self._masks, self._planes, strict=True)
         ):
             strength = float(self._course.strength[window.start + i])
-            if strength == 0 or not mask.any():
-                yield frame.source
+            if i < batch.shared or strength == 0 or not mask.any():
+                yield frame.edited
                 continue
             source = torch.tensor(frame.source).permute(2, 0, 1)[None].contiguous()
             risen = torch.tensor(_risen(mask, self._rises * plane.orientation.far))

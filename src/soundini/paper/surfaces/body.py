@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 
 import cv2
 import numpy as np
@@ -26,6 +27,8 @@ SOLID = 0.97
 """Share of a mask's highest level from which a pixel belongs to the thing. The rest is the mask's feather."""
 DEEP = 0.03
 """Depth inside the mask from which half of that level is enough, as a share of its shorter side."""
+CRUMB = 0.006
+"""Share of a thing's area below which a hole in its mask, or a loose piece, is taken for a flaw."""
 MOSTLY = 0.55
 """Least share of figures in the mask of a thing, and its largest share of the frame."""
 CONVEX = 0.97
@@ -98,6 +101,7 @@ class Pose:
         own: its log brightness in the pixels of ``view``, steadied.
         light: the same under three blurs, and its local contrast.
         behind: the scene without it, ``uint8``.
+        solid: 255 on it, in the pixels of ``view``.
     """
 
     square: Square
@@ -110,12 +114,14 @@ class Pose:
     own: np.ndarray
     light: np.ndarray
     behind: np.ndarray
+    solid: np.ndarray
 
 
 class Follower:
-    """Follows a thing through the frames of one shot."""
+    """Follows a thing through the frames of one shot. Only if it ``is_clear`` is the scene behind it made up."""
 
-    def __init__(self, flow: FlowEstimator, device: torch.device) -> None:
+    def __init__(self, flow: FlowEstimator, device: torch.device, *, is_clear: bool = True) -> None:
+        self._is_clear = is_clear
         self._flow = flow
         self._device = device
         self._before: tuple[Pose, np.ndarray, np.ndarray] | None = None
@@ -150,14 +156,10 @@ class Follower:
         form = np.dstack(
             [_inflated(inside, unit), (box.y + box.height - places[..., 1]) / box.height]
         )
-        behind = square.cut(source, PLATE).astype(np.float32)
         covered = cv2.resize(inside, (PLATE, PLATE))
-        hidden = cv2.dilate(covered, np.ones((9, 9)))
         figure = grey(picture) * (DIMMED + (1 - DIMMED) * blur(covered, 1.5))
-        if self._before is None:
-            behind = _mirrored(behind, hidden > 0.01)
-        else:
-            before, earlier_figure, earlier_scene = self._before
+        if self._before is not None:
+            before, earlier_figure, _ = self._before
             core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
             flow = _within(self._flow_between(figure, earlier_figure), core, 0.012 * unit)
             back = _indices(GRID) + flow
@@ -168,14 +170,36 @@ class Follower:
             back = ((back + 0.5) * (then.side / GRID) + (then.x, then.y) - 0.5).astype(np.float32)
             back = _warped(back, square.to_grid(view), (view.width, view.height))
             own = _steadied(own, _moved(before.own.astype(np.float32), back, cubic=True))
-            motion = _scene_motion(self._flow_between(grey(scene), earlier_scene), inside)
-            known = _warped(before.behind, motion, (PLATE, PLATE), cubic=True)
-            behind += hidden[..., None] * (known - behind)
         light = _light(square.in_box(view).cut(own, GRID), inside, unit)
-        plate = cv2.convertScaleAbs(behind.clip(0))
-        pose = Pose(square, box, view, size, skin, form, face, own.astype(np.float16), light, plate)
+        plate = self._behind(square.cut(source, PLATE), scene, inside) if self._is_clear else scene
+        pose = Pose(
+            square,
+            box,
+            view,
+            size,
+            skin,
+            form,
+            face,
+            own.astype(np.float16),
+            light,
+            plate,
+            255 * solid[top:bottom, left:right],
+        )
         self._before = pose, figure, grey(scene)
         return pose
+
+    def _behind(self, plate: np.ndarray, scene: np.ndarray, inside: np.ndarray) -> np.ndarray:
+        """Replace the thing with what earlier frames showed there, or else with a guess."""
+        behind = plate.astype(np.float32)
+        hidden = cv2.dilate(cv2.resize(inside, (PLATE, PLATE)), np.ones((9, 9)))
+        if self._before is None:
+            behind = _mirrored(behind, hidden > 0.01)
+        else:
+            before, _, earlier_scene = self._before
+            motion = _scene_motion(self._flow_between(grey(scene), earlier_scene), inside)
+            known = _warped(before.behind, motion, (PLATE, PLATE), cubic=True)
+            behind = cv2.blendLinear(known.astype(np.float32), behind, hidden, 1 - hidden)
+        return cv2.convertScaleAbs(behind.clip(0))
 
     def _flow_between(self, *greys: np.ndarray) -> np.ndarray:
         """Return the flow between two grey pictures of the square, on its grid."""
@@ -247,14 +271,14 @@ class Body:
         scene = shrink(source, (48, 32))
         opacity = float(mask.max())
         own = pose.own.astype(np.float32)
-        pictures = source, 255 * _solid(mask), mask
         if side is None:
             view = pose.view
-            source, solid, mask = (x[view.y : view.bottom, view.x : view.right] for x in pictures)
+            source, mask = (x[view.y : view.bottom, view.x : view.right] for x in (source, mask))
+            solid = pose.solid
             matrix = square.to_grid(view)
         else:
-            source, solid, mask = (square.cut(x, side) for x in pictures)
-            own = square.in_box(pose.view).cut(own, side)
+            source, mask = (square.cut(x, side) for x in (source, mask))
+            solid, own = (square.in_box(pose.view).cut(x, side) for x in (pose.solid, own))
             matrix = Square(0, 0, side).to_grid(Box(0, 0, side, side))
         cells = pose.size * GRID / square.side
         pixels = cells / float(matrix[0, 0])
@@ -328,13 +352,18 @@ def outlines_thing(parts: np.ndarray, mask: np.ndarray) -> bool:
 
     A box, an ellipse or another shape without dents does not: it would become a slab.
     """
-    weights = cv2.resize(mask, parts.shape[:0:-1], interpolation=cv2.INTER_AREA)
-    figures = parts[np.isin(PARTS, (*FOREGROUND, "other"))].sum(0)
-    if (figures * weights).sum() <= MOSTLY * weights.sum() or weights.mean() > MOSTLY:
+    if not covers_figures(parts, mask) or mask.mean() > MOSTLY:
         return False
     solid = _solid(mask)
     hull = cv2.convexHull(cv2.findNonZero(solid))
     return cv2.countNonZero(solid) < CONVEX * cv2.contourArea(hull)
+
+
+def covers_figures(parts: np.ndarray, mask: np.ndarray) -> bool:
+    """Return whether a mask is mostly on figures, and not on scenery."""
+    weights = cv2.resize(mask, parts.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    figures = parts[np.isin(PARTS, (*FOREGROUND, "other"))].sum(0)
+    return bool((figures * weights).sum() > MOSTLY * weights.sum())
 
 
 def _is_person(seen: Seen, mask: np.ndarray) -> bool:
@@ -347,17 +376,35 @@ def _is_person(seen: Seen, mask: np.ndarray) -> bool:
 
 
 def _solid(mask: np.ndarray) -> np.ndarray:
-    """Return the pixels of a thing: those at the mask's full level, and doubtful ones that lie too deep to be its feather."""
+    """Return the pixels of a thing: those at the mask's full level, and doubtful ones that lie too deep to be its feather.
+
+    Where a follower is unsure, its matte crumbles. So small holes are filled, and crumbs are dropped.
+    """
     highest = mask.max()
     likely = (mask >= highest / 2).view(np.uint8)
+    crumb = CRUMB * cv2.countNonZero(likely)
+    _draw_small(likely, crumb, 1)
     side = 3 + 2 * round(DEEP * min(cv2.boundingRect(likely)[2:]))
-    return cv2.erode(likely, np.ones((side, side), np.uint8)) | (mask >= SOLID * highest)
+    solid = cv2.erode(likely, np.ones((side, side), np.uint8)) | (mask >= SOLID * highest)
+    _draw_small(solid, crumb, 1)
+    whole = solid.copy()
+    _draw_small(whole, crumb, 0)
+    return whole if whole.any() else solid
+
+
+def _draw_small(mask: np.ndarray, area: float, level: int) -> None:
+    """Fill a mask's holes below some area with 1, or such pieces of it with 0."""
+    outlines, tree = cv2.findContours(mask, cv2.RETR_CCOMP, cv2.CHAIN_APPROX_SIMPLE)
+    for outline, (*_, parent) in zip(outlines, tree[0], strict=True):
+        if (parent >= 0) == level and cv2.contourArea(outline) < area:
+            cv2.drawContours(mask, [outline], 0, (level,), cv2.FILLED)
 
 
 def _tensor(picture: np.ndarray) -> Tensor:
     return torch.from_numpy(np.ascontiguousarray(picture.transpose(2, 0, 1), np.float32))[None]
 
 
+@cache
 def _indices(side: int) -> np.ndarray:
     return np.dstack([*np.indices((side, side), np.float32)[::-1]])
 
@@ -469,7 +516,8 @@ def _inflated(inside: np.ndarray, unit: float) -> np.ndarray:
         free = smoothstep(shrink(inside, (side, side)), 0.2, 0.8)
         height = cv2.resize(height, (side, side))
         for _ in range(40):
-            height = (cv2.filter2D(height, -1, neighbours) + step**2 / 5) * free
+            height = cv2.filter2D(height, -1, neighbours, delta=step**2 / 5)
+            height *= free
     thickness = blur(np.sqrt(2.5 * height), 1.0)
     down, right = np.gradient(blur(height, 1.0))
     length = np.sqrt(right**2 + down**2 + 1.3 * blur(height, 1.0) + 1e-6)

@@ -1,142 +1,328 @@
-"""How the materials of things take light. A target has the finish that CLIP finds nearest; its colours and texture are sampled.
+"""How the materials of things take light. A finish is one function; lengths are in sizes of the thing.
 
-The table was written by a language model.
+A ready material names its finish. Other words get the one whose phrases, which a language model wrote, CLIP finds nearest.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from soundini.paper.surfaces import patterns
+from soundini.paper.surfaces.body import FRINGE, Body
+from soundini.paper.surfaces.patterns import look_up, shrunk, wrapped
+from soundini.paper.surfaces.prior import channels
+from soundini.paper.surfaces.shader import CALM, Finish, Shaded, Surface
+
+EMBER = (1.0, 0.25, 0.035)
+"""Light of what glows by its heat."""
+DEEP_WATER = (0.25, 0.6, 1.0)
+"""Light that passes a colourless liquid."""
+STITCH = 0.085
+"""Width of a stitch, in sizes of the thing."""
+REFRACTION = 0.16
+"""Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
+RING = 0.05
+"""Distance between two growth rings of wood."""
+
+FINISHES: dict[str, Finish] = {}
 
 
-@dataclass(frozen=True)
-class Finish:
-    """The physical part of a material. Weights are 0 to 1, and lengths are in sizes of the thing.
+def finish(phrases: str, **fields: Any) -> Callable[[Callable[[Surface], Shaded]], Finish]:
+    """Enter a function into :data:`FINISHES`, with its phrases joined by commas, and fields of :class:`Finish`."""
+
+    def enter(apply: Callable[[Surface], Shaded]) -> Finish:
+        FINISHES[apply.__name__] = Finish(apply, tuple(phrases.split(", ")), **fields)
+        return FINISHES[apply.__name__]
+
+    return enter
+
+
+@finish("gold, chrome, silver, bronze, brass, copper, polished steel, a mirror", pattern=0.12)
+def metal(surface: Surface) -> Shaded:
+    around, lamps = surface.mirrored
+    level = surface.brightest**0.75
+    mirrored = (1.3 * around + 0.6 * lamps) * surface.sampled * (1.2 * surface.own).exp()
+    # Light that has bounced between folds has taken the metal's colour twice.
+    bounces = 1 + 0.35 * (-3 * mirrored.mean(1, keepdim=True)).exp()
+    mirrored = (surface.albedo / level) ** bounces * mirrored
+    satin = 0.6 * _diffuse(surface) / level
+    return surface.shaded(torch.lerp(mirrored, satin, 0.6 * surface.body.face))
+
+
+@finish(
+    "water, clear blue water, ocean waves, liquid, red wine",
+    pattern=0.15,
+    detail=0.4,
+    is_clear=True,
+)
+def water(surface: Surface) -> Shaded:
+    # Without a colour, a liquid would be taken for glass.
+    paleness = surface.mean.amin(1, keepdim=True) / surface.brightest
+    surface, caustics = _wavy(surface, slope=0.4, speed=0.55)
+    surface = replace(surface, dye=channels(paleness, *DEEP_WATER) ** paleness)
+    caustics = 0.6 * caustics * (surface.albedo / surface.brightest) ** 0.4
+    return surface.shaded(_clear(surface, 0.92) + caustics + _gloss(surface, 0.075))
+
+
+@finish(
+    "glass, crystal, diamond, ruby, emerald, amber, jelly",
+    pattern=0.2,
+    detail=0.5,
+    is_clear=True,
+)
+def glass(surface: Surface) -> Shaded:
+    return surface.shaded(_clear(surface, 0.95) + _gloss(surface, 0.077))
+
+
+@finish("honey, slime, syrup", pattern=0.1, detail=0.3, is_clear=True)
+def viscous(surface: Surface) -> Shaded:
+    surface, _ = _wavy(surface, slope=0.15, speed=0.1)
+    # Light that is scattered inside takes more colour the farther it goes.
+    inner = (surface.albedo / surface.brightest) ** (1 + 1.2 * surface.facing)
+    scattered = 0.7 * inner * surface.facing * torch.sigmoid(2.5 * surface.own)
+    return surface.shaded(0.8 * _clear(surface, 0.9) + scattered + _gloss(surface, 0.075))
+
+
+@finish("soap bubbles", pattern=0.4, bump=0.3, is_clear=True)
+def soapy(surface: Surface) -> Shaded:
+    film = 9 * surface.facing + 4 * surface.skin[:, 1:] - surface.seconds
+    sheen = 1 + 0.65 * torch.sin(film + channels(film, 0.0, 2.1, 4.2))
+    mirrored = (0.08 + 0.5 * (1 - surface.facing)) * sheen
+    return surface.shaded(0.8 * _clear(surface, 0.95) + mirrored + _gloss(surface, 0.075))
+
+
+@finish("ice, frost, frozen", pattern=0.6, bump=0.3, detail=1.0, is_clear=True)
+def ice(surface: Surface) -> Shaded:
+    cracks = 0.6 * surface.rough * _cracks(surface.skin, surface.facing)
+    return surface.shaded(_clear(surface, 0.6) + cracks + 0.9 * _gloss(surface, 0.056))
+
+
+@finish("lava, fire, flames, glowing embers, magma", pattern=0.5, bump=0.8, detail=1.0, glows=True)
+def molten(surface: Surface) -> Shaded:
+    glow = _glow(surface, crust=1.0, embers=0.85, speed=0.12)
+    return surface.shaded(_charred(surface) + 0.25 * _gloss(surface), glow)
+
+
+@finish("electricity, blue electricity, lightning, plasma", pattern=0.5, detail=1.0, glows=True)
+def electric(surface: Surface) -> Shaded:
+    surface, _ = _wavy(surface, slope=0.3, speed=0.9)
+    glow = _glow(surface, crust=0.7, speed=0.9)
+    return surface.shaded(_charred(surface) + 0.5 * _gloss(surface), glow)
+
+
+@finish("neon light, a hologram, laser beams", pattern=0.3, detail=1.0, glows=True)
+def neon(surface: Surface) -> Shaded:
+    return surface.shaded(_charred(surface) + 0.6 * _gloss(surface), _glow(surface))
+
+
+@finish("marble, white marble, onyx, alabaster", pattern=0.25)
+def stone(surface: Surface) -> Shaded:
+    surface = replace(surface, dye=1 - 0.8 * surface.rough * _veins(surface.skin))
+    light = _diffuse(surface)
+    pale = torch.lerp(light.mean(1, keepdim=True), light, 0.25)
+    return surface.shaded(pale + 0.5 * _gloss(surface))
+
+
+@finish("porcelain, plastic, candy, stained glass, scales, jade", bump=0.1)
+def glazed(surface: Surface) -> Shaded:
+    return surface.shaded(_carved(surface) + 0.8 * _gloss(surface))
+
+
+@finish("chocolate, rubber, wax", pattern=0.15)
+def smooth(surface: Surface) -> Shaded:
+    return surface.shaded(_carved(surface) + 0.45 * _gloss(surface, 0.03))
+
+
+@finish("moss, grass, leaves, flowers, fur, feathers, snow, clouds, straw", bump=0.15)
+def soft(surface: Surface) -> Shaded:
+    surface = _tufted(surface, 1.0)
+    return surface.shaded(_carved(surface))
+
+
+@finish("wool, knitted wool, yarn, crochet", pattern=0.25, detail=0.4)
+def knitted(surface: Surface) -> Shaded:
+    stitches = _stitches(surface.skin + 0.06 * surface.body.form[:, :2], surface.body.pixels)
+    surface = _tufted(replace(surface, lift=surface.lift + surface.rough**0.5 * stitches), 0.4)
+    return surface.shaded(_carved(surface))
+
+
+@finish("wood, oak", pattern=0.3)
+def wooden(surface: Surface) -> Shaded:
+    surface = replace(surface, dye=_rings(surface))
+    return surface.shaded(_carved(surface) + 0.12 * _gloss(surface))
+
+
+@finish("polished wood, mahogany", pattern=0.3)
+def varnished(surface: Surface) -> Shaded:
+    surface = replace(surface, dye=_rings(surface))
+    return surface.shaded(_carved(surface) + 0.6 * _gloss(surface))
+
+
+@finish("rust, stone, sand, clay, bricks, paper, cloth, gears, stripes", pattern=0.7, bump=0.08)
+def dull(surface: Surface) -> Shaded:
+    return surface.shaded(_carved(surface) + 0.1 * _gloss(surface))
+
+
+def _diffuse(surface: Surface) -> Tensor:
+    """Return soft light, for a material whose reflections show its form."""
+    lambert = 0.25 + 1.2 * ((surface.key + 0.35) / 1.35).clamp(min=0) ** 2
+    falling = lambert * surface.sampled * surface.own.exp()
+    return surface.albedo * falling / (0.65 + 0.35 * falling)
+
+
+def _carved(surface: Surface) -> Tensor:
+    """Return light that shows the form through a pattern: from the side, with dark hollows and a dark outline."""
+    body = surface.body
+    lambert = 0.12 + 1.5 * ((surface.key + 0.2) / 1.2).clamp(min=0) ** 2
+    hollows = (0.35 * body.bands[:, :2].sum(1, keepdim=True)).clamp(max=0)
+    outline = 1 - 0.45 * body.form[:, :2].square().sum(1, keepdim=True).clamp(max=1) ** 2
+    lambert = (lambert * outline) ** (1 - 0.35 * body.face)
+    falling = lambert * surface.sampled * (surface.own + hollows).exp()
+    # The pattern keeps its colours, but its brightness must not outweigh the light.
+    contrast = surface.finish.pattern * surface.rough * surface.texture[0].mean(1, keepdim=True)
+    limit = 0.9 * surface.rough
+    albedo = surface.albedo * (limit * torch.tanh(contrast / limit) - contrast).exp()
+    return 1.15 * albedo * falling / (0.78 + 0.22 * falling)
+
+
+def _charred(surface: Surface) -> Tensor:
+    return 0.03 * _diffuse(surface).mean(1, keepdim=True) / surface.mean.mean(1, keepdim=True)
+
+
+def _gloss(surface: Surface, highlights: float = 0.02) -> Tensor:
+    """Return what a varnish reflects."""
+    around, lamps = surface.mirrored
+    fresnel = 0.03 + 0.9 * (1 - surface.facing).square().square()
+    return fresnel * (around + 0.25) + highlights * surface.rough * lamps.square()
+
+
+def _clear(surface: Surface, share: float) -> Tensor:
+    """Return the light of a material through which some share of the scene is seen."""
+    body = surface.body
+    behind = look_up(body.behind, body.place + REFRACTION * body.unit * surface.normal).square()
+    # Steep parts show a far and darker part of the scene, and light gathers opposite the lamp.
+    rays = (0.14 + 0.95 * _step(surface.facing, 0.4, 0.75)) * (0.8 * surface.own).exp()
+    gathered = 0.55 * (-(((surface.key - 0.12) / 0.13) ** 2)).exp()
+    passing = (surface.albedo / surface.brightest) ** (0.5 + 2.2 * body.form[:, 2:3])
+    through = ((behind + 0.04) * rays + gathered) * surface.sampled * passing
+    milky = (1.3 - 0.6 * body.face) * _diffuse(surface)
+    return torch.lerp(milky, through, share * surface.rough**0.5)
+
+
+def _wavy(surface: Surface, *, slope: float, speed: float) -> tuple[Surface, Tensor]:
+    """Let waves run down a surface, and return their caustics too."""
+    skin, rough = surface.skin, surface.rough
+    down = channels(skin, 0.0, speed * surface.seconds)
+    stretched = channels(skin, 0.8, 0.45)
+    waves = wrapped(patterns.waves(skin.device), stretched * (skin - down))
+    swell = waves[:, :1]
+    waves = waves + 0.7 * wrapped(
+        patterns.waves(skin.device), 2.3 * stretched * (skin - 0.6 * down)
+    )
+    moved = replace(
+        surface,
+        matte=_grown(surface.body, 0.6 * rough * torch.sigmoid(1.5 * swell - 1)),
+        tilt=surface.tilt + 0.3 * slope * rough * waves,
+        slide=0.012 * waves - down,
+    )
+    return moved, rough * (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
+
+
+def _tufted(surface: Surface, length: float) -> Surface:
+    body, skin = surface.body, surface.skin
+    tufts = surface.rough * wrapped(shrunk(patterns.clouds(skin.device)[:, 1:], body.pixels), skin)
+    matte = _grown(body, length * surface.rough * torch.sigmoid(tufts - 0.8))
+    return replace(
+        surface,
+        matte=matte,
+        lift=surface.lift + 0.24 * surface.rough * tufts - 0.5 * (1 - body.matte),
+    )
+
+
+def _rings(surface: Surface) -> Tensor:
+    """Return the colour of growth rings, which bend around the form as in a carving. Those of a few pixels fade."""
+    body, skin = surface.body, surface.skin
+    along = skin * channels(skin, 0.4, 0.12)
+    bend, fibres = wrapped(shrunk(patterns.clouds(skin.device), 2 * body.pixels), along).split(1, 1)
+    radius = skin[:, :1] + 0.55 * body.form[:, 2:3] + 0.05 * bend
+    late = torch.sin(torch.pi * radius / RING).square().square() - 0.375
+    depth = min(1.0, RING * body.pixels / 6) ** 2 * late + 0.15 * fibres
+    return (-surface.rough * depth * channels(skin, 0.5, 0.68, 0.85)).exp()
+
+
+def _grown(body: Body, share: Tensor) -> Tensor:
+    """Return the matte of a thing that stands out by some share of :data:`FRINGE`."""
+    return torch.maximum(
+        body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clamp(0, 1)
+    )
+
+
+def _veins(skin: Tensor) -> Tensor:
+    broad = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, 1:].abs()
+    thin = wrapped(patterns.lines(skin.device), 0.9 * skin.flip(1))[:, 1:].abs()
+    patches = torch.sigmoid(1 + 1.5 * wrapped(patterns.clouds(skin.device), 0.4 * skin)[:, :1])
+    veins = 0.6 * (-7 * broad).exp() + 0.5 * (-2.2 * broad).exp() + 0.35 * (-6 * thin).exp()
+    return (patches * veins).clamp(max=1)
+
+
+def _stitches(skin: Tensor, pixels: float) -> Tensor:
+    """Return the log brightness of columns of V-shaped stitches. Those of a few pixels fade, because they would glitter."""
+    across, down = (skin / STITCH).split(1, 1)
+    aside = (2 * (across % 1) - 1).abs()
+    yarn = torch.sin(torch.pi * aside) * torch.sin(torch.pi * (1.3 * down + 1.1 * aside)).abs()
+    return min(1.0, STITCH * pixels / 10) ** 2 * (2.2 * yarn.clamp(min=0).sqrt() - 1.45)
+
+
+def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
+    """Return the light that cracks and frost scatter."""
+    crack = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, :1]
+    rough, fine = wrapped(patterns.clouds(skin.device), 0.5 * skin).split(1, 1)
+    frost = (1 - facing) ** 2 * torch.sigmoid(rough + fine)
+    return (
+        torch.sigmoid(2 * rough) * (0.7 * (-30 * crack).exp() + 0.15 * (-6 * crack).exp()) + frost
+    )
+
+
+def _glow(
+    surface: Surface, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0
+) -> Tensor:
+    """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright.
 
     Args:
-        phrases: materials that have it.
-        metal: how much it mirrors in its own colour.
-        gloss: how much it mirrors under a varnish.
-        clear: how much is seen through it.
-        glow: how much light it gives off.
-        heat: how much of that light has the colour of embers, rather than the sampled one.
         crust: how much of it comes from cracks, rather than from the thing's outline and folds.
-        colour: how much of the sampled colour it shows.
-        pattern: contrast of the sampled texture.
-        bump: slope that this texture gives the surface.
-        detail: how much of the thing's finest details it keeps.
-        veins: darkness of veins.
-        stitches: depth of knitted stitches.
-        cracks: brightness of cracks.
-        fuzz: how far tufts stand out.
-        waves: slope of the waves that run down it.
-        speed: of these waves, or of its glow, in sizes a second.
+        embers: how much of it has the colour of embers, rather than the material's.
     """
+    body, skin, pattern = surface.body, surface.skin, surface.texture[0]
+    hue = surface.mean / surface.brightest
+    down = channels(skin, 0.0, speed * surface.seconds)
+    crack = wrapped(patterns.lines(skin.device), 0.7 * skin)[:, :1]
+    small = wrapped(patterns.lines(skin.device), 1.7 * skin.flip(1))[:, :1]
+    pulse = wrapped(patterns.clouds(skin.device), 0.35 * (skin + down))[:, :1]
+    fine, middle, broad = body.bands.split(1, 1)
+    rim = body.form[:, :2].square().sum(1, keepdim=True)
+    warmth = 0.4 * pulse + 0.3 * pattern.mean(1, keepdim=True) + 0.3 * broad + 0.9 * rim - 0.45
+    width = 0.075 * warmth.clamp(-2, 1.5).exp()
+    heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
+    folds = 0.5 * (-0.7 * fine - middle - 0.25).clamp(0, 1.5) + 0.25 * rim**4
+    heat = crust * heat + (3 - 2 * crust) * folds + 0.1 * (1 - crust)
+    heat = heat * (0.35 * crust * (middle + broad)).exp()
+    features = 0.4 * (0.8 * fine + 0.7 * middle + 0.35 * broad).exp()
+    heat = torch.lerp(heat, features, CALM**0.5 * body.face)
+    white = 0.8 * hue.amin(1, keepdim=True)
+    hue = torch.lerp((hue - white) / (1 - white), channels(hue, *EMBER), embers)
+    return (
+        4
+        * surface.sampled.mean(1, keepdim=True)
+        * heat**2
+        * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())
+    )
 
-    phrases: tuple[str, ...]
-    metal: float = 0.0
-    gloss: float = 0.0
-    clear: float = 0.0
-    glow: float = 0.0
-    heat: float = 0.0
-    crust: float = 0.0
-    colour: float = 1.0
-    pattern: float = 1.0
-    bump: float = 0.0
-    detail: float = 1.0
-    veins: float = 0.0
-    stitches: float = 0.0
-    cracks: float = 0.0
-    fuzz: float = 0.0
-    waves: float = 0.0
-    speed: float = 0.0
 
-
-FINISHES = {
-    "metal": Finish(
-        ("gold", "chrome", "silver", "bronze", "brass", "copper", "polished steel", "a mirror"),
-        metal=1.0,
-        pattern=0.12,
-        detail=0.6,
-    ),
-    "water": Finish(
-        ("water", "clear blue water", "ocean waves", "liquid", "red wine", "honey", "slime"),
-        gloss=1.0,
-        clear=0.92,
-        pattern=0.15,
-        detail=0.4,
-        waves=0.4,
-        speed=0.55,
-    ),
-    "glass": Finish(
-        ("glass", "crystal", "diamond", "ruby", "emerald", "amber", "jelly", "soap bubbles"),
-        gloss=1.0,
-        clear=0.95,
-        pattern=0.2,
-        detail=0.5,
-    ),
-    "ice": Finish(
-        ("ice", "frost", "frozen"), gloss=0.9, clear=0.6, pattern=0.6, bump=0.3, cracks=0.6
-    ),
-    "molten": Finish(
-        ("lava", "fire", "flames", "glowing embers", "magma"),
-        gloss=0.25,
-        glow=1.0,
-        heat=0.85,
-        crust=1.0,
-        pattern=0.5,
-        bump=0.8,
-        speed=0.12,
-    ),
-    "electric": Finish(
-        ("electricity", "blue electricity", "lightning", "plasma"),
-        gloss=0.5,
-        glow=1.0,
-        crust=0.7,
-        pattern=0.5,
-        waves=0.3,
-        speed=0.9,
-    ),
-    "neon": Finish(("neon light", "a hologram", "laser beams"), gloss=0.6, glow=1.0, pattern=0.3),
-    "stone": Finish(
-        ("marble", "white marble", "onyx", "alabaster"),
-        colour=0.25,
-        gloss=0.5,
-        pattern=0.25,
-        detail=0.6,
-        veins=0.8,
-    ),
-    "glazed": Finish(
-        ("porcelain", "chocolate", "plastic", "candy", "stained glass", "scales", "jade"),
-        gloss=0.8,
-        bump=0.15,
-        detail=0.6,
-    ),
-    "soft": Finish(
-        (
-            "moss",
-            "grass",
-            "leaves",
-            "flowers",
-            "fur",
-            "feathers",
-            "snow",
-            "clouds",
-            "straw",
-        ),
-        bump=0.2,
-        detail=0.6,
-        fuzz=1.0,
-    ),
-    "knitted": Finish(
-        ("wool", "knitted wool", "yarn", "crochet"),
-        pattern=0.25,
-        detail=0.4,
-        stitches=1.0,
-        fuzz=0.4,
-    ),
-    "dull": Finish(
-        ("wood", "rust", "stone", "sand", "clay", "bricks", "paper", "cloth", "gears", "stripes"),
-        gloss=0.1,
-        bump=0.2,
-    ),
-}
+def _step(x: Tensor, low: float, high: float) -> Tensor:
+    share = ((x - low) / (high - low)).clamp(0, 1)
+    return share * share * (3 - 2 * share)

@@ -20,7 +20,8 @@ from soundini.paper.geometry import pooled
 from soundini.paper.joint.protocol import EmbedsText
 from soundini.paper.state_files import read_state
 from soundini.paper.surfaces.canvas import Flowing
-from soundini.paper.surfaces.finishes import FINISHES, Finish
+from soundini.paper.surfaces.finishes import FINISHES
+from soundini.paper.surfaces.shader import Finish
 
 GROUND = ("ground",)
 SKY = ("sky",)

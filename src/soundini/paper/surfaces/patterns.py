@@ -40,6 +40,20 @@ def closed(tiles: Tensor) -> Tensor:
     return F.pad(tiles, (0, 1, 0, 1), mode="circular")
 
 
+def shrunk(tiles: Tensor, pixels: float) -> Tensor:
+    """Average the texels of tiles that are shown at fewer pixels. They would glitter."""
+    side = max(4, round(1.2 * pixels))
+    return (
+        tiles
+        if side >= tiles.shape[-1]
+        else F.interpolate(tiles, side, mode="bilinear", antialias=True)
+    )
+
+
+def look_up(table: Tensor, at: Tensor) -> Tensor:
+    return F.grid_sample(table, at.permute(0, 2, 3, 1), padding_mode="border", align_corners=False)
+
+
 def slopes(tiles: Tensor) -> Tensor:
     """Return the differences of tiles ``[T, 1, N, N]`` to the right and downwards."""
     return torch.cat([tiles.roll(-1, axis) - tiles.roll(1, axis) for axis in (3, 2)], 1) / 2

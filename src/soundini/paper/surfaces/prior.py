@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace
 
@@ -152,6 +152,17 @@ class MaterialDecoder:
         for level in levels:
             mottled[:, 0][level] = noise[level]
         return latents.to(device), 2 * self(mottled.to(device)).tiles[:, :3] - 1
+
+    def tinted(self, latents: Tensor, colour: Sequence[int]) -> Tensor:
+        """Give latents a mean colour, 0 to 255. One that is dark or very vivid comes out duller."""
+        logits = (torch.tensor(colour) / 255).logit(0.01) / 2 - MEAN_BRIGHTNESS
+        mean = torch.linalg.solve(torch.tensor(COLOUR_AXES), logits)
+        mean[1:] *= (1 - mean[1:].square().sum() / MAX_CHROMA**2).clamp(min=0.15).rsqrt()
+        mean[2] /= 1 - GREEN * torch.tanh(3 * mean[2])
+        *_, (row, column), _, _ = self._cells()
+        tinted = latents.clone()
+        tinted[..., row, column] = (mean / torch.tensor(TINT)).to(latents).view(3, 1, 1)
+        return tinted
 
     def equalise(self, gradient: Tensor) -> Tensor:
         """Give each channel of each level a gradient of unit size. CLIP's own has almost no coarse structure."""

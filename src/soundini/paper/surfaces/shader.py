@@ -5,8 +5,9 @@ Light is added and multiplied as the square of a colour.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import cached_property
 
 import torch
 import torch.nn.functional as F
@@ -14,9 +15,8 @@ from torch import Tensor
 
 from soundini.paper.geometry import pooled
 from soundini.paper.surfaces import patterns
-from soundini.paper.surfaces.body import FRINGE, Body
-from soundini.paper.surfaces.finishes import Finish
-from soundini.paper.surfaces.patterns import closed, wrapped
+from soundini.paper.surfaces.body import Body
+from soundini.paper.surfaces.patterns import closed, look_up, shrunk, wrapped
 from soundini.paper.surfaces.prior import Material, MaterialDecoder, channels
 
 TILE = 0.8
@@ -37,14 +37,6 @@ FACE_LIGHT = (0.95, 0.85, 0.4)
 """The same in a face, which these bands draw."""
 KEY_LIGHT = (-0.42, -0.62, 0.66)
 """Direction to the light that gives a dull thing its form: from the upper left."""
-EMBER = (1.0, 0.25, 0.035)
-"""Light of what glows by its heat."""
-DEEP_WATER = (0.25, 0.6, 1.0)
-"""Light that passes a colourless liquid."""
-STITCH = 0.085
-"""Width of a stitch, in sizes of the thing."""
-REFRACTION = 0.16
-"""Shift of what is seen through a clear thing where it is steepest, in sizes of the thing."""
 CALM = 0.72
 """Share of patterns, waves and cracks that a face is spared."""
 
@@ -120,6 +112,121 @@ class Shaded:
     hue: Tensor
 
 
+@dataclass(frozen=True)
+class Finish:
+    """How a material takes light. :mod:`~soundini.paper.surfaces.finishes` has them all.
+
+    Args:
+        phrases: materials that have it.
+        pattern: contrast of the sampled texture, 0 to 1.
+        bump: slope that this texture gives the surface.
+        detail: how much of the thing's finest details it keeps, 0 to 1.
+        glows: whether it lights the scene.
+        is_clear: whether it reads ``Body.behind``.
+    """
+
+    apply: Callable[[Surface], Shaded]
+    phrases: tuple[str, ...]
+    pattern: float = 1.0
+    bump: float = 0.0
+    detail: float = 0.6
+    glows: bool = False
+    is_clear: bool = False
+
+
+@dataclass(frozen=True, eq=False)
+class Surface:
+    """A material on a thing, before it is lit. A finish replaces some of the fields, and adds up light from the properties.
+
+    Args:
+        seconds: for which the material has been moving.
+        skin: position of each pixel on the thing, in its sizes.
+        slide: offset of the texture from there.
+        tilt: added to the slope.
+        lift: added to the logarithm of the thing's own light.
+        dye: factor on the material's colour.
+    """
+
+    shader: Shader
+    finish: Finish
+    body: Body
+    seconds: float
+    skin: Tensor
+    matte: Tensor
+    slide: Tensor | float = 0.0
+    tilt: Tensor | float = 0.0
+    lift: Tensor | float = 0.0
+    dye: Tensor | float = 1.0
+
+    @cached_property
+    def rough(self) -> Tensor:
+        """Weight of patterns, waves and cracks, which is low in a face."""
+        return 1 - CALM * self.body.face
+
+    @cached_property
+    def mean(self) -> Tensor:
+        """The material's mean light, ``[1, 3, 1, 1]``."""
+        return _logs(self.shader.material).mean((2, 3), keepdim=True).exp()
+
+    @property
+    def brightest(self) -> Tensor:
+        return self.mean.amax(1, keepdim=True)
+
+    @cached_property
+    def texture(self) -> tuple[Tensor, Tensor]:
+        """The logarithm of the material's ratio to its mean, and the slope of that."""
+        return _texture(self.shader.material, self.skin + self.slide, self.body.pixels)
+
+    @cached_property
+    def albedo(self) -> Tensor:
+        return self.dye * self.mean * (self.finish.pattern * self.rough * self.texture[0]).exp()
+
+    @cached_property
+    def own(self) -> Tensor:
+        """The logarithm of the thing's own light."""
+        finish = self.finish
+        gains = self.shader.gains * channels(self.skin, finish.detail, 1 + 0.5 * finish.pattern, 1)
+        gains = torch.lerp(gains, channels(self.skin, *FACE_LIGHT), self.body.face)
+        return (gains * self.body.bands).sum(1, keepdim=True) + self.lift
+
+    @cached_property
+    def normal(self) -> Tensor:
+        """Its x and y."""
+        body = self.body
+        relief = 0.75 * body.relief + 0.5 * self.finish.detail * body.fine_relief
+        slope = 0.95 * body.form[:, :2] - (1 - 0.4 * body.face) * relief + self.tilt
+        slope = slope - self.finish.bump * self.rough * self.texture[1]
+        return slope * (1 + slope.square().sum(1, keepdim=True) ** 2).sqrt().rsqrt()
+
+    @cached_property
+    def facing(self) -> Tensor:
+        """The z of the normal."""
+        return (1 - 0.99 * self.normal.square().sum(1, keepdim=True)).sqrt()
+
+    @cached_property
+    def key(self) -> Tensor:
+        """The cosine to :data:`KEY_LIGHT`."""
+        normal = torch.cat([self.normal, self.facing], 1)
+        return (normal * channels(normal, *KEY_LIGHT)).sum(1, keepdim=True)
+
+    @cached_property
+    def sampled(self) -> Tensor:
+        """The factor of the tone curve and the matcap."""
+        tone = F.pad(torch.tanh(0.5 * self.body.bands.sum(1, keepdim=True)), (0, 0, 0, 0, 0, 1))
+        curve = look_up(_smooth(self.shader.curve), tone)
+        return (curve + look_up(_smooth(self.shader.matcap), self.normal)).exp()
+
+    @cached_property
+    def mirrored(self) -> tuple[Tensor, ...]:
+        """What a mirror would show: the surroundings, and the lamps."""
+        return look_up(_surroundings(self.body.scene), self.normal).split((3, 1), 1)
+
+    def shaded(self, light: Tensor, emitted: Tensor | None = None) -> Shaded:
+        """Expose the light that it reflects, with any that it gives off."""
+        emitted = torch.zeros_like(light) if emitted is None else emitted
+        return Shaded(_exposed(light + emitted), self.matte, emitted, self.mean / self.brightest)
+
+
 def shade(
     shader: Shader,
     finish: Finish,
@@ -136,99 +243,20 @@ def shade(
         ripple: slope of a wave that runs through the thing, ``[T, 2, H, W]``.
         shift: offset of the texture in tiles, ``[2]``.
     """
-    device = body.skin.device
-    skin = body.skin if ripple is None else body.skin + 0.02 * ripple
-    if shift is not None:
-        skin = skin + TILE * shift.view(1, 2, 1, 1)
-    down = channels(skin, 0.0, finish.speed * seconds)
-    outline, thickness, _ = body.form.split((2, 1, 1), 1)
-    face = body.face
-    rough = 1 - CALM * face
-    relief = 0.75 * body.relief + 0.5 * finish.detail * body.fine_relief
-    slope = 0.95 * outline - (1 - 0.4 * face) * relief
+    skin = body.skin if shift is None else body.skin + TILE * shift.view(1, 2, 1, 1)
+    surface = Surface(shader, finish, body, seconds, skin, body.matte)
     if ripple is not None:
-        slope = slope + ripple
-    texture_at, matte, caustics = skin, body.matte, 0.0
-    if finish.waves:
-        stretched = channels(skin, 0.8, 0.45)
-        waves = wrapped(patterns.waves(device), stretched * (skin - down))
-        swell = waves[:, :1]
-        waves = waves + 0.7 * wrapped(patterns.waves(device), 2.3 * stretched * (skin - 0.6 * down))
-        matte = _grown(body, 0.6 * rough * torch.sigmoid(1.5 * swell - 1))
-        caustics = rough * (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
-        slope = slope + 0.3 * finish.waves * rough * waves
-        texture_at = skin - down + 0.012 * waves
-    mean, pattern, bumps = _texture(shader.material, texture_at, body.pixels)
-    albedo = mean * (finish.pattern * rough * pattern).exp()
-    if finish.clear and finish.waves:  # without a colour, a liquid would be taken for glass
-        paleness = mean.amin(1, keepdim=True) / mean.amax(1, keepdim=True)
-        albedo = albedo * channels(albedo, *DEEP_WATER) ** paleness
-    if finish.colour < 1:
-        albedo = torch.lerp(albedo.mean(1, keepdim=True), albedo, finish.colour)
-    slope = slope - finish.bump * rough * bumps
-    gains = shader.gains * channels(skin, finish.detail, 1 + 0.5 * finish.pattern, 1)
-    gains = torch.lerp(gains, channels(skin, *FACE_LIGHT), face)
-    own = (gains * body.bands).sum(1, keepdim=True)
-    if ripple is not None:
-        own = own + ripple.square().sum(1, keepdim=True)
-    if finish.fuzz:
-        tufts = rough * wrapped(_shrunk(patterns.clouds(device)[:, 1:], body.pixels), skin)
-        matte = _grown(body, finish.fuzz * rough * torch.sigmoid(tufts - 0.8))
-        own = own + 0.2 * tufts - 0.5 * (1 - body.matte)
-    if finish.stitches:
-        own = own + finish.stitches * rough**0.5 * _stitches(skin + 0.06 * outline, body.pixels)
-    if finish.veins:
-        albedo = albedo * (1 - finish.veins * rough * _veins(skin))
-    normal = slope * (1 + slope.square().sum(1, keepdim=True) ** 2).pow(-0.25)
-    facing = (1 - 0.99 * normal.square().sum(1, keepdim=True)).sqrt()
-    tone = F.pad(torch.tanh(0.5 * body.bands.sum(1, keepdim=True)), (0, 0, 0, 0, 0, 1))
-    sampled = (
-        _look_up(_smooth(shader.curve), tone) + _look_up(_smooth(shader.matcap), normal)
-    ).exp()
-    key = (torch.cat([normal, facing], 1) * channels(skin, *KEY_LIGHT)).sum(1, keepdim=True)
-    lambert = 0.25 + 1.2 * ((key + 0.35) / 1.35).clamp(min=0) ** 2
-    falling = lambert * sampled * own.exp()
-    light = albedo * falling / (0.65 + 0.35 * falling)  # a dull surface has no highlights
-    around, lamps = _look_up(_surroundings(body.scene), normal).split((3, 1), 1)
-    brightest = mean.amax(1, keepdim=True)
-    emitted = torch.zeros_like(light)
-    if finish.metal:
-        tint = albedo / brightest**0.75
-        mirrored = (1.3 * around + 0.6 * lamps) * sampled * (1.2 * own).exp()
-        # Light that has bounced between folds has taken the metal's colour twice.
-        mirrored = tint ** (1 + 0.35 * (-3 * mirrored.mean(1, keepdim=True)).exp()) * mirrored
-        light = torch.lerp(light * 0.6 / brightest**0.75, mirrored, finish.metal * (1 - 0.6 * face))
-    if finish.clear:
-        hue = albedo / brightest
-        behind = _look_up(body.behind, body.place + REFRACTION * body.unit * normal).square()
-        # Steep parts show a far and darker part of the scene, and light gathers opposite the lamp.
-        rays = (0.14 + 0.95 * _step(facing, 0.4, 0.75)) * (0.8 * own).exp()
-        gathered = 0.55 * (-(((key - 0.12) / 0.13) ** 2)).exp()
-        through = ((behind + 0.04) * rays + gathered) * sampled * hue ** (0.5 + 2.2 * thickness)
-        light = (
-            torch.lerp((1.3 - 0.6 * face) * light, through, finish.clear * rough**0.5)
-            + 0.6 * caustics * hue**0.4
-        )
-    if finish.cracks:
-        light = light + finish.cracks * rough * _cracks(skin, facing)
-    if finish.glow:
-        emitted = (
-            finish.glow
-            * _glow(finish, mean / brightest, pattern, skin, down, body)
-            * sampled.mean(1, keepdim=True)
-        )
-        light = light.mean(1, keepdim=True) / mean.mean(1, keepdim=True) * 0.03 + emitted
-    if finish.gloss:
-        fresnel = 0.03 + 0.9 * (1 - facing) ** 4
-        light = light + finish.gloss * (
-            fresnel * (around + 0.25) + (0.02 + 0.06 * finish.clear) * rough * lamps.square()
-        )
-    return Shaded(_exposed(light), matte, emitted, mean / brightest)
+        lift = ripple.square().sum(1, keepdim=True)
+        surface = replace(surface, skin=skin + 0.02 * ripple, tilt=ripple, lift=lift)
+    return finish.apply(surface)
 
 
-def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, Tensor, Tensor]:
-    """Return a material's mean light, and on a thing the logarithm of its ratio to that, and its slope."""
-    logs = 2 * (material.tiles[:, :3] + 0.03).log()
+def _logs(material: Material) -> Tensor:
+    return 2 * (material.tiles[:, :3] + 0.03).log()
+
+
+def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, Tensor]:
+    logs = _logs(material)
     mean = logs.mean((2, 3), keepdim=True)
     height = logs.mean(1, keepdim=True)
     texels = logs.shape[-1]
@@ -241,21 +269,11 @@ def _texture(material: Material, skin: Tensor, pixels: float) -> tuple[Tensor, T
     )
     blotches = blotches[..., :-1, :-1].roll((texels // 16,) * 2, (2, 3))
     tiles = torch.cat([logs - mean - 0.6 * blotches, texels / 128 * patterns.slopes(height)], 1)
-    laid = wrapped(closed(_shrunk(tiles, TILE * pixels)), skin / TILE)
+    laid = wrapped(closed(shrunk(tiles, TILE * pixels)), skin / TILE)
     if (weight := min(0.5, TILE * pixels / texels - 1)) > 0:
-        fine = _shrunk(tiles, TILE * pixels / DETAIL_SCALE)
+        fine = shrunk(tiles, TILE * pixels / DETAIL_SCALE)
         laid = laid + weight * wrapped(closed(fine), DETAIL_SCALE / TILE * skin)
-    return mean.exp(), laid[:, :3], laid[:, 3:]
-
-
-def _shrunk(tiles: Tensor, pixels: float) -> Tensor:
-    """Average the texels of tiles that are shown at fewer pixels. They would glitter."""
-    side = max(4, round(1.2 * pixels))
-    return (
-        tiles
-        if side >= tiles.shape[-1]
-        else F.interpolate(tiles, side, mode="bilinear", antialias=True)
-    )
+    return laid[:, :3], laid[:, 3:]
 
 
 def _surroundings(scene: Tensor) -> Tensor:
@@ -266,78 +284,14 @@ def _surroundings(scene: Tensor) -> Tensor:
     return torch.cat([around * seen**0.45, lamps], 1)
 
 
-def _grown(body: Body, share: Tensor) -> Tensor:
-    """Return the matte of a thing that stands out by some share of :data:`FRINGE`."""
-    return torch.maximum(
-        body.matte, ((share * FRINGE - body.outside) * body.pixels + 0.5).clamp(0, 1)
-    )
-
-
-def _veins(skin: Tensor) -> Tensor:
-    broad = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, 1:].abs()
-    thin = wrapped(patterns.lines(skin.device), 0.9 * skin.flip(1))[:, 1:].abs()
-    patches = torch.sigmoid(1 + 1.5 * wrapped(patterns.clouds(skin.device), 0.4 * skin)[:, :1])
-    veins = 0.6 * (-7 * broad).exp() + 0.5 * (-2.2 * broad).exp() + 0.35 * (-6 * thin).exp()
-    return (patches * veins).clamp(max=1)
-
-
-def _stitches(skin: Tensor, pixels: float) -> Tensor:
-    """Return the log brightness of columns of V-shaped stitches. Those of a few pixels fade, because they would glitter."""
-    across, down = (skin / STITCH).split(1, 1)
-    aside = (2 * (across % 1) - 1).abs()
-    yarn = torch.sin(torch.pi * aside) * torch.sin(torch.pi * (1.3 * down + 1.1 * aside)).abs()
-    return min(1.0, STITCH * pixels / 10) ** 2 * (2.2 * yarn.clamp(min=0).sqrt() - 1.45)
-
-
-def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
-    """Return the light that cracks and frost scatter."""
-    crack = wrapped(patterns.lines(skin.device), 0.45 * skin)[:, :1]
-    rough, fine = wrapped(patterns.clouds(skin.device), 0.5 * skin).split(1, 1)
-    frost = (1 - facing) ** 2 * torch.sigmoid(rough + fine)
-    return (
-        torch.sigmoid(2 * rough) * (0.7 * (-30 * crack).exp() + 0.15 * (-6 * crack).exp()) + frost
-    )
-
-
-def _glow(
-    finish: Finish, hue: Tensor, pattern: Tensor, skin: Tensor, down: Tensor, body: Body
-) -> Tensor:
-    """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright."""
-    crack = wrapped(patterns.lines(skin.device), 0.7 * skin)[:, :1]
-    small = wrapped(patterns.lines(skin.device), 1.7 * skin.flip(1))[:, :1]
-    pulse = wrapped(patterns.clouds(skin.device), 0.35 * (skin + down))[:, :1]
-    fine, middle, broad = body.bands.split(1, 1)
-    rim = body.form[:, :2].square().sum(1, keepdim=True)
-    warmth = 0.4 * pulse + 0.3 * pattern.mean(1, keepdim=True) + 0.3 * broad + 0.9 * rim - 0.45
-    width = 0.075 * warmth.clamp(-2, 1.5).exp()
-    heat = (-crack / width).exp() + 0.3 * (-small / width).exp() + 0.07 * warmth.clamp(max=2).exp()
-    folds = 0.5 * (-0.7 * fine - middle - 0.25).clamp(0, 1.5) + 0.25 * rim**4
-    heat = finish.crust * heat + (3 - 2 * finish.crust) * folds + 0.1 * (1 - finish.crust)
-    heat = heat * (0.35 * finish.crust * (middle + broad)).exp()
-    features = 0.4 * (0.8 * fine + 0.7 * middle + 0.35 * broad).exp()
-    heat = torch.lerp(heat, features, CALM**0.5 * body.face)
-    white = 0.8 * hue.amin(1, keepdim=True)
-    hue = torch.lerp((hue - white) / (1 - white), channels(hue, *EMBER), finish.heat)
-    return 4 * heat**2 * hue ** (1.0 + 1.8 * (-1.5 * heat).exp())
-
-
 def _exposed(light: Tensor) -> Tensor:
     """Turn light into colours as a camera does: the brightest parts fade to white."""
     light = light + 0.08 * (light.amax(1, keepdim=True) - 1).clamp(min=0)
     return (torch.tanh(light) + 1e-5).sqrt()
 
 
-def _look_up(table: Tensor, at: Tensor) -> Tensor:
-    return F.grid_sample(table, at.permute(0, 2, 3, 1), padding_mode="border", align_corners=False)
-
-
 def _smooth(table: Tensor) -> Tensor:
     return F.interpolate(table, scale_factor=4, mode="bicubic")
-
-
-def _step(x: Tensor, low: float, high: float) -> Tensor:
-    share = ((x - low) / (high - low)).clamp(0, 1)
-    return share * share * (3 - 2 * share)
 
 
 def _tinted(cells: Tensor) -> Tensor:

@@ -39,8 +39,8 @@ export const remove = (path) => ask("DELETE", path);
 export const url = {
   content: (file) => `${API}/files/${file}/content`,
   playable: (file) => `${API}/files/${file}/content?view=true`,
-  effectPicture: (file, index, name, setting) =>
-    `${API}/files/${file}/frames/${index}/effects/${name}.jpg${setting && `?${new URLSearchParams({ setting })}`}`,
+  tilePicture: (file, index, path, setting) =>
+    `${API}/files/${file}/frames/${index}/${path}.jpg${setting && `?${new URLSearchParams({ setting })}`}`,
   frame: (file, index, side = 1600) => `${API}/files/${file}/frames/${index}.png?side=${side}`,
   parts: (file, index) => `${API}/files/${file}/frames/${index}/parts.png`,
   strip: (file, count, height, [start, end]) =>

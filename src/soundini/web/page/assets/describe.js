@@ -1,12 +1,14 @@
 // Sample a picture for some words, or for the sound itself. That is a job. It makes a material, which is then played like an effect,
 // or it generates the film by the paper's method. The first time, the visitor is asked before the server downloads CLIP.
+// The name of a ready material needs neither.
 import { post } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import * as region from "./choosing.js";
 import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
 import { debounce, duration, make, sentence, text } from "./dom.js";
-import { isRecording, NO_SOUND } from "./effects.js";
+import { redraw } from "./edit.js";
+import { isRecording, materials, NO_SOUND, READY } from "./effects.js";
 import { fingerprint, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
 import { BUSY, cancel, find, phase, stopping, submit, watchJobs } from "./jobs.js";
 import { seenFrame } from "./lane.js";
@@ -31,6 +33,7 @@ const words = make("input", {
 const begin = make("button", { type: "submit", class: "strong" });
 const hint = make("p", { class: "hint" });
 const clip = askingFor("clip", () => draft.description !== null && attempt(sample));
+const torch = askingFor("clip", redraw, false);
 const bar = make("progress", { max: 1, "aria-label": text("result.progress") });
 const doing = make("span", { role: "status" });
 const stop = make("button", { type: "button", class: "small" }, text("action.cancel"));
@@ -40,8 +43,10 @@ export const element = make(
   "form",
   { class: "describe", hidden: true },
   make("div", { class: "describe-words" }, words, begin),
+  make("datalist", { id: "materials" }, ...materials.map((value) => make("option", { value }))),
   hint,
   clip.element,
+  torch.element,
   progress,
   problem,
 );
@@ -49,8 +54,10 @@ export const element = make(
 const busyJob = () => (BUSY.includes(jobOf(draft)?.state) ? jobOf(draft) : null);
 // Return whether these words were tried with this seed.
 const isTried = () => words.value.trim() === draft.description && (generatedJob()?.state ?? "failed") !== "failed";
+const typedName = () => !draft.generate && materials.find((name) => name === words.value.trim().toLowerCase());
 const advice = () => {
-  if (isReady(draft)) return text(draft.generate ? "paper.made" : "describe.made");
+  if (typedName() && !jobOf(draft)) return text("describe.ready");
+  if (jobOf(draft)?.state === "done") return text(draft.generate ? "paper.made" : "describe.made");
   if (!draft.generate) return price && !busyJob()?.eta_seconds ? text("describe.takes", { time: duration(price) }) : "";
   const takes = text("paper.takes", { time: price ? duration(price) : text("paper.minutes") });
   return draft.object || draft.layers.length || busyJob() ? takes : `${takes} ${text("paper.where")}`;
@@ -62,6 +69,7 @@ const show = () => {
   begin.disabled = (Boolean(job) && !draft.generate) || isStarting;
   const action = text(!draft.generate ? "describe.make" : isTried() ? "paper.again" : "paper.make");
   if (begin.textContent !== action) begin.textContent = action;
+  words.setAttribute("list", draft.generate ? "" : "materials");
   words.placeholder = text(needsWords ? "describe.example" : "describe.or_sound");
   hint.textContent = element.hidden ? "" : advice();
   hint.hidden = !hint.textContent;
@@ -144,6 +152,7 @@ const follow = () => {
 };
 const makePicture = async () => {
   complain("description", "");
+  if (typedName()) return choose(typedName());
   if (needsWords && !words.value.trim())
     return complain(
       "description",
@@ -171,18 +180,23 @@ const prepare = debounce(async () => {
   price = (await form.then((asked) => post("/price", asked)).catch(() => null))?.seconds ?? null;
   show();
 }, SETTLE);
-// Choose a description in place of an effect. The picture of a material is made at once. A synthetic sound belongs to the effect
+// Choose a description in place of an effect. A ready material plays at once. A synthetic sound belongs to the effect
 // that it came with, and stays only to guide the paper's method.
 export const choose = (material = "", generate = false, joined = false) => {
   allowSounds();
   const isNew =
-    draft.description === null || generate !== draft.generate || (material && material !== draft.description);
+    draft.description === null ||
+    generate !== draft.generate ||
+    (material && (material !== draft.description || draft.material !== READY));
   const keepsSound = generate ? draft.sound : isRecording(draft.sound);
   const silent = keepsSound ? {} : { sound: NO_SOUND, loop: false, offset: 0, points: [] };
-  if (isNew) change({ ...NO_EFFECT, ...silent, description: material, generate }, joined);
+  if (isNew) change({ ...NO_EFFECT, ...silent, description: material, material: material && READY, generate }, joined);
+  if (material) {
+    region.choose(false);
+    return playBar();
+  }
   element.scrollIntoView({ block: "nearest" });
-  if (!material) (generate && !needsWords ? begin : words).focus();
-  else if (isNew || !(busyJob() || isReady(draft))) makePicture();
+  return (generate && !needsWords ? begin : words).focus();
 };
 // Speech and silence have no picture of their own.
 export const setNeedsWords = (needs) => {
@@ -196,7 +210,8 @@ const showWords = (names = []) => {
   if (isLeft) cancel(before);
   before = draft.material;
   words.value = draft.description ?? "";
-  if (draft.description !== null) clip.look();
+  if (draft.material === READY) torch.need();
+  else if (draft.description !== null) clip.look();
   show();
 };
 watch(["description", "material"], showWords);

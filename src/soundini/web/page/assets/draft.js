@@ -27,7 +27,7 @@ const NOTHING = {
   place: "", // where the effect stands, as the setting effect.place
   times: null, // seconds of the video at which it hits; null for those that are heard
   description: null, // words for a picture that is sampled in place of an effect; if they are empty, it shows the sound
-  material: "", // the job that samples it
+  material: "", // the job that samples it, or "ready"
   generate: false, // whether the paper's method samples the frames for it, and no material
   words: "",
   settings: "",

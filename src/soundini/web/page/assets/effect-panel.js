@@ -10,7 +10,7 @@ import { takeSynthetic } from "./media.js";
 import { effectTile, markChosen, tile, tileGroup } from "./tiles.js";
 import { playBar } from "./playback.js";
 
-const MATERIALS = ["gold", "chrome", "water", "ice"];
+const MATERIALS = ["gold", "marble", "water", "ice"];
 
 // `joined` makes it one step of the history with the bar that was added for it.
 export const chooseEffect = (name, joined = false) => {
@@ -33,7 +33,7 @@ export const element = make(
   grid,
 );
 
-const swatch = (name, ...inside) => make("span", { class: `swatch is-${name}` }, ...inside);
+const swatch = (shape) => make("span", { class: "swatch" }, icon(shape));
 const add = (button, data) => {
   Object.assign(button.dataset, data);
   button.append(make("span", { class: "tile-mark", hidden: true }, icon(ICONS.sound)));
@@ -76,15 +76,15 @@ watch(["video"], show);
 // Show the effects that these classes of sound name.
 export const start = (classes) => {
   const described = (words, generate) => () => atPlayhead((joined) => describe.choose(words, generate, joined));
-  add(tile(text("paper.title"), swatch("words", icon(ICONS.generate)), described("", true)), { paper: "" });
+  add(tile(text("paper.title"), swatch(ICONS.generate), described("", true)), { paper: "" });
   for (const { name } of effects.filter((effect) => classes.includes(effect.name)))
     add(
       effectTile(soundName(name), () => atPlayhead((joined) => chooseEffect(name, joined)), name),
       { effect: name },
     );
   for (const material of MATERIALS)
-    add(tile(text(`material.${material}`), swatch(material), described(material)), { material });
-  add(tile(text("describe.title"), swatch("words", icon(ICONS.rename)), described("")), { material: "" });
+    add(effectTile(text(`material.${material}`), described(material), material, "", "materials"), { material });
+  add(tile(text("describe.title"), swatch(ICONS.rename), described("")), { material: "" });
   element.append(describe.element);
   describe.start();
   show();

@@ -1,8 +1,11 @@
-// The effects that the server can draw, as they are declared. Other packages may add some.
+// The effects that the server can draw, as they are declared. Other packages may add some. And the ready materials.
 import { get } from "./api.js";
 import { language, text } from "./dom.js";
 
-export const effects = await get("/effects").catch(() => []);
+export const [effects, materials] = await Promise.all(
+  ["/effects", "/materials"].map((list) => get(list).catch(() => [])),
+);
+export const READY = "ready"; // the material of a row whose description is one of these
 export const effectOf = (name) => effects.find((effect) => effect.name === name);
 
 // Return the label of a kind of sound, which need not have an effect.

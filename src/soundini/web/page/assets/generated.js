@@ -1,5 +1,6 @@
 // The paper's method makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
 import { draft, madeFrom, soundRows } from "./draft.js";
+import { READY } from "./effects.js";
 import { find, notify } from "./jobs.js";
 
 const STORE = "soundini-generated";
@@ -32,4 +33,4 @@ export const generatedFilm = () => (generatedJob()?.state === "done" ? generated
 // Return the job that samples the description of a row, or null.
 export const jobOf = (row) => (row.generate ? generatedJob() : find(row.material));
 // Return whether a row can be played: its effect is drawn, or the picture of its description is made.
-export const isReady = (row) => row.description === null || jobOf(row)?.state === "done";
+export const isReady = (row) => row.description === null || row.material === READY || jobOf(row)?.state === "done";

@@ -8,7 +8,8 @@ import { play } from "./playback.js";
 import { player } from "./player.js";
 
 const WIPED = 35; // percent of the film that show the source
-const PAPER = "paper";
+const WAYS = { material: "example.material", paper: "paper.title" }; // the examples that are no effects
+const SHOWN = 8; // they fill two rows
 const showcase = make("div", { class: "showcase", hidden: true });
 const examples = make("div", { class: "examples" });
 export const element = make(
@@ -30,7 +31,7 @@ const cardOf = (name) => {
     await takeExample(name);
     card.disabled = false;
   };
-  const label = make("span", {}, name === PAPER ? text("paper.title") : soundName(name));
+  const label = make("span", {}, name in WAYS ? text(WAYS[name]) : soundName(name));
   const card = make("button", { type: "button", class: "example", onclick }, icon(ICONS.sound), label);
   return tinted(card, name);
 };
@@ -48,7 +49,7 @@ let visits = 0;
 const showExamples = async () => {
   const mine = ++visits;
   const [shown, ...others] = (await get("/examples").catch(() => [])).map(({ name }) => name);
-  const names = shown ? [shown, ...others.sort((one, other) => (other === PAPER) - (one === PAPER))] : [];
+  const names = shown ? [shown, ...others.sort((one, other) => (other in WAYS) - (one in WAYS))].slice(0, SHOWN) : [];
   examples.replaceChildren(...names.map(cardOf));
   examples.parentElement.hidden = showcase.hidden = !shown;
   showcase.replaceChildren(make("p", { class: "hint", role: "status" }, text("example.drawing")));

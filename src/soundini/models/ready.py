@@ -1,0 +1,72 @@
+"""The materials that come with soundini, already sampled. Their table needs no torch."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from soundini.base.settings_files import parse_table
+from soundini.config.section import suggest
+from soundini.errors import ConfigError
+from soundini.models.store import LAPTOP_PACKS
+
+READY_PACK = "materials"
+"""The pack that paints them. It has no network."""
+DESCRIBED_PACKS = (*LAPTOP_PACKS, READY_PACK)
+"""Packs for which words can replace the sound, and which choose a region by themselves."""
+FOLDER = Path(__file__).with_name("materials")
+TABLE = FOLDER / "materials.csv"
+
+
+@dataclass(frozen=True)
+class ReadyMaterial:
+    """A row of :data:`TABLE`, which describes the fields."""
+
+    name: str
+    other_names: tuple[str, ...]
+    finish: str
+    look: str
+    colour: tuple[int, ...]
+    texture: str
+
+    @property
+    def file(self) -> Path:
+        """Its latent, as a lossless picture."""
+        return FOLDER / f"{self.name.replace(' ', '_')}.png"
+
+
+@cache
+def ready_materials() -> Mapping[str, ReadyMaterial]:
+    materials = {}
+    for _, cells in parse_table(TABLE.read_text(encoding="utf-8"), "name") or ():
+        name, *others = cells["name"].split("|")
+        colour = tuple(bytes.fromhex(cells["colour"]))
+        look = cells.get("look", "")
+        materials[name] = ReadyMaterial(
+            name, tuple(others), cells["finish"], look, colour, cells["texture"]
+        )
+    return materials
+
+
+def find_ready(words: str) -> ReadyMaterial | None:
+    """Return the material of which some words are a name, whatever their case and spacing."""
+    name = " ".join(words.lower().split())
+    found = (m for m in ready_materials().values() if name in (m.name, *m.other_names))
+    return next(found, None)
+
+
+def ready_material(words: str) -> ReadyMaterial:
+    """Return the material of that name, or raise an error that suggests one."""
+    if (found := find_ready(words)) is None:
+        raise ConfigError(
+            "there is no ready material {name!r}; {suggest}",
+            name=words,
+            suggest=suggest(words, ready_names()),
+        )
+    return found
+
+
+def ready_names() -> list[str]:
+    return [name for each in ready_materials().values() for name in (each.name, *each.other_names)]

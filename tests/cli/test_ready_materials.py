@@ -1,0 +1,116 @@
+"""Materials that come with soundini. No test here has CLIP."""
+
+import json
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from PIL import Image
+
+import media_factory as make
+from soundini import SoundEditor
+from soundini.editing.method import with_models
+from soundini.hearing.table import read_table
+from soundini.media.synthetic.sounds import shower, write_wav
+from soundini.models.ready import FOLDER, find_ready, ready_materials, ready_names
+from soundini.paper.packs.ready import DECODER, read_latent
+from soundini.paper.sampling.ready import turns_of
+from soundini.paper.surfaces.finishes import FINISHES
+from soundini.paper.surfaces.looks import LOOKS
+from soundini.request.edit import EditRequest, MaskRequest, preset_for
+
+from .conftest import assert_refused
+
+BOX = "0.25,0.25,0.5,0.5"
+RAIN_AS_HONEY = "class,effect,thing\nRain,,honey\nRain on surface,,honey\n"
+
+
+@pytest.fixture
+def patter(tmp_path):
+    write_wav(tmp_path / "take.wav", shower(2.0))
+    return tmp_path / "take.wav"
+
+
+def test_every_material_of_the_sounds_is_shipped_and_listed(run):
+    assert all(find_ready(row.thing) for row in read_table().values())
+    assert len(set(ready_names())) == len(ready_names())
+    assert sum(file.stat().st_size for file in FOLDER.iterdir()) <= 5_000_000
+    listed = " ".join(run("effects")[1].split())
+    for name, material in ready_materials().items():
+        assert name in listed
+        assert material.finish in FINISHES
+        assert material.look in ("", *LOOKS)
+        assert read_latent(material).shape == (3, *DECODER.size)
+
+
+def test_gold_needs_no_pack_and_its_recipe_gives_the_same_bytes(run, video, out, tmp_path):
+    asked = (video, "--text", " Gold", "--box", BOX, "--end", 3)
+    code, printed, _ = run("edit", *asked, "-o", out)
+    assert code == 0
+    assert 'the ready material "gold"' in printed
+    again = run("edit", "--recipe", out.with_suffix(".recipe.json"), "-o", tmp_path / "again.mp4")
+    assert "the same bytes as recorded" in again[1]
+    assert "models       materials" in run("edit", *asked, "-o", out, "--dry-run")[1]
+    assert run("preview", *asked, "-o", tmp_path / "a.png")[0] == 0
+    with Image.open(tmp_path / "a.png") as strip:
+        source, edited = np.array_split(np.asarray(strip, float) @ (1, 0, -1), 2)
+    assert edited.mean() > source.mean() + 10
+
+
+def test_a_sound_without_an_effect_turns_an_object_into_its_material(run, patter, out, tmp_path):
+    frame = make.texture(64, 96) // 3
+    frame[16:48, 24:72] = 30, 90, 240
+    video = make.write_video(tmp_path / "block.mp4", [frame] * 4, fps=2)
+    table = f"sound.table={json.dumps(RAIN_AS_HONEY)}"
+    code, printed, _ = run("edit", video, "-s", patter, "--set", table, "--object", BOX, "-o", out)
+    assert code == 0
+    assert 'the ready material "honey"' in printed
+
+
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        ("--text jade", "weights fetch paper-cpu"),
+        ("--text gold --seed 1", "weights fetch paper-cpu"),
+        ("--text gold --set sampling.steps=9", "weights fetch paper-cpu"),
+        ("--text gold --models paper-cpu", "weights fetch"),
+        ("--text golt --models materials", "gold"),
+        ("--text gold --models materials --method vqgan-clip", "only painted"),
+    ],
+)
+def test_anything_else_would_be_sampled(run, video, out, words, said):
+    assert_refused(run("edit", video, *words.split(), "--box", BOX, "-o", out), said)
+
+
+@pytest.mark.parametrize(
+    ("text", "marks", "models"),
+    [("snow", None, "embedded"), ("a car on fire", BOX, "embedded"), ("snow", BOX, "materials")],
+)
+def test_beside_a_sound_the_words_of_an_effect_still_choose_it(video, out, text, marks, models):
+    recipe = preset_for("embedded", "fast").replace(guidance__text=text)
+    request = EditRequest(
+        video=video, sound="self", output=out, mask=MaskRequest(object=marks), recipe=recipe
+    )
+    assert with_models(request).models == models
+
+
+@pytest.mark.parametrize("name", ["honey", "moss"], ids=["shaded", "tiled"])
+def test_windows_do_not_show(name):
+    wide = make.texture(48, 80)
+    frames = np.stack([wide[:, i : i + 64] for i in range(5)])
+    mask = np.pad(np.ones((28, 44)), 10)
+    editor = SoundEditor.from_pretrained("materials")
+    recipe = preset_for("materials", "fast").replace(guidance__text=name)
+    whole, cut = (
+        editor(frames, mask=mask, recipe=recipe.replace(window__stride=stride)).frames
+        for stride in (4, 1)
+    )
+    assert np.abs(whole.astype(int) - cut).max() <= 1
+    assert np.abs(whole.astype(int) - frames).mean((1, 2, 3)).min() > 5
+
+
+def test_a_material_finishes_spreading_although_the_sound_wavers():
+    heard = ["gold", "ice", "gold", "moss", "ice", "ice", "ice"]
+    turns = turns_of(SimpleNamespace(stuff=heard.__getitem__, cover=np.ones(7)), np.arange(7) / 5)
+    assert [turn.new for turn in turns] == ["gold", *["ice"] * 6]
+    assert [turn.share for turn in turns] == pytest.approx([1, 0, 0.25, 0.5, 0.75, 1, 1])

@@ -18,6 +18,7 @@ from soundini.paper.sampling.ready import turns_of
 from soundini.paper.surfaces.finishes import FINISHES
 from soundini.paper.surfaces.looks import LOOKS
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
+from soundini.request.record import Record
 
 from .conftest import assert_refused
 
@@ -114,3 +115,20 @@ def test_a_material_finishes_spreading_although_the_sound_wavers():
     turns = turns_of(SimpleNamespace(stuff=heard.__getitem__, cover=np.ones(7)), np.arange(7) / 5)
     assert [turn.new for turn in turns] == ["gold", *["ice"] * 6]
     assert [turn.share for turn in turns] == pytest.approx([1, 0, 0.25, 0.5, 0.75, 1, 1])
+
+
+def test_a_row_that_an_earlier_release_began_to_sample_goes_on_so(
+    run, video, tmp_path, monkeypatch
+):
+    rows = tmp_path / "rows.json"
+    row = {"video": video.name, "sound": "take.wav", "name": "made", "end": 2}
+    write_wav(tmp_path / "take.wav", shower(2.0))
+    rows.write_text(json.dumps({**row, "set": "guidance.text=gold"}))
+    assert run("batch", rows)[0] == 0
+    made = Record.read(tmp_path / "made.recipe.json").request.absolute()
+    assert made.models == "materials"
+    made.output.unlink()
+    begun = made.model_copy(update={"models": "paper-cpu"})
+    job = SimpleNamespace(state="stopped", versions={"soundini": "0.7.2"}, request=begun)
+    monkeypatch.setattr("soundini.batch.run.read_record", lambda _: job)
+    assert_refused(run("batch", rows), "weights fetch")

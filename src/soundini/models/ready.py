@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 
 from soundini.base.settings_files import parse_table
-from soundini.config.section import suggest
 from soundini.errors import ConfigError
 from soundini.models.store import LAPTOP_PACKS
 
@@ -61,9 +61,9 @@ def ready_material(words: str) -> ReadyMaterial:
     """Return the material of that name, or raise an error that suggests one."""
     if (found := find_ready(words)) is None:
         raise ConfigError(
-            "there is no ready material {name!r}; {suggest}",
+            "there is no ready material {name!r}; the nearest is {nearest}",
             name=words,
-            suggest=suggest(words, ready_names()),
+            nearest=get_close_matches(words, ready_names(), 1, 0.0)[0],
         )
     return found
 

@@ -16,7 +16,7 @@ from soundini.paper.surfaces import patterns
 from soundini.paper.surfaces.body import FRINGE, Body
 from soundini.paper.surfaces.patterns import look_up, shrunk, wrapped
 from soundini.paper.surfaces.prior import channels
-from soundini.paper.surfaces.shader import CALM, Finish, Shaded, Surface
+from soundini.paper.surfaces.shader import CALM, Finish, Shaded, Unlit
 
 EMBER = (1.0, 0.25, 0.035)
 """Light of what glows by its heat."""
@@ -32,10 +32,10 @@ RING = 0.05
 FINISHES: dict[str, Finish] = {}
 
 
-def finish(phrases: str, **fields: Any) -> Callable[[Callable[[Surface], Shaded]], Finish]:
+def finish(phrases: str, **fields: Any) -> Callable[[Callable[[Unlit], Shaded]], Finish]:
     """Enter a function into :data:`FINISHES`, with its phrases joined by commas, and fields of :class:`Finish`."""
 
-    def enter(apply: Callable[[Surface], Shaded]) -> Finish:
+    def enter(apply: Callable[[Unlit], Shaded]) -> Finish:
         FINISHES[apply.__name__] = Finish(apply, tuple(phrases.split(", ")), **fields)
         return FINISHES[apply.__name__]
 
@@ -43,7 +43,7 @@ def finish(phrases: str, **fields: Any) -> Callable[[Callable[[Surface], Shaded]
 
 
 @finish("gold, chrome, silver, bronze, brass, copper, polished steel, a mirror", pattern=0.12)
-def metal(surface: Surface) -> Shaded:
+def metal(surface: Unlit) -> Shaded:
     around, lamps = surface.mirrored
     level = surface.brightest**0.75
     mirrored = (1.3 * around + 0.6 * lamps) * surface.sampled * (1.2 * surface.own).exp()
@@ -60,7 +60,7 @@ def metal(surface: Surface) -> Shaded:
     detail=0.4,
     is_clear=True,
 )
-def water(surface: Surface) -> Shaded:
+def water(surface: Unlit) -> Shaded:
     # Without a colour, a liquid would be taken for glass.
     paleness = surface.mean.amin(1, keepdim=True) / surface.brightest
     surface, caustics = _wavy(surface, slope=0.4, speed=0.55)
@@ -75,12 +75,12 @@ def water(surface: Surface) -> Shaded:
     detail=0.5,
     is_clear=True,
 )
-def glass(surface: Surface) -> Shaded:
+def glass(surface: Unlit) -> Shaded:
     return surface.shaded(_clear(surface, 0.95) + _gloss(surface, 0.077))
 
 
 @finish("honey, slime, syrup", pattern=0.1, detail=0.3, is_clear=True)
-def viscous(surface: Surface) -> Shaded:
+def viscous(surface: Unlit) -> Shaded:
     surface, _ = _wavy(surface, slope=0.15, speed=0.1)
     # Light that is scattered inside takes more colour the farther it goes.
     inner = (surface.albedo / surface.brightest) ** (1 + 1.2 * surface.facing)
@@ -89,7 +89,7 @@ def viscous(surface: Surface) -> Shaded:
 
 
 @finish("soap bubbles", pattern=0.4, bump=0.3, is_clear=True)
-def soapy(surface: Surface) -> Shaded:
+def soapy(surface: Unlit) -> Shaded:
     film = 9 * surface.facing + 4 * surface.skin[:, 1:] - surface.seconds
     sheen = 1 + 0.65 * torch.sin(film + channels(film, 0.0, 2.1, 4.2))
     mirrored = (0.08 + 0.5 * (1 - surface.facing)) * sheen
@@ -97,31 +97,31 @@ def soapy(surface: Surface) -> Shaded:
 
 
 @finish("ice, frost, frozen", pattern=0.6, bump=0.3, detail=1.0, is_clear=True)
-def ice(surface: Surface) -> Shaded:
+def ice(surface: Unlit) -> Shaded:
     cracks = 0.6 * surface.rough * _cracks(surface.skin, surface.facing)
     return surface.shaded(_clear(surface, 0.6) + cracks + 0.9 * _gloss(surface, 0.056))
 
 
 @finish("lava, fire, flames, glowing embers, magma", pattern=0.5, bump=0.8, detail=1.0, glows=True)
-def molten(surface: Surface) -> Shaded:
+def molten(surface: Unlit) -> Shaded:
     glow = _glow(surface, crust=1.0, embers=0.85, speed=0.12)
     return surface.shaded(_charred(surface) + 0.25 * _gloss(surface), glow)
 
 
 @finish("electricity, blue electricity, lightning, plasma", pattern=0.5, detail=1.0, glows=True)
-def electric(surface: Surface) -> Shaded:
+def electric(surface: Unlit) -> Shaded:
     surface, _ = _wavy(surface, slope=0.3, speed=0.9)
     glow = _glow(surface, crust=0.7, speed=0.9)
     return surface.shaded(_charred(surface) + 0.5 * _gloss(surface), glow)
 
 
 @finish("neon light, a hologram, laser beams", pattern=0.3, detail=1.0, glows=True)
-def neon(surface: Surface) -> Shaded:
+def neon(surface: Unlit) -> Shaded:
     return surface.shaded(_charred(surface) + 0.6 * _gloss(surface), _glow(surface))
 
 
 @finish("marble, white marble, onyx, alabaster", pattern=0.25)
-def stone(surface: Surface) -> Shaded:
+def stone(surface: Unlit) -> Shaded:
     surface = replace(surface, dye=1 - 0.8 * surface.rough * _veins(surface.skin))
     light = _diffuse(surface)
     pale = torch.lerp(light.mean(1, keepdim=True), light, 0.25)
@@ -129,53 +129,53 @@ def stone(surface: Surface) -> Shaded:
 
 
 @finish("porcelain, plastic, candy, stained glass, scales, jade", bump=0.1)
-def glazed(surface: Surface) -> Shaded:
+def glazed(surface: Unlit) -> Shaded:
     return surface.shaded(_carved(surface) + 0.8 * _gloss(surface))
 
 
 @finish("chocolate, rubber, wax", pattern=0.15)
-def smooth(surface: Surface) -> Shaded:
+def smooth(surface: Unlit) -> Shaded:
     return surface.shaded(_carved(surface) + 0.45 * _gloss(surface, 0.03))
 
 
 @finish("moss, grass, leaves, flowers, fur, feathers, snow, clouds, straw", bump=0.15)
-def soft(surface: Surface) -> Shaded:
+def soft(surface: Unlit) -> Shaded:
     surface = _tufted(surface, 1.0)
     return surface.shaded(_carved(surface))
 
 
 @finish("wool, knitted wool, yarn, crochet", pattern=0.25, detail=0.4)
-def knitted(surface: Surface) -> Shaded:
+def knitted(surface: Unlit) -> Shaded:
     stitches = _stitches(surface.skin + 0.06 * surface.body.form[:, :2], surface.body.pixels)
     surface = _tufted(replace(surface, lift=surface.lift + surface.rough**0.5 * stitches), 0.4)
     return surface.shaded(_carved(surface))
 
 
 @finish("wood, oak", pattern=0.3)
-def wooden(surface: Surface) -> Shaded:
+def wooden(surface: Unlit) -> Shaded:
     surface = replace(surface, dye=_rings(surface))
     return surface.shaded(_carved(surface) + 0.12 * _gloss(surface))
 
 
 @finish("polished wood, mahogany", pattern=0.3)
-def varnished(surface: Surface) -> Shaded:
+def varnished(surface: Unlit) -> Shaded:
     surface = replace(surface, dye=_rings(surface))
     return surface.shaded(_carved(surface) + 0.6 * _gloss(surface))
 
 
 @finish("rust, stone, sand, clay, bricks, paper, cloth, gears, stripes", pattern=0.7, bump=0.08)
-def dull(surface: Surface) -> Shaded:
+def dull(surface: Unlit) -> Shaded:
     return surface.shaded(_carved(surface) + 0.1 * _gloss(surface))
 
 
-def _diffuse(surface: Surface) -> Tensor:
+def _diffuse(surface: Unlit) -> Tensor:
     """Return soft light, for a material whose reflections show its form."""
     lambert = 0.25 + 1.2 * ((surface.key + 0.35) / 1.35).clamp(min=0) ** 2
     falling = lambert * surface.sampled * surface.own.exp()
     return surface.albedo * falling / (0.65 + 0.35 * falling)
 
 
-def _carved(surface: Surface) -> Tensor:
+def _carved(surface: Unlit) -> Tensor:
     """Return light that shows the form through a pattern: from the side, with dark hollows and a dark outline."""
     body = surface.body
     lambert = 0.12 + 1.5 * ((surface.key + 0.2) / 1.2).clamp(min=0) ** 2
@@ -190,18 +190,18 @@ def _carved(surface: Surface) -> Tensor:
     return 1.15 * albedo * falling / (0.78 + 0.22 * falling)
 
 
-def _charred(surface: Surface) -> Tensor:
+def _charred(surface: Unlit) -> Tensor:
     return 0.03 * _diffuse(surface).mean(1, keepdim=True) / surface.mean.mean(1, keepdim=True)
 
 
-def _gloss(surface: Surface, highlights: float = 0.02) -> Tensor:
+def _gloss(surface: Unlit, highlights: float = 0.02) -> Tensor:
     """Return what a varnish reflects."""
     around, lamps = surface.mirrored
     fresnel = 0.03 + 0.9 * (1 - surface.facing).square().square()
     return fresnel * (around + 0.25) + highlights * surface.rough * lamps.square()
 
 
-def _clear(surface: Surface, share: float) -> Tensor:
+def _clear(surface: Unlit, share: float) -> Tensor:
     """Return the light of a material through which some share of the scene is seen."""
     body = surface.body
     behind = look_up(body.behind, body.place + REFRACTION * body.unit * surface.normal).square()
@@ -214,7 +214,7 @@ def _clear(surface: Surface, share: float) -> Tensor:
     return torch.lerp(milky, through, share * surface.rough**0.5)
 
 
-def _wavy(surface: Surface, *, slope: float, speed: float) -> tuple[Surface, Tensor]:
+def _wavy(surface: Unlit, *, slope: float, speed: float) -> tuple[Unlit, Tensor]:
     """Let waves run down a surface, and return their caustics too."""
     skin, rough = surface.skin, surface.rough
     down = channels(skin, 0.0, speed * surface.seconds)
@@ -233,7 +233,7 @@ def _wavy(surface: Surface, *, slope: float, speed: float) -> tuple[Surface, Ten
     return moved, rough * (-5 * waves[:, 1:].abs()).exp() * torch.sigmoid(2 * swell)
 
 
-def _tufted(surface: Surface, length: float) -> Surface:
+def _tufted(surface: Unlit, length: float) -> Unlit:
     body, skin = surface.body, surface.skin
     tufts = surface.rough * wrapped(shrunk(patterns.clouds(skin.device)[:, 1:], body.pixels), skin)
     matte = _grown(body, length * surface.rough * torch.sigmoid(tufts - 0.8))
@@ -244,7 +244,7 @@ def _tufted(surface: Surface, length: float) -> Surface:
     )
 
 
-def _rings(surface: Surface) -> Tensor:
+def _rings(surface: Unlit) -> Tensor:
     """Return the colour of growth rings, which bend around the form as in a carving. Those of a few pixels fade."""
     body, skin = surface.body, surface.skin
     along = skin * channels(skin, 0.4, 0.12)
@@ -289,7 +289,7 @@ def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
 
 
 def _glow(
-    surface: Surface, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0
+    surface: Unlit, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0
 ) -> Tensor:
     """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright.
 

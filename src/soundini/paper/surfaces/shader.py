@@ -125,7 +125,7 @@ class Finish:
         is_clear: whether it reads ``Body.behind``.
     """
 
-    apply: Callable[[Surface], Shaded]
+    apply: Callable[[Unlit], Shaded]
     phrases: tuple[str, ...]
     pattern: float = 1.0
     bump: float = 0.0
@@ -135,7 +135,7 @@ class Finish:
 
 
 @dataclass(frozen=True, eq=False)
-class Surface:
+class Unlit:
     """A material on a thing, before it is lit. A finish replaces some of the fields, and adds up light from the properties.
 
     Args:
@@ -244,7 +244,7 @@ def shade(
         shift: offset of the texture in tiles, ``[2]``.
     """
     skin = body.skin if shift is None else body.skin + TILE * shift.view(1, 2, 1, 1)
-    surface = Surface(shader, finish, body, seconds, skin, body.matte)
+    surface = Unlit(shader, finish, body, seconds, skin, body.matte)
     if ripple is not None:
         lift = ripple.square().sum(1, keepdim=True)
         surface = replace(surface, skin=skin + 0.02 * ripple, tilt=ripple, lift=lift)

@@ -26,7 +26,9 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
         ours = {"probability": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (ours if name in ("soundini", "soft edge") else {})
+        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (
+            ours if name in ("soundini", "soft edge") else {}
+        )
 
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
 

@@ -11,7 +11,7 @@ from soundini.cues.hits import hits_along
 from soundini.drawing.film import keeps_tones
 from soundini.editing.passes import SHORTER_BY, Pass
 from soundini.effects.registry import all_effects
-from soundini.errors import Message, Option
+from soundini.errors import Message, Option, first_few
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.loudness import onset_times
 from soundini.models.store import LIGHT_PACK
@@ -172,8 +172,7 @@ def misses(one: Pass) -> Iterator[Message]:
 
 
 def _listed(seconds: list[float]) -> str:
-    named = [f"{round(each, 3):g}" for each in seconds[:MOST_NAMED]]
-    return ", ".join(named) + ", ..." * (len(seconds) > MOST_NAMED)
+    return first_few((f"{round(each, 3):g}" for each in seconds), MOST_NAMED)
 
 
 def _is_heard_apart(one: Pass, times: np.ndarray) -> bool:

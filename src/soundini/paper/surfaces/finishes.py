@@ -288,9 +288,7 @@ def _cracks(skin: Tensor, facing: Tensor) -> Tensor:
     )
 
 
-def _glow(
-    surface: Unlit, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0
-) -> Tensor:
+def _glow(surface: Unlit, *, crust: float = 0.0, embers: float = 0.0, speed: float = 0.0) -> Tensor:
     """Return the light of a melt between plates of crust. It is hottest in the thing's folds, and where the texture is bright.
 
     Args:

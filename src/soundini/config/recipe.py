@@ -338,7 +338,7 @@ class EffectConfig(Section):
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
     figures: Literal["parsed", "followed"] = "parsed"
-    """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main ones exact mattes if
+    """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main ones closer mattes if
     ``soundini weights fetch objects`` was run, and takes much longer."""
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a

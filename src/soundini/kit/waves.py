@@ -160,6 +160,6 @@ def project_tile(
         shares = np.broadcast_to(weight[part, None], x.shape).copy()
         # OpenCV is much slower where it has to look across a border.
         padded = cv2.copyMakeBorder(fields, 0, 2, 0, 2, cv2.BORDER_WRAP)
-        for total, field in zip(seen, cv2.split(read(padded, y, x)), strict=False):
-            cv2.accumulateProduct(field, shares, total[part])
+        for index, field in enumerate(cv2.split(read(padded, y, x))[: len(seen)]):
+            cv2.accumulateProduct(field, shares, seen[index, part])
     return seen.reshape(*tile.shape[:-2], *right.shape)

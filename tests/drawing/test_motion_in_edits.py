@@ -94,12 +94,17 @@ def test_flames_rise_at_their_own_velocity(whole):
         ("rain", 0.5),
         ("snow_wind", 0.5),
         ("thunderstorm", 0.3),
-        ("underwater", 0.5),
     ],
 )
 def test_the_scene_is_kept(whole, scene, what, least):
     """Bolts cross most of this small scene, and nothing shows beneath them."""
     assert detail_kept(scene, whole(what), np.ones(scene.shape[:3])) > least
+
+
+def test_houses_and_street_are_kept_under_water(whole, scene):
+    """The sky becomes the water's surface."""
+    below_sky = scene[..., 2] < 185
+    assert detail_kept(scene, whole("underwater"), below_sky.astype(float)) > 0.82
 
 
 def test_a_quiet_sound_changes_less(editor, scene):

@@ -160,6 +160,6 @@ def project_tile(
         shares = np.broadcast_to(weight[part, None], x.shape).copy()
         # OpenCV is much slower where it has to look across a border.
         padded = cv2.copyMakeBorder(fields, 0, 2, 0, 2, cv2.BORDER_WRAP)
-        for index, field in enumerate(cv2.split(read(padded, y, x))[: len(seen)]):
+        for index, field in enumerate(cv2.split(read(padded, y, x))[:count]):
             cv2.accumulateProduct(field, shares, seen[index, part])
     return seen.reshape(*tile.shape[:-2], *right.shape)

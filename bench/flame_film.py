@@ -1,4 +1,4 @@
-"""Simulate the film of a flame as hot gas. Run this script to write kit/flame.png again.
+"""Simulate the film of a flame as hot gas. Run this script to write kit/flame.webp again.
 
 The film is shipped, because the simulation is chaotic: another processor would round its way to other flames.
 """
@@ -9,7 +9,14 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import lerp, smoothstep
-from soundini.kit.flames import FILM, FLAME_COLUMNS, FLAME_FOOT, FLAME_ROWS, FLAME_STEPS
+from soundini.kit.flames import (
+    FILM,
+    FILM_STRIPS,
+    FLAME_COLUMNS,
+    FLAME_FOOT,
+    FLAME_ROWS,
+    FLAME_STEPS,
+)
 
 WARM_UP = 45  # steps before the film begins
 OVERLAP = 12  # steps in which its end fades into its beginning
@@ -99,4 +106,5 @@ def _slope(field: np.ndarray, right: int, down: int) -> np.ndarray:
 
 
 if __name__ == "__main__":
-    cv2.imwrite(str(FILM), np.vstack([*simulate()]), (cv2.IMWRITE_PNG_COMPRESSION, 9))
+    strips = np.vsplit(np.vstack([*simulate()]), FILM_STRIPS)
+    cv2.imwrite(str(FILM), np.hstack(strips))  # lossless by default

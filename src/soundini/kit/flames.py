@@ -17,7 +17,8 @@ from soundini.kit.scene import Scene
 from soundini.kit.settings import recolor
 from soundini.scene.picture import runs
 
-FILM = Path(__file__).with_name("flame.png")
+FILM = Path(__file__).with_name("flame.webp")
+FILM_STRIPS = 3  # side by side, because one would be too high for WebP
 FLAME_STEPS = 240  # pictures after which the film repeats
 FLAME_ROWS = 192
 FLAME_COLUMNS = 128
@@ -80,7 +81,7 @@ def flame_film() -> np.ndarray:
     """Return the heat of a flame over time, ``uint8 [FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS]``."""
     film = cv2.imdecode(np.fromfile(FILM, np.uint8), cv2.IMREAD_GRAYSCALE)
     assert film is not None
-    return film.reshape(FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS)
+    return np.vstack(np.hsplit(film, FILM_STRIPS)).reshape(FLAME_STEPS, FLAME_ROWS, FLAME_COLUMNS)
 
 
 def flame_at(time: float, random: np.ndarray, dtype: int = cv2.CV_8U) -> np.ndarray:

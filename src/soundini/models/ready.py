@@ -34,7 +34,7 @@ class ReadyMaterial:
     @property
     def file(self) -> Path:
         """Its latent, as a lossless picture."""
-        return FOLDER / f"{self.name.replace(' ', '_')}.png"
+        return FOLDER / f"{self.name.replace(' ', '_')}.webp"
 
 
 @cache

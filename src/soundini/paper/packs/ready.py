@@ -83,15 +83,13 @@ def read_latent(material: ReadyMaterial) -> Tensor:
         loading("a material", material.file, "install soundini again"),
         Image.open(material.file) as picture,
     ):
-        levels = torch.from_numpy(np.asarray(picture, np.float32)).view(3, *DECODER.size)
+        levels = torch.from_numpy(np.asarray(picture.convert("L"), np.float32)).view(
+            3, *DECODER.size
+        )
     return DECODER.tinted(levels - _ZERO, material.colour)
 
 
 def write_latent(material: ReadyMaterial, latent: Tensor) -> None:
-    """Write the channels below each other. What a tile does not read is left out, and so is the colour of its finest level."""
-    latent = latent * (DECODER.equalise(torch.ones_like(latent)[None])[0] > 0)
-    finest = latent[..., : DECODER.side]
-    finest[0] = 3 * (finest[0] / 3).round()
-    finest[1:] = 0
-    levels = (latent + _ZERO).round().clamp(0, 255).byte()
-    Image.fromarray(levels.flatten(0, 1).numpy()).save(material.file, optimize=True)
+    """Write the channels below each other."""
+    levels = (DECODER.quantised(latent) + _ZERO).clamp(0, 255).byte()
+    Image.fromarray(levels.flatten(0, 1).numpy()).save(material.file, lossless=True)

@@ -16,6 +16,8 @@ from soundini.paper.diffusion.schedule import NoiseSchedule
 
 DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
 """Standard deviation of the brightness in each level of the pyramid, the finest first."""
+PRECISION = (0.225, 0.14, 0.1, 0.06)
+"""Steps of brightness in which the finest levels are stored. Their own grain hides the error."""
 FINE_LEVELS = 3
 CHROMA = (0.15, 0.35, 0.5, 0.5, 0.45, 0.35, 0.25)
 """Standard deviation of the colour in each level, as a fraction of that of the brightness."""
@@ -163,6 +165,17 @@ class MaterialDecoder:
         tinted = latents.clone()
         tinted[..., row, column] = (mean / torch.tensor(TINT)).to(latents).view(3, 1, 1)
         return tinted
+
+    def quantised(self, latent: Tensor) -> Tensor:
+        """Round a latent, ``[3, h, w]``, so that it compresses well. What a tile does not read becomes 0."""
+        rounded = torch.zeros_like(latent)
+        for number, (y, x) in enumerate(self._cells()):
+            step = torch.ones(3, 1, 1)
+            if number < len(PRECISION):
+                step[1:] = 2 / CHROMA[number]
+                step = (step * PRECISION[number] / DEVIATIONS[number]).round()
+            rounded[:, y, x] = step * (latent[:, y, x] / step).round()
+        return rounded
 
     def equalise(self, gradient: Tensor) -> Tensor:
         """Give each channel of each level a gradient of unit size. CLIP's own has almost no coarse structure."""

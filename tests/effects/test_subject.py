@@ -82,29 +82,33 @@ def test_an_explosion_behind_a_crowd_does_not_show_at_its_feet(monkeypatch):
     assert np.abs(whole - cut_in_two)[:50].mean() < 0.02
 
 
-def test_the_sea_rises_high_behind_a_portrait():
-    scene = sample_scene("room")
-    change = np.abs(drawn("sea", scene) - scene.picture.mean(-1))
-    assert change[95:125, :120].mean() > 0.05
-    assert change[50:150, 150:250].max() < 0.01
+@pytest.mark.parametrize("time", [0.0, 1.1, 2.2])
+def test_in_a_portrait_the_sea_sinks_below_the_face(time):
+    scene = replace(sample_scene("room"), moment=Moment(time))
+    is_wet = np.abs(drawn("sea", scene) - scene.picture.mean(-1)) > 0.03
+    assert is_wet[:150, 160:230].mean() < 0.02
+    assert is_wet[150:, :40].mean() > 0.7
 
 
-@pytest.mark.parametrize("place", ["room", "sky"])
-def test_behind_a_portrait_no_wave_covers_the_chin_and_the_horizon_stays(place):
-    scene = with_person("room", np.s_[30:, 120:280])
-    if place == "sky":
-        shares = scene.layers.shares
-        shares[:, :100, :120] = shares[:, :100, 280:] = 0
-        shares[PARTS.index("sky"), :100, :120] = shares[PARTS.index("sky"), :100, 280:] = 1
-    horizons = []
-    for amount in (0.4, 1.0):
-        light = drawn("sea", replace(scene, amount=amount))
-        change = np.abs(light - scene.picture.clip(0, 1).mean(-1))
-        assert change[-40:, 140:260].max() < 0.01
-        assert (change[:40, :100].max() < 0.01) == (place == "sky")
-        edges = np.abs(np.diff(change if place == "sky" else light, axis=0))
-        horizons.append(np.argmax(edges[:, :100].mean(1) > 0.02))
-    assert horizons == pytest.approx([0.36 * SIZE[0]] * 2, abs=8)
+def test_in_a_portrait_nothing_floats_in_the_sea_that_is_taken_for_a_person():
+    scrap = np.s_[165:185, 10:70]
+    scene = with_person("room", scrap)
+    before, after = scene.picture.mean(-1)[scrap], drawn("sea", scene)[scrap]
+    assert np.corrcoef(before.ravel(), after.ravel())[0, 1] < 0.3
+
+
+@pytest.mark.parametrize("name", ["sea", "river"])
+def test_water_crosses_a_portrait_whatever_ground_is_beside_it(name):
+    scene = with_person("street", np.s_[20:, 120:260])
+    red, _, blue = builtin_effects()[name](scene)[-15:].mean(0).T
+    assert (blue > red + 0.05).mean() > 0.9
+
+
+def test_shards_leave_a_face_whole():
+    face = np.s_[40:200, 130:250]
+    scene = replace(with_person("lake", face), moment=Moment(1.0, age=0.6))
+    before, after = scene.picture.mean(-1)[face], drawn("shatter", scene)[face]
+    assert np.corrcoef(before.ravel(), after.ravel())[0, 1] > 0.7
 
 
 def test_a_new_background_covers_a_speck_and_spares_a_smaller_person():
@@ -114,14 +118,6 @@ def test_a_new_background_covers_a_speck_and_spares_a_smaller_person():
     layers = Layers(shares, np.dstack([shares.sum(0)] * 3))
     assert layers.front[56, 56] == layers.background[56, 56] == 1
     assert layers.background[170, 335] < 0.01
-
-
-def test_the_sea_brings_its_sky_into_a_portrait():
-    scene = sample_scene("room")
-    before, after = (
-        each[:30, :100].mean((0, 1)) for each in (scene.picture, builtin_effects()["sea"](scene))
-    )
-    assert after[2] - after[0] > 0.2 > before[2] - before[0]
 
 
 def test_a_storm_brings_clouds_and_a_bolt_into_a_room():

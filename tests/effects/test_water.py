@@ -88,6 +88,12 @@ def test_waves_roll_in_from_the_horizon():
     assert 0 < max(range(-8, 9), key=likeness) < 8
 
 
+def test_a_breaker_lasts():
+    film = [seen(sea, moment=Moment(t))[1][70:, :, 0] for t in np.arange(0, 2, 0.1)]
+    white_by_quarter = (np.array(film) > 0.6).reshape(20, -1, 4, WIDTH // 4).mean((1, 3))
+    assert np.abs(np.diff(white_by_quarter, axis=0)).max() < 0.1
+
+
 def test_a_river_crosses_the_ground_between_banks():
     """It is farther away on one side, or at one height if it runs aside."""
     down, aside = (

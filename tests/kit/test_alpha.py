@@ -8,9 +8,9 @@ import pytest
 
 from soundini.base.pixels import blend
 from soundini.base.resize import shrink
-from soundini.effects.registry import builtin_effects
 from soundini.kit import Canvas
 from soundini.kit.testing import sample_scene
+from soundini.kit.water import pour
 from soundini.masks.parts import masks_of_parts
 from soundini.scene.layers import PARTS, Layers
 from soundini.scene.objects.followed import _with_exact
@@ -54,8 +54,7 @@ def test_paint_behind_strands_looks_as_if_they_were_filmed_before_it(mattes):
     assert np.abs(canvas.picture - before(BLUE)).max() < 0.03
 
 
-def test_strands_before_the_sea_keep_nothing_of_their_wall(mattes):
-    green, red = (builtin_effects()["sea"](scene_of(mattes, c)) for c in (GREEN, GREEN[[1, 0, 2]]))
-    assert np.abs(green - red)[STRANDS].max() < 0.03
-    sky = np.roll(green, 1, 1)
-    assert np.abs(green - blend(sky, HAIR, ALPHA))[STRANDS].max() < 0.03
+def test_strands_before_water_keep_nothing_of_their_wall(mattes):
+    picture = before(GREEN)
+    pour(scene_of(mattes, GREEN), picture, np.full_like(picture, BLUE), 1 - ALPHA)
+    assert np.abs(picture - before(BLUE))[STRANDS].max() < 0.03

@@ -27,6 +27,7 @@ from soundini.scene.layers import FOREGROUND
 
 FLASH = 0.11  # seconds in which the flash falls to a third
 JOLT = 0.13  # the same for the camera
+AFTERGLOW = 0.22  # for the rays
 WAVE = 0.3  # and for the wave's speed
 SETTLES = 0.6  # and for the dust
 OVER = 3.0  # seconds after which nothing is left
@@ -103,7 +104,8 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
     levels = scene.draws("rays", scene.moment.strike).rng.random(RAYS)
     rays = np.interp(angle, np.linspace(-np.pi, np.pi, RAYS + 1), [*levels, levels[0]])
     reach = 0.24 + 0.7 * scene.coverage(*FOREGROUND)  # beyond whoever fills the picture
-    burst = flash * (0.4 + 2.2 * smoothstep(rays, 0.45, 0.95)) * np.exp(-far / reach)
+    glow = settings.flash * float(np.exp(-age / AFTERGLOW))
+    burst = (0.4 * flash + 2.2 * glow * smoothstep(rays, 0.45, 0.95)) * np.exp(-far / reach)
     ring = 0.75 * wave * (1 - radius) * crest**3 * (0.4 + rays)
     color = rgb(settings.color)
     canvas.light(2.2 * burst + ring, color, row=0)

@@ -120,13 +120,14 @@ class Course:
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",
+    place=water.place,
     settings=RiverSettings,
 )
 def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     """Let a river run through the scene, from a brook to white water."""
     opacity = min(1.0, 6 * scene.amount)
     # Banks must not move with the loudness.
-    basin = water.find_basin(replace(scene, amount=opacity), EYE_LEVEL)
+    basin = water.find_basin(replace(scene, amount=opacity), EYE_LEVEL, scene.sites)
     first = basin.first
     count = scene.size[0] - first
     if count < 4:

@@ -7,6 +7,7 @@ As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundin
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -18,10 +19,11 @@ from soundini.kit import (
     Canvas,
     Color,
     Factor,
+    Particles,
     Scene,
     Settings,
     Size,
-    blur,
+    blend,
     effect,
     lerp,
     recolor,
@@ -29,10 +31,7 @@ from soundini.kit import (
     water,
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
-from soundini.kit.layout import Shot
-from soundini.kit.light import SMALL_SKY
-from soundini.kit.mirror import without_figures
-from soundini.kit.subject import portrait_share
+from soundini.kit.particles import falling
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -46,16 +45,13 @@ from soundini.kit.water_light import (
     wet_bank,
 )
 from soundini.kit.waves import foam_texture, project_tile, waves
-from soundini.scene.layers import unknown
 
 WATER = "#29b0f0"  # its natural colour
 DEEP = (0.07, 0.25, 0.29)  # deep water, relative to daylight
 CLEAR = (0.2, 0.36, 0.29)  # thin water that light shines through, such as crests
 MILKY = (0.3, 0.42, 0.4)  # water that is full of bubbles
-BEHIND = 0.64  # fraction of a portrait that it fills behind people
-SKY = ((0.36, 0.56, 0.8), (0.8, 0.88, 0.94))  # behind a portrait: high up, and at the horizon
-DEFOCUS = 2.0  # units between the points of that backdrop, which is out of focus
-OPENS = (0.02, 0.25)  # amounts between which that backdrop appears
+TROPICAL = (0.7, 1.3, 1.75)  # factor on these in a portrait, where it has no sky to mirror
+COMES_IN = 0.25  # amount from which its horizon no longer moves with the loudness
 SHORE = (0.7, 1.7)  # its way from the horizon to the picture's foot, per amount near 0 and at 1
 BEACH = 0.25  # slope of the ground
 TONGUES = (0.4, 0.4)  # width in picture heights and relative reach of the water's tongues
@@ -69,11 +65,16 @@ EBB = 0.3  # distance from the foot over which it falls to the ground
 WAVELENGTH = 1.45
 WAVE_HEIGHT = 0.19
 UNEVEN = (22.0, 24.0)  # length of the pattern by which waves differ
+DRIFT = 0.25  # of that pattern to the right, in a second
 RIPPLES = (0.8, 0.15)  # length and slope of the finest waves
 WIND_SEA = (3.0, 0.17)  # and of larger ones
 CHOP_HEIGHT = 0.011  # of those
 SPRAY = 0.05  # how far white water is thrown up
 FOAM = 0.6  # of the pattern of foam
+SWELL = (0.4, 0.09)  # length and height of the heaves in the last crest of a portrait
+TROUGH = 0.26  # how far that crest sinks in the middle, in the picture's shorter side
+MIST = 0.2  # how high its spray rises
+DROPS = (Particles("spray", 4, 1.5, 0.55, speed=0.6), Particles("drops", 15, 3, 1.1))
 
 
 class SeaSettings(Settings):
@@ -87,10 +88,6 @@ class SeaSettings(Settings):
     """Factor on the foam."""
 
 
-def _place(shot: Shot) -> list[float]:
-    return [portrait_share(shot)] * len(shot)
-
-
 @effect(
     "sea",
     words=("ocean", "wave", "waves", "surf", "beach", "seaside"),
@@ -101,58 +98,27 @@ def _place(shot: Shot) -> list[float]:
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",
-    place=_place,
+    place=water.place,
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     """Let the sea come in from the horizon, with breakers, until it covers the ground."""
-    portrait = 0 if scene.has_region else scene.sites
-    front = float(lerp(water.IN_FRONT, BEHIND, portrait))
-    # Once it has come in, its horizon does not move with the loudness.
-    basin = water.find_basin(
-        replace(scene, amount=min(1.0, scene.amount / OPENS[1])), EYE_LEVEL, front
-    )
-    if basin.in_front and portrait > 0.5:
-        _behind_portrait(scene, canvas, front)
-    elif scene.size[0] - basin.first >= 4:
-        look, cover, depth = _surf(scene, basin)
-        if basin.own:
-            cover *= min(1.0, 2 * scene.amount)
-        picture = canvas.picture[basin.first :]
-        if not basin.in_front:
-            damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
-            wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
-        water.pour(scene, picture, look, cover)
-
-
-def _behind_portrait(scene: Scene, canvas: Canvas, fraction: float) -> None:
-    """Make the sea a backdrop. Its horizon stays, and no wave comes before people, whose chin may be at the picture's foot."""
-    has_sky = scene.layout.sky >= SMALL_SKY
-    size = scene.grid_size(DEFOCUS)
-    small = (
-        without_figures(scene, scene.shrunk(size))
-        if has_sky
-        else cv2.resize(_open_sky(scene, 1 - fraction), size)
-    )
-    alpha = np.full(small.shape[:2], not has_sky, np.float32)
-    moved, camera = (
-        tuple(each * size[1] / scene.size[0] for each in pair)
-        for pair in (scene.moment.moved, scene.moment.camera)
-    )
-    empty = replace(
-        scene,
-        picture=small,
-        layers=unknown(small),
-        matte=np.ones_like(alpha),
-        shot_layout=scene.layout,
-        moment=replace(scene.moment, moved=moved, camera=camera),
-    )
-    basin = water.find_basin(replace(empty, amount=1), EYE_LEVEL, fraction)
-    look, cover, _ = _surf(empty, basin)
-    water.pour(empty, small[basin.first :], look, cover)
-    alpha[basin.first :] = np.maximum(alpha[basin.first :], cover)
-    alpha = scene.enlarged(alpha * smoothstep(scene.amount, *OPENS)) * scene.layers.background
-    water.pour(scene, canvas.picture, blur(small, 0.5), alpha)
+    coming = replace(scene, amount=min(1.0, scene.amount / COMES_IN))
+    basin = water.find_basin(coming, EYE_LEVEL, scene.sites)
+    if basin.is_portrait:  # it passes in front of people, so that no fault of their matte shows
+        basin = replace(basin, level=0)
+    if scene.size[0] - basin.first < 4:
+        return
+    look, cover, depth = _surf(scene, basin)
+    if basin.own:
+        cover *= min(1.0, 2 * scene.amount)
+    picture = canvas.picture[basin.first :]
+    if basin.is_portrait:
+        _throw_spray(scene, picture, cover)
+    elif not basin.in_front:
+        damp = min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)
+        wet_bank(picture, damp * scene.ground[basin.first :, :: scene.layers.step])
+    water.pour(scene, picture, look, cover)
 
 
 def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
@@ -168,7 +134,10 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
         lift = depth - still
     else:  # nothing rises from below the picture
         lift = np.maximum(depth, 0) * np.minimum((count - 1 - rows) / (EBB * height), 1)
-    seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
+    lift *= basin.near[:, None]
+    if basin.is_portrait:
+        lift += _last_crest(scene, basin, fields)
+    seen = water.nearest_points(rows - lift)[:count]
     fields = [depth / (FLOOD * height), *fields]
     boiling = froth(scene, seen.shape)
     seen = _with_spray(scene, basin, seen, fields[-1], boiling[..., 0])
@@ -183,15 +152,42 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
     return shaded(scene, basin, surface, cover, light, roughness=1), cover, depth
 
 
-def _open_sky(scene: Scene, horizon: float) -> np.ndarray:
-    """Return a small sky that ends at a row, in picture heights. A sea that ends at a blurred wall looks pasted on."""
-    rows, columns = scene.grid(4)
-    above = np.maximum(horizon - rows / scene.size[0], 0)
-    at = rows, columns - 6 * scene.unit * scene.moment.time
-    clouds = scene.noise("clouds", (45 * scene.unit, 210 * scene.unit), at, period=20)
-    pale = lerp(np.exp(-above / 0.18), 1.15, 0.8 * smoothstep(clouds, 0.45, 0.95))
-    zenith, haze = np.multiply(SKY, min(1.0, 0.1 + scene.brightness))
-    return tint(1 - pale, zenith) + tint(pale, haze)
+def _last_crest(scene: Scene, basin: Basin, fields: list[np.ndarray]) -> np.ndarray:
+    """End the water with a breaking crest, which hides the horizon and sinks below a face.
+
+    It is added to the fields of :func:`_roll` in place. Return how far it lifts the water, pixels, ``[R, w]``.
+    """
+    height, width = scene.size
+    thin, down, _, white, tumbling = fields
+    across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
+    at = np.full_like(across, scene.moment.camera[1]), across
+    heave = 2 * scene.noise("swell", SWELL[0] * height, at, period=PERIOD / 2) - 1
+    below = basin.below_end / height
+    face = smoothstep(below, 0.3, 0)
+    thin += 0.8 * face * face
+    down *= 1 + 0.6 * face
+    # The breakers before it would be one white band with it.
+    white *= 0.6
+    white += 0.27 * scene.amount
+    tumbling *= 0.55 * (1 - face)
+    tumbling += scene.amount * smoothstep(below - 0.09 * heave, 0.05, -0.03)
+    middle = np.exp(-np.square((across - width / 2) / (0.5 * height)))
+    lift = SWELL[1] * height * scene.amount * heave * (1 - 0.6 * middle)
+    lift -= TROUGH * min(scene.size) * middle
+    return lift * np.clip(1 - below / 0.6, 0, 1)
+
+
+def _throw_spray(scene: Scene[SeaSettings], picture: np.ndarray, cover: np.ndarray) -> None:
+    """Draw mist and drops above the last crest, in place, into the rows that ``cover`` has."""
+    count = len(cover)
+    near = cv2.blur(cover, (9, round(MIST * scene.size[0]) + 1), anchor=(4, 0))
+    near *= smoothstep(np.arange(count, dtype=np.float32)[:, None], 0, 0.15 * count)
+    plumes = scene.noise("plumes", (150 * scene.unit, 60 * scene.unit), period=0.6)
+    near *= scene.enlarged(scene.amount * (0.35 + 0.8 * plumes))[-count:]
+    drops = falling(scene, DROPS, 1, 0.3, -0.35, sheets=False)[-count:]
+    alpha = 0.8 * near**4 + smoothstep(drops + near, 0.95, 1.4) * smoothstep(near, 0, 0.4)
+    alpha = np.minimum(scene.settings.foam * alpha, 0.9)
+    picture[:] = blend(picture, np.sqrt(Daylight.of(scene).white), alpha)
 
 
 def bay(scene: Scene, basin: Basin, flood: float, reach: float, tongues: float = 0.0) -> np.ndarray:
@@ -240,7 +236,8 @@ def _roll(
     near = basin.near[:, None]
     coarse = Plane(scene, basin.near, BROAD_STEP * plane.step)
     deep, wide = UNEVEN
-    broad = project_tile(tile[0].T.copy(), coarse, (deep * height, wide * height))
+    drift = DRIFT * height * scene.moment.time, 0.0
+    broad = project_tile(_sandbanks(scene.seed), coarse, (deep * height, wide * height), drift)
     length = WIND_SEA[0] * height
     chop, down, right = project_tile(tile, plane, (length, length), scene.moment.moved)
     # Breakers are long, so half of the columns do for them.
@@ -274,6 +271,12 @@ def _roll(
         cv2.resize(each, down.shape[::-1]) for each in (depth, high * face, steep, white, tumbling)
     )
     return depth, [thin, WIND_SEA[1] * down + steep, WIND_SEA[1] * right, white, tumbling]
+
+
+@lru_cache(maxsize=8)
+def _sandbanks(seed: int) -> np.ndarray:
+    """Return the tile by which waves differ. If it changed as fast as they do, breakers would pop up and vanish."""
+    return waves(seed, 0)[0].T.copy()
 
 
 def _white_water(
@@ -347,6 +350,9 @@ def _surface(
         body += (0.7 if settings.color == WATER else 0.25) * (np.minimum(own, 0.3) - body)
     body += tint(thin, shining(CLEAR)) + tint(smoothstep(white, 0.05, 1.1), shining(MILKY))
     murk = 1 - cv2.exp(-6 * np.maximum(depth, 0))
+    if basin.is_portrait:
+        body *= TROPICAL
+        murk *= 1 - 0.5 * np.minimum(thin, 1)
     body = through_water(scene, basin.first, (down, right), body, murk)
     return Surface(
         down, right, body, white, spread(foam_texture(scene.seed), FOAM), tumbling, boiling

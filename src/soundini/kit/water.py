@@ -24,8 +24,10 @@ from soundini.base.pixels import (
 )
 from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness, nearness_below
+from soundini.kit.layout import Shot
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
+from soundini.kit.subject import portrait_share
 from soundini.scene.layers import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
@@ -52,6 +54,7 @@ class Basin:
         in_front: whether no ground is seen, so that the water is in front of everything but people.
         end: row where water in front ends, counted from ``first``.
         level: row of the picture at which people stand in water in front.
+        is_portrait: whether it is in front because people fill the picture's foot.
     """
 
     first: int
@@ -60,6 +63,7 @@ class Basin:
     in_front: bool = False
     end: float = 0.0
     level: float = 0.0
+    is_portrait: bool = False
 
     @property
     def below_end(self) -> np.ndarray:
@@ -67,21 +71,27 @@ class Basin:
         return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
-def find_basin(scene: Scene, eye_level: float = 0.3, front: float = IN_FRONT) -> Basin:
+def place(shot: Shot) -> list[float]:
+    """Return how surely a shot is a portrait, for each of its frames."""
+    return [portrait_share(shot)] * len(shot)
+
+
+def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> Basin:
     """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible.
 
     Args:
         eye_level: how far the horizon is above the end of water in front, picture heights.
-        front: see :data:`IN_FRONT`.
+        portrait: see :func:`place`. The scraps of ground beside a portrait are too small for water.
     """
     height = scene.size[0]
-    water, ground = _water_and_ground(scene)
+    is_portrait = portrait > 0.5 and not scene.has_region
+    water, ground = (0, 0) if is_portrait else _water_and_ground(scene)
     own = water > HAS_WATER
     in_front = not own and ground <= HAS_GROUND
     end = 0.0
     if in_front:
         rows = scene.box[0]
-        line = rows.stop - front * scene.amount * (rows.stop - rows.start)
+        line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
         near = nearness_below(line - eye_level * height, height)
         first = min(max(0, int(line - ABOVE * height)), height - 1)
         end = line - first
@@ -93,7 +103,7 @@ def find_basin(scene: Scene, eye_level: float = 0.3, front: float = IN_FRONT) ->
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, people get wet like everything else.
     level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
-    return Basin(first, near[first:], own, in_front, end, level)
+    return Basin(first, near[first:], own, in_front, end, level, is_portrait)
 
 
 def _water_and_ground(scene: Scene) -> tuple[float, float]:

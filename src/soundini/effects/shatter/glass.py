@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, scale
+from soundini.base.pixels import blend, lerp, scale
 from soundini.kit.camera import warp
 from soundini.kit.fragments import SUBPIXEL_BITS, fixed_point
 from soundini.kit.scene import Scene
@@ -90,7 +90,8 @@ class Shards:
                 picture, _without(scene, picture, scene.thing.matte), np.float32(gone) * gaps
             )
         else:
-            behind = scale(picture, 1 - np.float32(DARK * gone) * gaps)
+            dark = np.float32(DARK * gone) * lerp(0.4, 1, scene.behind(0))
+            behind = scale(picture, 1 - dark * gaps)
         centres = self.corners.mean(1)
         places = centres + self.moved
         narrow = np.maximum(np.abs(np.cos(self.tilt)), 0.12)
@@ -117,7 +118,10 @@ class Shards:
         wave = np.float32(2 * np.pi / (SHEEN_PERIOD * scene.unit))
         sheen = np.sin(wave * (x + y) + each(np.angle(self.bend + 1e-6) + 3 * self.tilt))
         sheen = each(self.shine) * (0.25 + 0.75 * sheen * sheen)
-        glass = blend(warp(picture, y, x), rgb(SHEEN), sheen)
+        glass = warp(picture, y, x)
+        if not scene.thing:  # faces stay whole behind clear glass
+            glass = blend(picture, glass, scene.behind(0) * warp(scene.behind(0), y, x))
+        glass = blend(glass, rgb(SHEEN), sheen)
         # What was beyond the border carries no picture, and is clear glass.
         carried = (labels > 0) & (x > 0) & (x < scene.size[1]) & (y > 0) & (y < scene.size[0])
         if scene.thing:

@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
 _FLASH = 0.2
 """Seconds after a burst of sound begins in which its flash hides the rest of the effect."""
+_SWELL = 0.5
+"""Seconds after a hit within which its sound is loudest."""
 _SPREAD = 1.0
 """Seconds after which a material has risen over its object."""
 _WITHOUT_HIT = 2**-4
@@ -227,6 +229,9 @@ def choose(edit: FileEdit, wanted: int) -> list[int]:
     # Where the user has deleted a hit, the sound is loud and nothing is seen.
     strength = edit.track.strength * (least_strength(one.driver) + _WITHOUT_HIT)
     loudest = max(covered, key=lambda i: float(strength[i]))
+    strikes = any(effect.strikes for effect in one.cues.effects.values())
+    if strikes and one.cues.ages[loudest] < _SWELL:
+        loudest = next(i for i in covered if one.cues.onsets[i] == one.cues.onsets[loudest])
     # A burst begins with a flash that hides it.
     seen = edit.times[loudest] + (_SPREAD if one.sampler and one.sampler.paints else _FLASH)
     later = [i for i in covered if i >= loudest and edit.times[i] <= seen]

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.compose import WeightedTerm
     from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
 
-__version__ = "0.9.0"
+__version__ = "0.9.1"
 
 keep_old_paths()
 

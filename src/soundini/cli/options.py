@@ -119,7 +119,7 @@ class MaskOptions:
     """Where to edit. By default, the effect goes where it belongs in the scene."""
 
     object: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|X,Y,W,H|subject")]] = ()
-    """A thing that is followed through its shot: a point on it, a box around it, or the main subject of each shot. @2s after it
+    """An object that is followed through its shot: a point on it, a box around it, or the main subject of each shot. @2s after it
     names a time. Repeat it to add points; not:X,Y takes away."""
     mask: UseAppendAction[Annotated[tuple[str, ...], option("PATH|FRAME=PATH", "-m")]] = ()
     """Image, video or folder of images, white = edit; or stills: -m 0=a.png -m 48=b.png."""
@@ -130,7 +130,8 @@ class MaskOptions:
     polygon: Annotated[str | None, option("X1,Y1,X2,Y2,...")] = None
     """Polygon by its corners, in pixels or fractions."""
     region: Annotated[
-        str | None, option("sky|ground|water|plants|building|mountain|person|animal|vehicle")
+        str | None,
+        option("sky|ground|water|plants|building|mountain|person|animal|vehicle|background"),
     ] = None
     """Parts of the scene by name, several joined by commas."""
     whole_frame: FlagCreatePairsOff[bool] = False

@@ -233,7 +233,7 @@ class SoundEditor:
             mask: 1 = edit, in [0, 1] (or 0 to 255, or bool); one for all frames or one for each. The recipe's ``region`` inverts,
                 dilates, feathers and tracks it. None, and the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
-            object: a thing that is followed instead, as in :func:`soundini.edit_file`.
+            object: what is followed instead, as in :func:`soundini.edit_file`.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
             recipe: settings, or the name of a preset.
@@ -454,7 +454,7 @@ def edit_file(
         whole_frame: edit everything.
         region: parts of the scene by name: ``"sky"``, ``"ground"``, ``"water"``, ``"plants"``, ``"building"``, ``"mountain"``,
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
-        object: a thing that is followed through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
+        object: what is followed through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
             frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to take away, or ``"subject"``; several in a list.
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
             (``"48"``, ``"2.0s"``). None: at the first frame.

@@ -54,7 +54,7 @@ class MaskRequest(Section):
         polygon: ``x1,y1,x2,y2,...``.
         whole_frame: edit everything.
         region: parts of the scene, such as ``sky`` or ``person,animal``.
-        object: a thing that is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
+        object: what is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
             ``subject``; or several of these, joined by semicolons.
     """
 

@@ -33,7 +33,7 @@ class RunOptions:
     run_folder: Annotated[Path, arg(name="run", metavar="FOLDER")]
     """Folder of checkpoints, samples and logs. An interrupted run resumes there."""
     recipe: Annotated[Path | None, arg(metavar="YAML")] = None
-    """A YAML file of settings. Default: those of the shipped weights, or the published ones for the paper's models."""
+    """A YAML file of settings. Default: the model's file in soundini_lab/recipes."""
     set: Annotated[UseAppendAction[tuple[str, ...]], arg(metavar="NAME=VALUE")] = ()
     """A setting of the recipe, such as steps=200."""
 

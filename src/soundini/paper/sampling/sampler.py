@@ -254,7 +254,7 @@ class Steps:
         return x, losses
 
     def _lag(self, window: Window) -> Callable[[int], float]:
-        """Return by how many average steps the work is behind the count, after some steps of a window. Coarse ones are quick."""
+        """Return a function that says how much a count of steps overstates the work done, since coarse steps are quick."""
         costs = np.cumsum([0, *step_costs(self.sampler.recipe, window.size)])
         steps = np.linspace(0, self.sampler.window_steps, len(costs))
         return lambda taken: taken - float(np.interp(taken, steps, costs / costs[-1] * steps[-1]))

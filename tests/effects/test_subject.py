@@ -30,7 +30,7 @@ def drawn(name, scene):
 
 
 @pytest.mark.parametrize(
-    "name", ["thunderstorm", "night", "fireworks", "siren", "underwater", "rain"]
+    "name", ["thunderstorm", "night", "fireworks", "siren", "underwater", "rain", "snow_wind"]
 )
 def test_the_subject_keeps_most_of_its_contrast(name):
     box = np.s_[70:180, 150:190]
@@ -102,6 +102,14 @@ def test_water_crosses_a_portrait_whatever_ground_is_beside_it(name):
     scene = with_person("street", np.s_[20:, 120:260])
     red, _, blue = builtin_effects()[name](scene)[-15:].mean(0).T
     assert (blue > red + 0.05).mean() > 0.9
+
+
+def test_no_snow_settles_beside_a_portrait():
+    far, near = (
+        with_person("street", box) for box in (np.s_[70:180, 150:190], np.s_[20:, 120:260])
+    )
+    white, bare = (np.median(drawn("snow_wind", each)[-40:, :90]) for each in (far, near))
+    assert white > bare + 0.2
 
 
 def test_shards_leave_a_face_whole():

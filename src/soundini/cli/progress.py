@@ -96,7 +96,7 @@ class EditProgress(_Bars):
         self._windows = 1
         self._frames = 0
         """Frames of an edit that takes no steps."""
-        self._fitted = 0.0
+        self._fitted = self._first_frame = 0.0
         self._began = self._seen = time.perf_counter()
 
     def show(self, event: EditEvent) -> None:
@@ -115,8 +115,10 @@ class EditProgress(_Bars):
             done = event.index + 1
             self._bar.update(self._task, completed=done, total=self._frames)
             now = time.perf_counter() - self._began
-            if now > _SECONDS_BETWEEN_LINES and self._is_due():
-                left = now / done * (self._frames - done)
+            if done == 1:  # its time includes the preparation
+                self._first_frame = now
+            if now > self._first_frame + _SECONDS_BETWEEN_LINES and self._is_due():
+                left = (now - self._first_frame) / (done - 1) * (self._frames - done)
                 print(
                     f"frame {done}/{self._frames}, {now:.0f} s, about {left:.0f} s left", flush=True
                 )

@@ -16,6 +16,7 @@ from soundini.kit import (
     Settings,
     Size,
     Spot,
+    blur,
     effect,
     rgb,
     smoothstep,
@@ -96,7 +97,8 @@ def impact(scene: Scene[ImpactSettings], canvas: Canvas) -> Iterator[Layer]:
     front = (far - 0.95 * radius) / (0.022 + 0.05 * radius)
     crest = np.exp(-np.minimum(front**2, 30))
     push = -2.3 * PUSH * wave * front * crest * smoothstep(far, 0, 0.15) / far
-    push *= 1 - 0.8 * shrink(scene.layers.front, far.shape[::-1])  # faces keep their shape
+    around = blur(shrink(scene.layers.front, far.shape[::-1]), PUSH / 4)
+    push *= 1 - 0.9 * np.minimum(4 * around, 1)  # heads keep their shape
     canvas.refract(push * down, push * right)
 
     yield "light"

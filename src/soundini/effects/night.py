@@ -27,7 +27,7 @@ MOONLIGHT = (0.22, 0.34, 0.52)
 ZENITH = (0.015, 0.045, 0.14)
 HORIZON = (0.16, 0.3, 0.5)
 FAR = (55, 1.2)  # fireflies in a square of the frame's height, and their radius in units
-NEAR = (9, 2.3)
+NEAR = (12, 2.3)
 WANDER = 26.0  # units
 BLINK = 2.2  # seconds from one glow of a firefly to its next
 HALOS = ((3.5, 5), (5.0, 16))
@@ -76,7 +76,7 @@ def night(scene: Scene[NightSettings], canvas: Canvas) -> Iterator[Layer]:
 
 
 def _fireflies(scene: Scene[NightSettings], name: str, count: float, radius: float) -> np.ndarray:
-    """Draw fireflies that wander and blink. Few fly high."""
+    """Draw fireflies that wander and blink. Few fly high, except in a close-up."""
     height, width = scene.size
     number = scene.settings.fireflies * count * max(1.0, width / height)
     points, strengths = scatter(scene, name, number, speed=0, margin=2 * WANDER, sway=0)
@@ -84,7 +84,8 @@ def _fireflies(scene: Scene[NightSettings], name: str, count: float, radius: flo
     time = scene.moment.time / BLINK * (0.6 + 0.6 * strengths[:, None])
     waves = np.sin(2 * np.pi * (phases + time * (0.23, 0.31, 0.71, 0.59, 1)))
     points += WANDER * scene.unit * (waves[:, :2] + 0.35 * waves[:, 2:4])
-    lit = (0.08 + smoothstep(waves[:, 4], -0.7, 0.6)) * smoothstep(points[:, 0] / height, 0.15, 0.5)
+    low = smoothstep(points[:, 0] / height + scene.close_up, 0.15, 0.5)
+    lit = (0.08 + smoothstep(waves[:, 4], -0.7, 0.6)) * low
     field = np.zeros(scene.size, np.float32)
-    dots(field, points, 2.2 * strengths * lit, radius * scene.unit)
+    dots(field, points, 2.2 * strengths * lit, radius * scene.unit * (1 + 0.3 * scene.close_up))
     return field

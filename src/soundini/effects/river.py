@@ -25,6 +25,7 @@ from soundini.kit import (
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane, nearness
 from soundini.kit.scene import lattice, read_lattice
+from soundini.kit.subject import portrait_sites
 from soundini.kit.water import Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -47,6 +48,7 @@ CLEAR = 15.0  # depth at which a third of the ground's light is left, units
 DAMP = 34.0  # how far above the water its banks are wet at most, units
 HOLLOWS = 60.0  # depth of black specks in white ground, units
 BANK = 22.0  # height of the far bank close to the camera, units
+FAR_END = 70.0  # depth up to which water in front fades in, units
 LAPPING = 1.5  # how far waves run up the banks, units
 OWN_DEPTH = 3.0  # factor on the depth of the scene's own water, which has no shallow banks
 WADING = 0.1  # how far it rises on what stands in it, relative to its depth
@@ -120,7 +122,7 @@ class Course:
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",
-    place=water.place,
+    place=portrait_sites,
     settings=RiverSettings,
 )
 def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
@@ -146,7 +148,9 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     raised, down, right, white, lace, rapids = water.all_as_seen(fields, seen)
 
     depth, damp = _shore(scene, basin, plane, depth, raised)
-    cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 2.5))
+    # Water in front has no bank, so its far end is out of focus.
+    wet = smoothstep(depth, 0, FAR_END if basin.in_front else 2.5)
+    cover = water.covered(scene, basin, seen, wet)
 
     light = Daylight.of(scene)
     settings = scene.settings
@@ -175,19 +179,18 @@ def _shore(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Roughen the water's edge. Return the new depth, and how damp the banks are, both ``[r, w]``."""
     first = basin.first
-    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
-    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
     stains = scene.noise("stains", (20 * scene.unit, 70 * scene.unit))
     stains = cv2.resize(stains, (depth.shape[1], scene.size[0]))[first:]
     if basin.in_front:
-        depth = depth + DAMP * (stains - 0.5)
+        return depth + DAMP * (stains - 0.5), np.zeros_like(depth)
+    # Water creeps into the dark hollows of the ground first, so that its edge is as rough as they are.
+    bed = grey(scene.picture[first:])[:, :: scene.layers.step]
     hollows = HOLLOWS / np.sqrt(plane.near[:, None]) * (cv2.blur(bed, (9, 9)) - bed)
     depth = depth + (hollows + LAPPING * raised)
     damp = 0.5 * smoothstep(depth + DAMP * stains, 3, 6) + 0.5 * smoothstep(depth, -10, 4)
     damp += _far_bank(scene, depth, plane.near) * (0.3 + stains)
-    soaks = 1 - scene.layers.front - scene.layers.sky if basin.in_front else scene.ground
-    damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount) * soaks[first:, :: scene.layers.step]
-    return depth, damp
+    damp = np.minimum(damp, 1.3) * min(1.0, 2 * scene.amount)
+    return depth, damp * scene.ground[first:, :: scene.layers.step]
 
 
 def _far_bank(scene: Scene, depth: np.ndarray, near: np.ndarray) -> np.ndarray:

@@ -32,6 +32,7 @@ from soundini.kit import (
 )
 from soundini.kit.ground import FOCAL_LENGTH, Plane
 from soundini.kit.particles import falling
+from soundini.kit.subject import portrait_sites
 from soundini.kit.water import BROAD_STEP, Basin
 from soundini.kit.water_light import (
     EYE_LEVEL,
@@ -98,7 +99,7 @@ class SeaSettings(Settings):
     needs={"layout", "water", "ground"},
     edge="none",
     layer="cover",
-    place=water.place,
+    place=portrait_sites,
     settings=SeaSettings,
 )
 def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:

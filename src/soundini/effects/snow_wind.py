@@ -18,6 +18,7 @@ from soundini.kit import (
     effect,
     rgb,
 )
+from soundini.kit.subject import portrait_sites
 from soundini.kit.volumes import steady
 
 AIR = (0.97, 1.0, 1.03)
@@ -52,7 +53,7 @@ class SnowSettings(Settings):
     velocity=DriftConfig().snow_wind,
     sway=(0.05, 1.9),
     snowy_form_of="gust",
-    needs={"layout"},
+    place=portrait_sites,
     layer="cover",
     settings=SnowSettings,
 )
@@ -63,7 +64,10 @@ def snow_wind(scene: Scene[SnowSettings], canvas: Canvas) -> Iterator[Layer]:
     air = color * AIR
     canvas.amount = steady(scene.amount)
     canvas.grade(gain=(0.80, 0.87, 0.96), saturation=0.5, contrast=0.7)
-    canvas.settle(color * SNOW, color * SHADOW)
+    canvas.key_light()
+    # Beside a portrait, it would settle in patches that come and go.
+    if scene.has_region or not scene.layers.has_solid_figures or scene.sites <= 0.5:
+        canvas.settle(color * SNOW, color * SHADOW)
     canvas.clouds(air, brightness=0.9, shade=0.155, roughness=0.4)
     canvas.fog(air, 0.55, brightness=0.8, gusts=1.0)
     yield "light"

@@ -14,6 +14,7 @@ import numpy as np
 
 from soundini.base.pixels import (
     blend,
+    blur,
     decontaminate,
     distance_inside,
     grey,
@@ -24,16 +25,15 @@ from soundini.base.pixels import (
 )
 from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness, nearness_below
-from soundini.kit.layout import Shot
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
-from soundini.kit.subject import portrait_share
 from soundini.scene.layers import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
 HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it
 IN_FRONT = 0.38  # fraction of a region without ground that water in front of it covers at 1
 CLOSE_UP_LEVEL = 0.88  # row at which people stand in water in front, picture heights
+SEEN_BELOW = 0.1  # depth to which they are seen in it, picture heights
 BELOW = 0.22  # from how far below the picture waves can rise into it, picture heights
 ABOVE = 0.14  # how far waves reach above the end of water in front, picture heights
 OPEN_SKY = np.array([0.88, 0.95, 1.0], np.float32)  # an unseen sky, relative to the highlights
@@ -71,17 +71,12 @@ class Basin:
         return np.arange(len(self.near), dtype=np.float32)[:, None] - np.float32(self.end)
 
 
-def place(shot: Shot) -> list[float]:
-    """Return how surely a shot is a portrait, for each of its frames."""
-    return [portrait_share(shot)] * len(shot)
-
-
 def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> Basin:
     """Choose the scene's own water, its ground, or a place in front of everything: the first that is possible.
 
     Args:
         eye_level: how far the horizon is above the end of water in front, picture heights.
-        portrait: see :func:`place`. The scraps of ground beside a portrait are too small for water.
+        portrait: how surely the shot is one. The scraps of ground beside a portrait are too small for water.
     """
     height = scene.size[0]
     is_portrait = portrait > 0.5 and not scene.has_region
@@ -103,6 +98,8 @@ def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> B
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, people get wet like everything else.
     level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
+    if is_portrait:  # in an upright picture, the face is higher up
+        level -= 0.35 * max(0, height - scene.size[1])
     return Basin(first, near[first:], own, in_front, end, level, is_portrait)
 
 
@@ -207,10 +204,13 @@ def covered(
     front = scene.layers.front[basin.first :]
     is_solid = scene.layers.has_solid_figures  # unlike those of release 0.4
     if basin.in_front:
-        behind = np.clip(basin.level - basin.first - seen, 0, 1)
-        people = (
-            1 - scene.layers.background[basin.first :] if is_solid else smoothstep(front, 0.3, 0.7)
-        )
+        above = basin.level - basin.first - seen
+        behind, people = np.clip(above, 0, 1), smoothstep(front, 0.3, 0.7)
+        if is_solid:  # a body fades below a smooth waterline
+            above = blur(above, 4 * scene.unit)
+            fading = smoothstep(above, -SEEN_BELOW * scene.size[0], 0)
+            behind = lerp(np.clip(above, 0, 1), fading, 0.45)
+            people = 1 - scene.layers.background[basin.first :]
         return cv2.resize(wet, size) * (1 - cv2.resize(behind, size) * people)
     contact = scene.contact[basin.first :] - basin.first
     level = np.arange(len(seen), dtype=np.float32)[:, None]

@@ -68,7 +68,7 @@ def birds(scene: Scene[BirdSettings], canvas: Canvas) -> None:
     amount = canvas.amount = steady(scene.amount)
     canvas.grade(gain=1 + sunlight * rgb((0.0, -0.1, -0.22)), contrast=1.1)
     color = rgb(scene.sites)
-    sheet = Sheet(scene, defocus=0.4)
+    sheet = Sheet(scene, defocus=0.4 + scene.close_up)
     _flock(scene, sheet, color, amount)
     for call in recent_strikes(scene, STARTLED_SECONDS):
         _startled(scene, sheet, call, color)

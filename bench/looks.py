@@ -151,10 +151,10 @@ def worst(looks: Looks) -> None:
     """Show three failures."""
     failures = (
         ("sea", "cherries_30_320x180.mp4"),
-        ("thunderstorm", CUPS),
+        ("explosion", PALMS),
         ("fire", "brink_loop_512.mp4"),
     )
-    tiles = [(effect, looks.edit(clip, effect, 4, STEADY)[1][-1]) for effect, clip in failures]
+    tiles = [(effect, looks.edit(clip, effect, 9, STEADY)[1][-1]) for effect, clip in failures]
     looks.save("worst", tiles, (360, 202), 3)
 
 

@@ -137,7 +137,11 @@ def parse(argv: Sequence[str]) -> "Command | LabCommand":
             prog="soundini",
             description=DESCRIPTION,
             args=group,
-            config=(tyro.conf.OmitArgPrefixes, tyro.conf.OmitSubcommandPrefixes),
+            config=(
+                tyro.conf.OmitArgPrefixes,
+                tyro.conf.OmitSubcommandPrefixes,
+                tyro.conf.HelptextFromCommentsOff,
+            ),
         )
         for group in groups
     ]

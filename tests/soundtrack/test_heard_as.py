@@ -1,8 +1,12 @@
 import numpy as np
 import pytest
 
+from soundini.config.recipe import SoundConfig
 from soundini.errors import ConfigError
+from soundini.hearing.tagger import Tagger, embedded_tagger
+from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
+from soundini.soundtrack.hearing import hear
 from soundini.soundtrack.names import CROSS_FADE, class_of, labelled_shares, named_classes, synonyms
 
 CLASSES = sound_classes("embedded")
@@ -95,3 +99,21 @@ def test_parts_give_way_to_each_other_within_the_cross_fade():
 )
 def test_a_name_counts_where_it_names_the_sound_itself(called, classes):
     assert named_classes(called, CLASSES) == classes
+
+
+@pytest.mark.parametrize(
+    ("called", "rain", "meant"),
+    [
+        ("bees_02", 0.6, "Bee, wasp, etc."),
+        ("bees", 0.99, "Rain"),
+        ("bee eater", 0.6, "Rain"),
+        ("free sound effect", 0.6, "Rain"),
+    ],
+)
+def test_a_name_settles_a_doubt_for_a_class_without_an_effect(monkeypatch, called, rain, meant):
+    tagger = embedded_tagger()
+    guesses = {"Rain": rain} | dict.fromkeys(("Bee, wasp, etc.", "Sound effect"), (1 - rain) / 2)
+    shares = np.float32([guesses.get(name, 0) for name in tagger.classes])
+    monkeypatch.setattr(Tagger, "__call__", lambda _, w, times, s: np.tile(shares, (len(times), 1)))
+    heard = hear(SYNTHETIC["rain"](1.0), tagger, SoundConfig(called=called))
+    assert heard.main_class.name == meant

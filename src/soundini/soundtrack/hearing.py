@@ -16,7 +16,13 @@ from soundini.hearing.table import SAMPLED, SoundClass, check_columns, read_tabl
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
 from soundini.soundtrack.align import AlignedSound, PlacedSound
-from soundini.soundtrack.names import labelled_shares, named_classes, sayable, snowy_forms
+from soundini.soundtrack.names import (
+    labelled_shares,
+    named_classes,
+    named_tags,
+    sayable,
+    snowy_forms,
+)
 
 NAMED_EVERY = 0.25
 """Seconds between two moments whose classes are listed, in a sound of up to two minutes."""
@@ -154,6 +160,9 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
         called = aligned.sound.called if called == "auto" else called
         if named := tuple(named_classes(called, effects)):
             shares = _weighted_by_name(shares, listener.effects, named)
+        elif undrawn := named_tags(called, (tag for tag in table if table[tag].effect == SAMPLED)):
+            kinds = tuple(tag if tag in undrawn else table[tag].effect for tag in listener.classes)
+            shares = _weighted_by_name(shares, kinds, tuple(undrawn))
         tags = Classes(listener.classes, shares)
         heard = Classes(effects, shares @ (np.array(listener.effects)[:, None] == effects))
     meant = _without_guesses(heard, tags, table) if SAMPLED in heard.names and table else heard

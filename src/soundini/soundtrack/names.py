@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -97,19 +97,33 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
     A word counts only where it names the sound itself. In English the last noun of a compound says what a thing is, so a word
     before an unknown one does not count: a "fire alarm" is an alarm.
     """
+    named = _named(text, {name: (name, *synonyms(name)) for name in all_effects()})
+    return [name for name in classes if name in named]
+
+
+def named_tags(text: str, tags: Iterable[str]) -> set[str]:
+    """Return the classes of AudioSet that a file's name or tags name: ``bees`` -> ``Bee, wasp, etc.``."""
+    neutral = set(NEUTRAL_WORDS.split())
+    words = {
+        tag: [word + plural for word in tag.split(", ") for plural in ("", "s")]
+        for tag in tags
+        if not neutral.issuperset(tag.lower().split())  # such as "Sound effect"
+    }
+    return _named(text, words)
+
+
+def _named(text: str, words: Mapping[str, Sequence[str]]) -> set[str]:
+    known = [(name, _plain(word).split()) for name in words for word in words[name]]
     parted = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text).lower().replace("_", " ")
     phrases = re.split(r"\s[-\N{EN DASH}\N{EM DASH}]\s|[^\w\s'-]|\d+", parted)
     named: set[str] = set()
     for phrase in phrases:
-        named |= _named_in(re.findall(r"[^\W\d_]+", phrase))
-    return [name for name in classes if name in named]
+        named |= _named_in(re.findall(r"[^\W\d_]+", phrase), known)
+    return named
 
 
-def _named_in(words: list[str]) -> set[str]:
+def _named_in(words: list[str], known: list[tuple[str, list[str]]]) -> set[str]:
     """Return the kinds that a phrase names. It is read from its end."""
-    known = [
-        (name, _plain(word).split()) for name in all_effects() for word in (name, *synonyms(name))
-    ]
     named: set[str] = set()
     neutral = set(NEUTRAL_WORDS.split())
     counts = {

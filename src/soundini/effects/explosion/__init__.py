@@ -10,7 +10,6 @@ import numpy as np
 from soundini.base.pixels import add_scaled, decontaminate, grey, scale, tint
 from soundini.config.recipe import DriftConfig
 from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_SIDE, CLOUD_TOP
-from soundini.effects.explosion.fireball import FINER as FINER
 from soundini.effects.explosion.fireball import fireball
 from soundini.kit import (
     Canvas,
@@ -31,7 +30,8 @@ from soundini.kit.flames import FIRE
 from soundini.kit.layout import Spot
 from soundini.kit.particles import debris
 from soundini.kit.pointing import pointed
-from soundini.scene.layers import FOREGROUND, LIVING, PARTS
+from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.layers import PARTS as PARTS
 
 LIGHT = (1.0, 0.6, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)
@@ -47,7 +47,6 @@ BLOOM = 0.65  # brightness of the halo around the fireball
 EXTENT = (1.4, 1.8)  # height and width of the cloud, relative to its size
 OVER = 20.0  # seconds after which nothing is left of it
 CROWD = 0.6  # fraction of the frame's width from which figures form a wall
-UNSURE_HEADS = (0.4, 0.1)  # probability of a person in a crowd between which it stops hiding
 PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
@@ -226,7 +225,7 @@ def _ground_near(scene: Scene, depth: float, moved: tuple[float, float]) -> tupl
 
 
 def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
-    """Hide the ground before a crowd too, and heads of which the parser is unsure. The cloud would show below their feet."""
+    """Hide the ground before a crowd too. The cloud would show below their feet."""
     hidden = 1 - scene.coarse(behind)
     across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
     inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
@@ -235,9 +234,7 @@ def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
         return behind
     is_ground = scene.coarse_parts("ground", "water") > 0.2
     below = (np.maximum.accumulate(wall, 0) & is_ground).astype(np.float32)
-    people = cv2.resize(scene.layers.shares[PARTS.index("person")], scene.size[::-1])
-    free = smoothstep(people, *UNSURE_HEADS)
-    free *= scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
+    free = scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
     return behind * lerp(1, free, 1 - scene.close_up)  # one face can be as wide as a crowd
 
 

@@ -17,7 +17,6 @@ from soundini.kit.strokes import draw_lines
 SPACING = 2  # units between the points at which outlines are found
 OUTLINE_SHARE = 0.35  # of a figure at its outline
 FIGURE_SIZES = (0.003, 0.01)  # fractions of the picture between which an outline fades in
-CERTAINTY = (0.55, 0.75)  # mean share of a figure within it, likewise
 LESSER = (0.06, 0.2)  # its size as a fraction of the largest, likewise
 MARGIN = 16  # points by which an outline runs outside the picture where its figure leaves it
 ROUNDING = 11  # points of an outline that are averaged
@@ -61,24 +60,20 @@ def in_neon(scene: Scene, colors: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
 def _outlines(scene: Scene, figures: np.ndarray) -> list[tuple[np.ndarray, float]]:
     """Return closed lines around figures (column + i row in pixels), each with its brightness.
 
-    Small and doubtful figures fade out, because they come and go from frame to frame.
+    Small figures fade out, because they come and go from frame to frame.
     """
     grown = cv2.dilate(
         figures, np.ones((3, 3), np.uint8)
     )  # the tube lies next to a face, not on it
     solid = np.pad((grown > OUTLINE_SHARE).astype(np.uint8), MARGIN, "edge")
     contours, _ = cv2.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
-    inner = np.s_[MARGIN:-MARGIN, MARGIN:-MARGIN]
-    found = []
-    for contour in contours:
-        if scene.thing or cv2.contourArea(contour) > FIGURE_SIZES[0] * figures.size:
-            inside = cv2.fillPoly(np.zeros_like(solid), [contour], 1)[inner]
-            found.append((contour, float(inside.mean()), cv2.mean(grown, inside)[0]))
-    largest = max((size for _, size, _ in found), default=0) + 1e-6
+    # What lies in the margin does not count.
+    ends = np.add(figures.shape[::-1], MARGIN, dtype=np.int32)
+    sizes = [cv2.contourArea(each.clip(MARGIN, ends)) / figures.size for each in contours]
+    largest = max(sizes, default=0) + 1e-6
     outlines = []
-    for contour, size, certainty in found:
-        level = smoothstep(size, *FIGURE_SIZES) * smoothstep(certainty, *CERTAINTY)
-        level = 1.0 if scene.thing else level
+    for contour, size in zip(contours, sizes, strict=True):
+        level = 1.0 if scene.thing else smoothstep(size, *FIGURE_SIZES)
         level *= smoothstep(size / largest, *LESSER)
         points = (contour[:, 0] - MARGIN + 0.5) * (scene.size[0] / len(figures))
         shifts = range(-(ROUNDING // 2), ROUNDING // 2 + 1)

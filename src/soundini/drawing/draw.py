@@ -24,7 +24,7 @@ from soundini.drawing.film import in_tones, keeps_tones
 from soundini.drawing.flash_guard import FlashGuard
 from soundini.drawing.stream import Drawn, Frame, Stream, take
 from soundini.effects.legacy import in_legacy_look
-from soundini.kit.compose import Composition, Take, find_spot
+from soundini.kit.compose import Composition, Take
 from soundini.kit.layout import ShotLayout, Spot
 from soundini.kit.music import Music
 from soundini.kit.order import HIGHEST, in_order
@@ -184,7 +184,9 @@ class Drawing:
         moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
         take = Take(effect, self.settings[effect.name], 1.0, [moment])
         layout = cue.layouts[0] if cue.layouts else None
-        spot = find_spot(seen, take, seed=self.recipe.seed, layout=layout)
+        whole = np.ones(seen.picture.shape[:2], np.float32)
+        seed = self.recipe.seed
+        spot = Composition(seen, whole, [take], seed=seed, spread=False, layout=layout).spot()
         if spot is None:
             return None
         return effect.name, *_in_frame(stage, spot, seen.picture.shape[1] / len(seen.picture))

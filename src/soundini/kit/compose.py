@@ -40,22 +40,6 @@ class Take:
     amount: float
     moments: Sequence[Moment]
 
-    def own_seed(self, seed: int) -> int:
-        """Return the effect's seed, so that two effects of one edit make different choices."""
-        return stable_seed(seed, *self.effect.name.encode()) & 0x7FFFFFFF
-
-
-def find_spot(seen: Seen, take: Take, *, seed: int, layout: ShotLayout | None) -> Spot | None:
-    """Return where :class:`Composition` puts an effect if there is no mask."""
-    assert seen.mattes is not None
-    source = np.multiply(seen.picture, np.float32(1 / 255))
-    whole = np.ones(source.shape[:2], np.float32)
-    layers = Layers(seen.mattes.parts, source, figures=seen.mattes.figures)
-    own_seed = take.own_seed(seed)
-    return take.effect.spot_in(
-        Scene(source, layers, whole, take.amount, own_seed, take.moments[0], layout, take.settings)
-    )
-
 
 class Composition:
     """The effects of one sound in one picture, ``uint8 [H, W, 3]``: a :class:`~soundini.kit.order.Work`.
@@ -107,7 +91,7 @@ class Composition:
                 with_ground(layers, mask) if is_flooded else layers,
                 region,
                 take.amount,
-                take.own_seed(seed),
+                stable_seed(seed, *effect.name.encode()) & 0x7FFFFFFF,  # each makes its own choices
                 shot_layout=layout,
                 settings=take.settings,
                 thing=thing,
@@ -123,6 +107,11 @@ class Composition:
     @property
     def top(self) -> int:
         return max(work.top for work in self._works)
+
+    def spot(self) -> Spot | None:
+        """Return where the first effect stands, or None if it has no one place here."""
+        first = self._works[0].exposures[0]
+        return first.effect.spot_in(first.scene)
 
     def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
         drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))

@@ -27,6 +27,11 @@ def known_flow(here, there):
     return flow
 
 
+@pytest.fixture
+def with_known_flow(monkeypatch):
+    monkeypatch.setattr("soundini.scene.tracking.dis_flow", known_flow)
+
+
 def numbered(count, size=(40, 120)):
     return [np.full((*size, 3), i, np.uint8) for i in range(count)]
 
@@ -46,20 +51,20 @@ def test_dis_measures_a_known_motion():
 
 
 @pytest.mark.parametrize("keys", [(0,), (9,), (4,), (0, 9), (0, 4, 9), (3, 7)])
+@pytest.mark.usefixtures("with_known_flow")
 def test_a_known_flow_carries_masks_exactly(keys):
     keyframes = {5 + k: bar(10 + STEP * k) for k in keys}
-    masks = list(
-        track_masks(keyframes, keyframes.__getitem__, numbered(10), first=5, flow=known_flow)
-    )
+    masks = list(track_masks(keyframes, keyframes.__getitem__, numbered(10), first=5))
     assert len(masks) == 10
     for i, mask in enumerate(masks):
         assert mask.dtype == np.float32
         assert np.abs(mask - bar(10 + STEP * i)).max() < 0.01
 
 
+@pytest.mark.usefixtures("with_known_flow")
 def test_between_keyframes_the_nearer_one_weighs_more():
     keyframes = {0: bar(10), 4: bar(60)}
-    masks = list(track_masks(keyframes, keyframes.__getitem__, numbered(5), flow=known_flow))
+    masks = list(track_masks(keyframes, keyframes.__getitem__, numbered(5)))
     first, second = (10, 18), (10, 68)
     for i, mask in enumerate(masks[1:-1], 1):
         assert mask[20, 10 + STEP * i + 9] == pytest.approx(1 - i / 4, abs=0.02)
@@ -113,26 +118,29 @@ def test_an_empty_last_mask_has_nothing_to_lose():
     assert not strayed
 
 
+@pytest.mark.usefixtures("with_known_flow")
 def test_a_mask_outside_the_part_is_refused():
     with pytest.raises(MaskError, match="a mask for frame 3, but the frames edited are 5 and"):
-        list(track_masks([3], bar, numbered(4), first=5, flow=known_flow))
+        list(track_masks([3], bar, numbered(4), first=5))
     with pytest.raises(MaskError, match="a mask for frame 9, but the frames edited are 5 to 8"):
-        list(track_masks([5, 9], bar, numbered(4), first=5, flow=known_flow))
+        list(track_masks([5, 9], bar, numbered(4), first=5))
 
 
+@pytest.mark.usefixtures("with_known_flow")
 def test_masks_larger_than_the_frames_of_the_flow():
     mask = cv2.resize(bar(10), None, fx=2, fy=2, interpolation=cv2.INTER_NEAREST)
-    moved = move_mask(mask, *numbered(2), flow=known_flow)
+    moved = move_mask(mask, *numbered(2))
     assert np.abs(moved - np.roll(mask, 2 * STEP, 1)).max() < 0.01
 
 
 @pytest.mark.parametrize("last", [False, True])
+@pytest.mark.usefixtures("with_known_flow")
 def test_memory_does_not_grow_with_length(last):
     def peak(count):
         frames = (np.full((64, 96, 3), i % 200, np.uint8) for i in range(count))
         keyframes = {0: make.disc_mask()} | ({count - 1: make.disc_mask()} if last else {})
         tracemalloc.start()
-        for _ in track_masks(keyframes, keyframes.__getitem__, frames, flow=known_flow):
+        for _ in track_masks(keyframes, keyframes.__getitem__, frames):
             pass
         top = tracemalloc.get_traced_memory()[1]
         tracemalloc.stop()

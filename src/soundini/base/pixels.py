@@ -22,6 +22,14 @@ def strips(picture: np.ndarray) -> Iterator[slice]:
     return (slice(top, min(top + step, height)) for top in range(0, height, step))
 
 
+def box_above(field: np.ndarray, least: float, margin: int = 0) -> tuple[slice, slice] | None:
+    """Return the rows and columns within a margin of the values above ``least``, or None if there are none."""
+    left, top, wide, high = cv2.boundingRect((field > least).view(np.uint8))
+    rows = slice(max(0, top - margin), min(top + high + margin, len(field)))
+    columns = slice(max(0, left - margin), min(left + wide + margin, field.shape[1]))
+    return (rows, columns) if wide else None
+
+
 def patches(field: np.ndarray, least: float) -> Iterator[tuple[slice, slice]]:
     """Yield the bounding box of the values above ``least`` in each strip of a field."""
     for rows in strips(field):

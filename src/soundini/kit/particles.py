@@ -10,7 +10,7 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import BLUR_REACH, add_scaled, patches
+from soundini.base.pixels import BLUR_REACH, add_scaled, box_above, patches
 from soundini.base.seeds import Draws
 from soundini.kit.scene import Scene
 
@@ -134,8 +134,7 @@ def _tile(
     kernel = np.exp(-(aside**2 + beyond**2) / (2 * max(width, 0.4) ** 2))
     kernel *= min(1.0, width / 0.4)
     kernel *= 1 - 0.5 * np.clip(np.abs(along) / max(0.5 * length, 1), 0, 1)
-    left, top, wide, high = cv2.boundingRect((kernel >= 1e-3 * kernel.max()).view(np.uint8))
-    kernel = kernel[top : top + high, left : left + wide]
+    kernel = kernel[box_above(kernel, 1e-3 * kernel.max())]
     padded = np.pad(field, reach, mode="wrap")
     drawn = cv2.filter2D(padded, -1, kernel[::-1, ::-1].astype(np.float32))
     return cv2.convertScaleAbs(drawn[reach:-reach, reach:-reach], alpha=255)

@@ -10,7 +10,7 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import distance_inside, grey, patches, smoothstep, wrap
+from soundini.base.pixels import box_above, distance_inside, grey, patches, smoothstep, wrap
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
@@ -192,10 +192,7 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def box(self) -> tuple[slice, slice]:
         """Rows and columns that the region covers."""
-        left, top, wide, high = cv2.boundingRect((self.matte > REGION_LEVEL).view(np.uint8))
-        if not wide:
-            high, wide = self.size
-        return slice(top, top + high), slice(left, left + wide)
+        return box_above(self.matte, REGION_LEVEL) or np.s_[0 : self.size[0], 0 : self.size[1]]
 
     @property
     def box_size(self) -> tuple[int, int]:

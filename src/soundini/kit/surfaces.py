@@ -20,7 +20,7 @@ from soundini.kit import particles
 from soundini.kit.camera import warp
 from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND, LIVING, PARTS, total_share
+from soundini.scene.layers import FOREGROUND, LIVING, total_share
 
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition
@@ -71,7 +71,7 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
 
 def _doubted(scene: Scene) -> np.ndarray:
     """Return a small field of where the parser only suspects a figure, which a reflection would erase."""
-    share = scene.layers.shares[np.isin(PARTS, LIVING)].sum(0, np.float32)
+    share = total_share(scene.layers.shares, *LIVING)
     near = cv2.dilate(share, np.ones((5, 5), np.uint8))
     return smoothstep(share, 0.03, 0.18) * smoothstep(near, 1.0, 0.7)
 

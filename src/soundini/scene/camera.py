@@ -130,7 +130,7 @@ class CameraPath:
 
     def repeat(self) -> None:
         """Add the last frame once more, without comparing it."""
-        self._steps.append(_Step(Match.assumed(Motion(), 1.0), self._steps[-1].is_blank))
+        self._steps.append(_Step(Match(Motion(), 1.0), self._steps[-1].is_blank))
         self._light.append(self._light[-1])
         self._shots = []
 
@@ -156,12 +156,11 @@ class CameraPath:
 
     def _step_to(self, glimpse: Glimpse) -> _Step:
         before = self._before
-        if before is None or before.is_blank or glimpse.is_blank:
-            match = Match.assumed(Motion(), 0.0)
-        else:
-            match = self._background.match(before, glimpse)
+        match = Match(Motion(), 0.0)
         if before is None:
             return _Step(match, glimpse.is_blank)
+        if not (before.is_blank or glimpse.is_blank):
+            match = self._background.match(before, glimpse)
         usual = _usual(self._steps[-USUAL_FRAMES:])
         change = glimpse.change_from(before)
         is_more = change > UNUSUAL * max(step.change for step in self._steps[-AROUND:])
@@ -175,7 +174,7 @@ class CameraPath:
             self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
         if match.likeness < LOST:
             self._background = Background()
-            match = Match.assumed(Motion(), match.likeness)
+            match = Match(Motion(), match.likeness)
         return _Step(match, glimpse.is_blank, change, is_break)
 
     def _look_back(self, glimpse: Glimpse) -> None:
@@ -190,7 +189,7 @@ class CameraPath:
         if match.likeness >= last.needed:
             even = Motion(match.motion.shift / apart, match.motion.twist / apart)
             for step in self._steps[-apart:]:
-                step.match = Match.assumed(even, match.likeness)
+                step.match = Match(even, match.likeness)
                 step.is_break = False
                 step.is_hidden = step is not self._steps[-1]
             self._background = background

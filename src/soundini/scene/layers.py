@@ -6,7 +6,7 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, smoothstep
+from soundini.base.pixels import blur, box_above, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
 
@@ -259,7 +259,7 @@ class Layers:
     def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
         """Fit parts to the picture's edges by colour, and enlarge them along those edges."""
         is_solid = self.has_solid_figures and set(names) <= set(FOREGROUND)
-        if coarse.max() < (LEAST_SHARE if is_solid else ABSENT):
+        if coarse.max() < (MATTE_RAMP[0] if is_solid else ABSENT):
             return np.zeros(self.picture.shape[:2], np.float32)
         part = cv2.resize(coarse, self._bins.shape[::-1])
         box = _surroundings(part)
@@ -299,16 +299,11 @@ def _local_mean(values: np.ndarray, side: int = FILTER_SIDE) -> np.ndarray:
     return cv2.blur(values, (side, side))
 
 
-def _surroundings(part: np.ndarray) -> tuple[slice, slice]:
+def _surroundings(part: np.ndarray) -> tuple[slice, ...]:
     """Return the rows and columns within which the edges of a part can move."""
-    left, top, wide, high = cv2.boundingRect((part > LEAST_SHARE).view(np.uint8))
-
-    def widened(first: int, length: int) -> slice:
-        # The same pixels are sampled wherever the part is, or its edges would flicker.
-        start = max(0, first - MAX_EDGE_SHIFT) // SAMPLE_STEP * SAMPLE_STEP
-        return slice(start, first + length + MAX_EDGE_SHIFT)
-
-    return widened(top, high), widened(left, wide)
+    box = box_above(part, LEAST_SHARE, MAX_EDGE_SHIFT) or (slice(0, MAX_EDGE_SHIFT),) * 2
+    # The same pixels are sampled wherever the part is, or its edges would flicker.
+    return tuple(slice(each.start // SAMPLE_STEP * SAMPLE_STEP, each.stop) for each in box)
 
 
 def _colour_bins(picture: np.ndarray) -> np.ndarray:

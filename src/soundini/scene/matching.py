@@ -5,7 +5,7 @@ Points are complex numbers (right, down) in frame heights from the middle. So on
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 
 import cv2
@@ -75,12 +75,8 @@ class Match:
     """
 
     motion: Motion
-    tracks: np.ndarray
     likeness: float
-
-    @classmethod
-    def assumed(cls, motion: Motion, likeness: float) -> Match:
-        return cls(motion, np.zeros((0, 5), np.float16), likeness)
+    tracks: np.ndarray = field(default_factory=lambda: np.zeros((0, 5), np.float16))
 
 
 class Glimpse:
@@ -186,7 +182,7 @@ class Background:
         sure = weights * found * counted
         used = sure > UNSURE
         if np.count_nonzero(used) < 4:
-            return Match.assumed(Motion(), likeness)
+            return Match(Motion(), likeness)
         rim = np.maximum(np.abs(np.real(points)) / before.aspect, np.abs(np.imag(points)))
         say = sure * (LEAST_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
@@ -200,7 +196,7 @@ class Background:
         tracks = np.stack(
             [np.real(points), np.imag(points), np.real(moves), np.imag(moves), sure], 1
         )
-        return Match(motion, tracks[used].astype(np.float16), likeness)
+        return Match(motion, likeness, tracks[used].astype(np.float16))
 
 
 def agreement(off: np.ndarray, reach: float) -> np.ndarray:

@@ -228,7 +228,7 @@ def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list
             tuple(edges),
             arrays.get(f"{first} tones"),
             [
-                Match(Motion(*motion), arrays[f"{first} tracks {frame}"], likeness[frame])
+                Match(Motion(*motion), likeness[frame], arrays[f"{first} tracks {frame}"])
                 for frame, motion in enumerate(arrays[f"{first} motions"].view(complex).tolist())
             ],
             arrays[f"{first} fades"],

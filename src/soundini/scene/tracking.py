@@ -12,12 +12,10 @@ import numpy as np
 
 from soundini.base.boxes import bounds
 from soundini.base.files import write_error
-from soundini.base.pixels import flow_ends, lerp, read
+from soundini.base.pixels import box_above, flow_ends, lerp, read
+from soundini.base.resize import size_within
 from soundini.base.threads import one_thread
 from soundini.errors import MaskError
-
-Flow = Callable[[np.ndarray, np.ndarray], np.ndarray]
-"""Computes the flow from one RGB frame to another, ``[H, W, 2]`` in pixels."""
 
 FLOW_SIDE = 640
 """Pixels of the longer side of the frames on which flow is measured. Masks do not need more."""
@@ -49,9 +47,7 @@ def inverse_flow(flow: np.ndarray) -> np.ndarray:
     return -read(flow, *flow_ends(-flow))
 
 
-def move_mask(
-    mask: np.ndarray, here: np.ndarray, there: np.ndarray, flow: Flow = dis_flow
-) -> np.ndarray:
+def move_mask(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     """Move a mask from one frame to another.
 
     Dense flow blurs across the edge of an object, and the background that it uncovers has no flow at all, so a mask that is
@@ -59,17 +55,16 @@ def move_mask(
     the mask is warped. The edge is steepened a little, against the blur of repeated warping. The frames may be smaller than the
     mask.
     """
-    ahead = _motion_of(mask, here, there, flow)
+    ahead = _motion_of(mask, here, there)
     height, width = mask.shape
-    if ahead.shape[:2] != mask.shape:
-        grow = np.array([width / ahead.shape[1], height / ahead.shape[0]], np.float32)
-        ahead = cv2.resize(ahead, (width, height), interpolation=cv2.INTER_LINEAR) * grow
+    grow = np.array([width / ahead.shape[1], height / ahead.shape[0]], np.float32)
+    ahead = cv2.resize(ahead, (width, height)) * grow
     rows, columns = flow_ends(inverse_flow(ahead))
     moved = cv2.remap(mask, columns, rows, cv2.INTER_LINEAR)
     return np.clip((moved - 0.5) * 1.2 + 0.5, 0, 1).astype(np.float32)
 
 
-def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray, flow: Flow) -> np.ndarray:
+def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     """Compute the flow inside a mask, smoothed, and continued into its surroundings. Far from the mask it is 0."""
     solid = cv2.resize(mask, here.shape[1::-1], interpolation=cv2.INTER_AREA)
     motion = np.zeros((*solid.shape, 2), np.float32)
@@ -77,18 +72,17 @@ def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray, flow: Flow
     if box is None:
         return motion
     reach = max(_MIN_REACH, round(_REACH * max(box.width, box.height)))
-    rows = slice(max(0, box.y - reach), box.bottom + reach)
-    columns = slice(max(0, box.x - reach), box.right + reach)
-    solid = (solid[rows, columns] >= 0.5).astype(np.float32)
+    near = box_above(solid, 0, reach)
+    solid = (solid[near] >= 0.5).astype(np.float32)
     area = float(solid.sum())
     core = cv2.erode(solid, np.ones((2 * _EDGE + 1, 2 * _EDGE + 1), np.uint8))
     if core.sum() < 0.1 * area:
         core = solid
     spread = max(3.0, 0.08 * area**0.5)
-    found = flow(here[rows, columns].copy(), there[rows, columns].copy())
+    found = dis_flow(here[near].copy(), there[near].copy())
     weight = cv2.GaussianBlur(core, (0, 0), spread)
     smooth = cv2.GaussianBlur(found.astype(np.float32) * core[..., None], (0, 0), spread)
-    motion[rows, columns] = smooth / np.maximum(weight, 1e-6)[..., None]
+    motion[near] = smooth / np.maximum(weight, 1e-6)[..., None]
     return motion
 
 
@@ -97,7 +91,6 @@ def track_masks(
     mask_at: Callable[[int], np.ndarray],
     frames: Iterable[np.ndarray],
     first: int = 0,
-    flow: Flow = dis_flow,
     strayed: Callable[[int], None] | None = None,
 ) -> Iterator[np.ndarray]:
     """Make a mask for every frame from a few keyframes.
@@ -109,11 +102,15 @@ def track_masks(
     Args:
         keyframes: numbers of the frames that have a mask, at least one.
         frames: the frames from number ``first`` on.
-        flow: computes the optical flow between two frames, of at most 640 pixels a side.
         strayed: called with the first frame in which the last keyframe's mask no longer covers the same colours.
     """
     if not keyframes or min(keyframes) < first:
-        raise _keyframe_outside(min(keyframes, default=0), first)
+        raise MaskError(
+            "there is a mask for frame {frame}, but the frames edited are {first} and later; move "
+            "the mask to one of them",
+            frame=min(keyframes, default=0),
+            first=first,
+        )
     last = max(keyframes)
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
@@ -122,20 +119,19 @@ def track_masks(
     with tempfile.TemporaryFile() as file:
         stretch = Reel(file)
         for number, frame in enumerate(map(_shrunk, frames), first):
-            if number in keyframes:
+            if number <= last:
                 stretch.append(frame)
+            if number in keyframes:
                 after = mask_at(number)
-                yield from _between(stretch, mask, after, flow)
+                yield from _between(stretch, mask, after)
                 stretch = Reel(file)
                 stretch.append(frame)
                 mask = after
                 if strayed and number == last:
                     held = _colours(mask, frame)
                 yield mask
-            elif number < last:
-                stretch.append(frame)
-            elif mask is not None and previous is not None:
-                mask = move_mask(mask, previous, frame, flow)
+            elif number > last and mask is not None and previous is not None:
+                mask = move_mask(mask, previous, frame)
                 if (
                     strayed
                     and np.sqrt(held * _colours(mask, frame)).sum() < _MIN_LIKENESS * held.sum()
@@ -145,7 +141,13 @@ def track_masks(
                 yield mask
             previous = frame
     if number < last:
-        raise _keyframe_outside(last, first, number)
+        raise MaskError(
+            "there is a mask for frame {frame}, but the frames edited are {first} to {last}; move the "
+            "mask to one of them",
+            frame=last,
+            first=first,
+            last=number,
+        )
 
 
 def _colours(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
@@ -158,47 +160,25 @@ def _colours(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
     return counts / max(float(counts.sum()), 1.0)
 
 
-def _keyframe_outside(keyframe: int, first: int, last: int | None = None) -> MaskError:
-    if last is None:
-        return MaskError(
-            "there is a mask for frame {frame}, but the frames edited are {first} and later; move "
-            "the mask to one of them",
-            frame=keyframe,
-            first=first,
-        )
-    return MaskError(
-        "there is a mask for frame {frame}, but the frames edited are {first} to {last}; move the "
-        "mask to one of them",
-        frame=keyframe,
-        first=first,
-        last=last,
-    )
-
-
 def _shrunk(frame: np.ndarray) -> np.ndarray:
     """Shrink a frame to the size at which flow is computed."""
-    scale = FLOW_SIDE / max(frame.shape[:2])
-    if scale >= 1:
-        return frame
-    size = (max(16, round(frame.shape[1] * scale)), max(16, round(frame.shape[0] * scale)))
+    size = [max(16, side) for side in size_within(frame.shape, FLOW_SIDE)[::-1]]
     return cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
 
 
-def _between(
-    reel: Reel, before: np.ndarray | None, after: np.ndarray, flow: Flow
-) -> Iterator[np.ndarray]:
+def _between(reel: Reel, before: np.ndarray | None, after: np.ndarray) -> Iterator[np.ndarray]:
     """Yield the masks of the frames between the first and the last. Without a mask ``before``, the first gets one too."""
     last = len(reel) - 1
     numbers = range(before is not None, last)
     with tempfile.TemporaryFile() as file:
         backwards = Reel(file)
         for number in reversed(numbers):
-            after = move_mask(after, reel[number + 1], reel[number], flow)
+            after = move_mask(after, reel[number + 1], reel[number])
             backwards.append(np.rint(after * 255).astype(np.uint8))
         for number in numbers:
             mask = backwards[last - 1 - number] / np.float32(255)
             if before is not None:
-                before = move_mask(before, reel[number - 1], reel[number], flow)
+                before = move_mask(before, reel[number - 1], reel[number])
             yield mask if before is None else lerp(before, mask, number / last)
 
 

@@ -46,7 +46,7 @@ def billows(rng: np.random.Generator, age: float) -> Billows:
     """Look at a burst ``age`` seconds after it."""
     solid, heat = (cv2.resize(field, (COLUMNS, ROWS)) for field in _puffs(rng, age))
     shifts = [tuple(rng.integers(0, (ROWS, COLUMNS, DEPTH)).tolist()) for _ in range(2)]
-    first, second = _moved_noise(*shifts)
+    first, second = map(_moved_noise, (0, 1), shifts)
     # One field turns into the other as the cloud rolls.
     turned = np.float32(np.cos(0.5 * age))
     back = np.float32(np.sin(0.5 * age))
@@ -191,13 +191,10 @@ def _fill_space(
     return solid, total
 
 
-@lru_cache(maxsize=4)
-def _moved_noise(*shifts: tuple[int, int, int]) -> tuple[np.ndarray, np.ndarray]:
-    """Return the fields of :func:`_noise`, each moved by some voxels along each axis. They are the same for a whole burst."""
-    first, second = (
-        np.roll(field, shift, (0, 1, 2)) for field, shift in zip(_noise(), shifts, strict=True)
-    )
-    return first, second
+@lru_cache(maxsize=8)
+def _moved_noise(number: int, shift: tuple[int, ...]) -> np.ndarray:
+    """Return a field of :func:`_noise`, moved by some voxels along each axis. It is the same for a whole burst."""
+    return np.roll(_noise()[number], shift, (0, 1, 2))
 
 
 @lru_cache(maxsize=1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read, scale, smoothstep, tint
+from soundini.base.pixels import box_above, read, scale, smoothstep, tint
 from soundini.effects.explosion.billows import CLOUD_BOTTOM, CLOUD_TOP, COLUMNS, ROWS, billows
 from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.flames import flame_light
@@ -30,12 +30,9 @@ def fireball(
     """
     seen = billows(rng, age)
     whole = np.zeros((FINER * ROWS, FINER * COLUMNS, 4), np.float32)
-    left, top, wide, high = cv2.boundingRect(
-        cv2.dilate((seen.cover > 0.01).view(np.uint8), np.ones((7, 7)))
-    )
-    if not wide:
+    if not (voxels := box_above(seen.cover, 0.01, margin=3)):
         return whole, seen.burning
-    box = np.s_[FINER * top : FINER * (top + high), FINER * left : FINER * (left + wide)]
+    box = tuple(slice(FINER * each.start, FINER * each.stop) for each in voxels)
     down, right = rng.integers(TILE, size=2).tolist()
     down += round(ROLL * age)
     rows = np.arange(box[0].start, box[0].stop)

@@ -7,7 +7,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from soundini.base.pixels import distance_inside, grey, read, scale, tint
+from soundini.base.pixels import box_above, distance_inside, grey, read, scale, tint
 from soundini.config.recipe import DriftConfig
 from soundini.effects.fire.fuel import FireSite, moved_site, what_burns
 from soundini.kit import (
@@ -228,17 +228,14 @@ def _char(scene: Scene, picture: np.ndarray, flames: Flames, blaze: Blaze) -> No
         if is_on_vehicle(scene):
             black *= scene.coarse_parts("vehicle")
         black = scene.enlarged(black * (1 - scene.coarse_parts("sky", *LIVING, "water")))
-    left, top, wide, high = cv2.boundingRect((black > 0.02).view(np.uint8))
-    if not wide:
+    if not (box := box_above(black, 0.02)):
         return
-    box = np.s_[top : top + high, left : left + wide]
     step = max(1.0, 2 * scene.unit)
-    rows, columns = np.mgrid[top : top + high : step, left : left + wide : 2 * step].astype(
-        np.float32
-    )
+    at = np.mgrid[box[0].start : box[0].stop : step, box[1].start : box[1].stop : 2 * step]
+    rows, columns = at.astype(np.float32)
     cell = 5 * scene.unit, 13 * scene.unit
-    burnt = cv2.resize(scene.noise("burnt", cell, (rows, columns)), (wide, high))
     black = black[box]
+    burnt = cv2.resize(scene.noise("burnt", cell, (rows, columns)), black.shape[::-1])
     picture[box] = scale(picture[box], 1 - CHAR_OPACITY * smoothstep(black * (2 * burnt), 0, 0.9))
     embers = EMBERS * smoothstep(black * (1 - burnt), 0.5, 0.95)
     np.maximum(blaze.glow[box], embers, out=blaze.glow[box])
@@ -283,7 +280,7 @@ def flames_of(scene: Scene, count: int) -> Flames:
 def _on_ground(scene: Scene, least: int) -> Flames:
     """Return the flames of the sites on the ground."""
     height = scene.size[0]
-    fires: list[Flames] = []
+    fires = []
     for number, site in enumerate(ground_sites(scene)):
         count = round(least * max(1, (site.right - site.left) / (1.5 * site.height)))
         random, along = _row_of_flames(scene, f"hearth{number}", count)
@@ -291,12 +288,9 @@ def _on_ground(scene: Scene, least: int) -> Flames:
         depth = DEPTH * site.height * (random[:, 1] - 0.5) * (1 - along**2)
         feet = height * np.stack([site.row + depth, column], 1)
         heights = height * site.height * (1 - 0.6 * along**2) * (0.45 + 0.55 * random[:, 2])
-        fires.append(Flames(feet, heights * _growth(scene, random), random))
-    return Flames(
-        np.concatenate([fire.feet for fire in fires]),
-        np.concatenate([fire.heights for fire in fires]),
-        np.concatenate([fire.random for fire in fires]),
-    )
+        fires.append((feet, heights * _growth(scene, random), random))
+    feet, heights, random = map(np.concatenate, zip(*fires, strict=True))
+    return Flames(feet, heights, random)
 
 
 def _on_vehicle(scene: Scene, point: tuple[float, float], count: int) -> Flames:

@@ -7,7 +7,7 @@ import math
 import cv2
 import numpy as np
 
-from soundini.base.pixels import read, scale, tint
+from soundini.base.pixels import box_above, read, scale, tint
 from soundini.base.resize import shrink
 from soundini.effects.fire import (
     FireSettings,
@@ -152,13 +152,8 @@ def _heat_of(scene: Scene, flames: Flames) -> np.ndarray:
         flame = flame * flame
         flame *= flame
         total[top : top + len(flame), left : left + flame.shape[1]] += flame
-    left, top, wide, high = cv2.boundingRect((total > 0).view(np.uint8))
-    if not wide:
+    if not (box := box_above(total, 0, margin=math.ceil(BEND * unit) + 1)):
         return total
-    reach = math.ceil(BEND * unit) + 1
-    box = np.s_[
-        max(0, top - reach) : top + high + reach, max(0, left - reach) : left + wide + reach
-    ]
     heat = np.minimum(np.sqrt(np.sqrt(total[box])), 1)
 
     def bend(name: str) -> np.ndarray:
@@ -173,12 +168,11 @@ def _heat_of(scene: Scene, flames: Flames) -> np.ndarray:
 
 def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str) -> None:
     """Draw flames into a picture in place. Cooler streaks rise through them, or their middle would be a flat patch."""
-    left, top, wide, high = cv2.boundingRect((heat > COOLEST).view(np.uint8))
-    if not wide:
+    if not (box := box_above(heat, COOLEST)):
         return
-    box = np.s_[top : top + high, left : left + wide]
+    high, wide = heat[box].shape
     step = max(1, round(STREAK_STEP * scene.unit))
-    rows, columns = np.mgrid[top : top + high : step, left : left + wide : step].astype(np.float32)
+    rows, columns = np.mgrid[box][:, ::step, ::step].astype(np.float32)
     rows += RISE * scene.unit * scene.moment.time
     cell = STREAK[0] * scene.unit, STREAK[1] * scene.unit
     streaks = scene.noise("streaks", cell, (rows, columns), period=0.3, octaves=2)

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-import cv2
 import numpy as np
 
-from soundini.base.pixels import blur
+from soundini.base.pixels import blur, box_above
 from soundini.base.seeds import Draws
 from soundini.kit.exposure import bloom
 from soundini.kit.scene import Scene
@@ -38,12 +37,9 @@ def draw_bolt(scene: Scene, foot: complex, backdrop: np.ndarray, size: float) ->
     for width in np.unique(widths).tolist():
         lines = top + (foot - top) * pieces[widths == width]
         draw_lines(canvas, lines, 0.2 + 0.75 * width, max(1, width))
-    left, _, wide, _ = cv2.boundingRect(canvas)
     bolt = np.zeros(scene.size, np.float32)
-    if not wide:
+    if not (part := box_above(canvas, 0, margin=round(3 * CORONA[1] * scene.unit))):
         return bolt
-    reach = round(3 * CORONA[1] * scene.unit)
-    part = np.s_[:, max(0, left - reach) : left + wide + reach]
     core = canvas[part] * np.float32(1 / 255)
     bolt[part] = backdrop[part] * (1.15 * core + CORONA[0] * blur(core, CORONA[1] * scene.unit))
     bolt += scene.enlarged(HALO * bloom(scene.coarse(bolt)) / (1 + CORONA[0]))

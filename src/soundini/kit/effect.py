@@ -40,7 +40,7 @@ class Effect:
 
     name: str
     draw: Draw
-    description: str = ""
+    description: str
     words: tuple[str, ...]
     labels: Mapping[str, str]
     color: str
@@ -60,7 +60,7 @@ class Effect:
     settings: type[Section]
     place: Place | None
     spot: Locate | None = None
-    package: str = ""
+    package: str
     version: str = ""
 
     def __call__(self, scene: Scene) -> np.ndarray:
@@ -200,7 +200,6 @@ def effect(
         spot: returns where the effect stands in a scene, or None if it has no one place there. Users can then point at a place,
             which the effect must follow: it reads ``pointed(scene)``, or its ``place`` reads ``shot.pointed``.
     """
-    given = dict(locals())  # every argument is a field of the effect
     if not re.fullmatch(r"[a-z][a-z0-9_]*", name):
         raise ValueError(f"the name {name!r} must be lower-case letters, digits and underscores")
     if not re.fullmatch(r"#[0-9a-fA-F]{6}", color):
@@ -214,13 +213,29 @@ def effect(
 
     def declare(draw: Draw) -> Effect:
         module = draw.__module__ or "__main__"
-        return replace(
-            Effect(**given, draw=draw),
+        return Effect(
+            name=name,
+            draw=draw,
             description=(inspect.getdoc(draw) or "").partition("\n")[0],
             words=tuple(words),
             labels={"en": name, **(labels or {})},
+            color=color,
             velocity=(float(velocity[0]), float(velocity[1])),
+            sway=sway,
+            strikes=strikes,
+            strike_gap=strike_gap,
+            spreads=spreads,
+            takes_things=takes_things,
+            flows_along=flows_along,
+            moves_picture=moves_picture,
+            edge=edge,
+            layer=layer,
             needs=frozenset(needs) | ({"layout"} if place else set()),
+            lingers=lingers,
+            snowy_form_of=snowy_form_of,
+            settings=settings,
+            place=place,
+            spot=spot,
             package="" if module.startswith("soundini.effects.") else module.partition(".")[0],
         )
 

@@ -8,6 +8,7 @@ from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.models.pack import sound_classes
 from soundini.soundtrack.hearing import hear
 from soundini.soundtrack.names import CROSS_FADE, class_of, labelled_shares, named_classes, synonyms
+from soundini.soundtrack.passages import passages
 
 CLASSES = sound_classes("embedded")
 
@@ -104,7 +105,7 @@ def test_a_name_counts_where_it_names_the_sound_itself(called, classes):
 @pytest.mark.parametrize(
     ("called", "rain", "meant"),
     [
-        ("bees_02", 0.6, "Bee, wasp, etc."),
+        ("bees_02", 0.93, "Bee, wasp, etc."),
         ("bees", 0.99, "Rain"),
         ("bee eater", 0.6, "Rain"),
         ("free sound effect", 0.6, "Rain"),
@@ -117,3 +118,4 @@ def test_a_name_settles_a_doubt_for_a_class_without_an_effect(monkeypatch, calle
     monkeypatch.setattr(Tagger, "__call__", lambda _, w, times, s: np.tile(shares, (len(times), 1)))
     heard = hear(SYNTHETIC["rain"](1.0), tagger, SoundConfig(called=called))
     assert heard.main_class.name == meant
+    assert [each.is_sampled for each in passages(heard)] == [meant != "Rain"]

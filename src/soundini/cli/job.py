@@ -279,7 +279,7 @@ def _print_way(edit: FileEdit, console: Console) -> None:
 
 def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     """Describe the detected sound, what the user says it is, and when it ends if that is early."""
-    from soundini.soundtrack.passages import format_shares
+    from soundini.soundtrack.passages import format_shares, short_name
 
     track = one.track
     until = one.heard_until if with_end else None
@@ -289,7 +289,7 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
         follows = "there is no sound" if is_silent else f"the sound is ready{ends}"
         return f"{follows}; the effect is {one.cues.names[0]}, as you say"
     if track.named:
-        ends = f" (its name says {' and '.join(track.named)}){ends}"
+        ends = f" (its name says {' and '.join(map(short_name, track.named))}){ends}"
     if label := one.recipe.sound.heard_as:
         ends += f"; it is edited as {label}, as you say"
     if track.described:

@@ -66,7 +66,7 @@ class SoundTrack:
         heard: the effects that the sound calls for, weighted by those in its name.
         tags: the same by the listener's own classes.
         meant: what the frames are edited by: what the user says, otherwise ``heard``.
-        named: classes that the sound's name mentions.
+        named: effects that the sound's name mentions, or else tags without one.
         is_said: whether the user or a text says what the sound is.
         table: what each of the tags looks like; empty if the listener has no table.
         described: class that the edit's text describes, if any.
@@ -160,9 +160,9 @@ def listen(aligned: AlignedSound, listener: Listener | None, said: str = "") -> 
         called = aligned.sound.called if called == "auto" else called
         if named := tuple(named_classes(called, effects)):
             shares = _weighted_by_name(shares, listener.effects, named)
-        elif undrawn := named_tags(called, (tag for tag in table if table[tag].effect == SAMPLED)):
-            kinds = tuple(tag if tag in undrawn else table[tag].effect for tag in listener.classes)
-            shares = _weighted_by_name(shares, kinds, tuple(undrawn))
+        elif named := named_tags(called, (tag for tag in table if table[tag].effect == SAMPLED)):
+            kinds = tuple(tag if tag in named else table[tag].effect for tag in listener.classes)
+            shares = _weighted_by_name(shares, kinds, named)
         tags = Classes(listener.classes, shares)
         heard = Classes(effects, shares @ (np.array(listener.effects)[:, None] == effects))
     meant = _without_guesses(heard, tags, table) if SAMPLED in heard.names and table else heard

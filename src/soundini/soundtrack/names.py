@@ -101,7 +101,7 @@ def named_classes(text: str, classes: Iterable[str]) -> list[str]:
     return [name for name in classes if name in named]
 
 
-def named_tags(text: str, tags: Iterable[str]) -> set[str]:
+def named_tags(text: str, tags: Iterable[str]) -> tuple[str, ...]:
     """Return the classes of AudioSet that a file's name or tags name: ``bees`` -> ``Bee, wasp, etc.``."""
     neutral = set(NEUTRAL_WORDS.split())
     words = {
@@ -109,7 +109,7 @@ def named_tags(text: str, tags: Iterable[str]) -> set[str]:
         for tag in tags
         if not neutral.issuperset(tag.lower().split())  # such as "Sound effect"
     }
-    return _named(text, words)
+    return tuple(sorted(_named(text, words)))
 
 
 def _named(text: str, words: Mapping[str, Sequence[str]]) -> set[str]:

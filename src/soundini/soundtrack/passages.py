@@ -57,8 +57,8 @@ class Passage:
             return True
         if self.effect == SAMPLED and track.summary.get(self.name, 0) < UNSURE_CLASS:
             return False
-        shares = track.mean_heard
-        return max(shares.values(), default=1) >= UNSURE
+        is_named = self.effect == SAMPLED and self.name in track.named
+        return is_named or max(track.mean_heard.values(), default=1) >= UNSURE
 
     @property
     def is_sampled(self) -> bool:

@@ -26,7 +26,7 @@ class Demo:
     sound: Annotated[str | None, option("SOUND", "-s")] = None
     """Your own sound, or "self" for the sound of your video."""
     box: Annotated[str | None, option("X,Y,W,H")] = None
-    """Where to edit, in pixels or in fractions of the frame; by default the effect goes where it belongs."""
+    """Where to edit, in pixels or in fractions of the frame; by default, with media of your own, where the effect belongs."""
     preset: Annotated[str, arg(metavar="NAME")] = "fast"
     """fast, quality or paper."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
@@ -60,7 +60,7 @@ class Demo:
             video=video,
             sound=sound,
             output=self.output / "demo.mp4",
-            mask=MaskRequest(box=self.box),
+            mask=MaskRequest(box=self.box or (None if own or self.sound else BICYCLE)),
             recipe=preset_for(self.models, self.preset),
             models=self.models,
             start=start,

@@ -142,3 +142,11 @@ def test_a_form_gives_each_effect_its_object_and_its_time(service, form, tmp_pat
     assert (second.mask.object, second.recipe.sound.during) == (None, "0.2s-0.4s")
     with pytest.raises(MaskError, match="outside the"):
         service.submit(ME, form.model_copy(update={**marked, "object": "900,5"}))
+
+
+def test_settings_yield_only_to_fields_that_are_set(service, form, tmp_path):
+    settings = ("seed=5", "effect.amount=0.5", "region.dilate=3", "region.track=true")
+    asked = EditForm.model_validate({**dict(form), "settings": settings, "dilate": 7})
+    recipe = service.edit_request(ME, asked, tmp_path).recipe
+    assert (recipe.seed, recipe.effect.amount) == (5, 0.5)
+    assert (recipe.region.dilate, recipe.region.track) == (7, True)

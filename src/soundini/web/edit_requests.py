@@ -45,7 +45,7 @@ def edit_request(
         if form.is_described and alone.description is None:
             recipe = recipe.replace(method="drawn")
         effects.append(
-            AddedSound(sound=sound, mask=_mask_request(alone, files, folder), recipe=recipe)
+            AddedSound(sound=sound, mask=_mask_request(alone, recipe, files, folder), recipe=recipe)
         )
     first, *others = effects
     request = EditRequest(
@@ -101,6 +101,7 @@ def preview_frames(form: EditForm, part: range) -> range:
 
 def _mask_request(
     form: EditForm,
+    recipe: Recipe,
     files: Mapping[str, StoredFile],
     folder: Path,
 ) -> MaskRequest:
@@ -130,7 +131,7 @@ def _mask_request(
         for frame, path in painted.items():
             mask = np.maximum(read_mask_image(path, size), shapes)
             painted[frame] = Path(_write_mask(mask, folder / f"mask-{frame}.png"))
-    if len(painted) == 1 and not form.tracks:
+    if len(painted) == 1 and not recipe.region.track:
         return MaskRequest(paths=tuple(map(str, painted.values())))
     return MaskRequest(paths=tuple(f"{frame}={painted[frame]}" for frame in sorted(painted)))
 

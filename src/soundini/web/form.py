@@ -97,7 +97,7 @@ class EditForm(Section):
     region: str | None = Field(default=None, max_length=100)
     """Parts of the scene by name, several joined by commas: ``sky``, ``person,animal``."""
     object: str | None = Field(default=None, max_length=2000)
-    """A thing that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
+    """An object that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
     track: bool | None = None
     """Carry the mask along the optical flow; by default where there are several keyframes."""
     dilate: float = Field(default=0, ge=-512, le=512)
@@ -107,7 +107,8 @@ class EditForm(Section):
     preset: str = Field(default="fast", max_length=64)
     """Settings to begin with."""
     settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
-    """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused."""
+    """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused.
+    A field for the same setting, such as ``seed``, wins unless it has its default."""
     heard_as: str = Field(default="", max_length=2000)
     """Name of the sound, if the models recognise it wrongly: ``rain``, ``rain=0.7,wind=0.3``, or by its own seconds
     ``0s:fire,4.2s:rain``. ``GET /api/v1/sound-classes`` lists the words."""
@@ -260,6 +261,10 @@ def recipe_of(form: EditForm, limits: Limits, models: str) -> Recipe:
     recipe = override(preset_for(form.each[0].pack(models), form.preset), form.settings)
     values = {setting: getattr(form, field) for field, setting in FIELD_SETTINGS.items()}
     values["region.track"] = form.tracks
+    for field, setting in FIELD_SETTINGS.items():
+        is_written = any(line.partition("=")[0].strip() == setting for line in form.settings)
+        if is_written and getattr(form, field) == EditForm.model_fields[field].default:
+            del values[setting]
     if is_described:
         values |= {"guidance.text": form.description, "method": "soundini", "effect.name": None}
     recipe = with_values(

@@ -12,7 +12,7 @@ from soundini.media.video_info import read_info
 from soundini.scene import store
 from soundini.scene.footage import footage_reader
 from soundini.scene.objects.library import fitting_library
-from soundini.web.things import Things
+from soundini.web.objects import Objects
 
 FRAMES = np.full((3, 64, 96, 3), 90, np.uint8)
 FRAMES[:, make.disc_mask() > 0] = 220, 20, 20
@@ -46,12 +46,12 @@ def test_the_device_of_the_editor_reaches_the_network(monkeypatch):
 
 
 def test_the_server_follows_a_thing_again_after_its_mattes_are_cleared(video):
-    things, info, key = Things(96, "embedded"), read_info(video), (video, 0, None)
+    objects, info, key = Objects(96, "embedded"), read_info(video), (video, 0, None)
     footage = footage_reader(info, 0, None, "embedded").read(96)
     for _ in range(2):
-        assert not things.is_followed(key, "48,32@0")
-        trace = things.trace(info, key, "48,32@0")
-        list(things.follow(trace, footage))
+        assert not objects.is_followed(key, "48,32@0")
+        trace = objects.trace(info, key, "48,32@0")
+        list(objects.follow(trace, footage))
         assert trace.matte(2)[32, 48] > 0.5
         store.clear()
 

@@ -140,7 +140,7 @@ def test_a_draft_shows_a_thing_as_far_as_it_is_followed(service, form, tmp_path)
     assert set(burning()) >= {2, 3, 4, 5}
     with pytest.raises(MissingError):
         service.outline(YOU, form)
-    with pytest.raises(ConfigError, match="click the thing"):
+    with pytest.raises(ConfigError, match="click the object"):
         next(service.follow(ME, form.model_copy(update={"object": None})))
 
 

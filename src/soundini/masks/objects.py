@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 
+import numpy as np
+
 from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, first_few, message_of
@@ -12,8 +14,9 @@ from soundini.events import MaskMade
 from soundini.masks.shapes import box_doubts, read_numbers
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
-from soundini.scene.objects.following import READ_SIDE, load_network
+from soundini.scene.objects.following import READ_SIDE, Followed, load_network
 from soundini.scene.objects.prompts import Prompt
+from soundini.scene.picture import runs
 
 SUBJECT = "subject"
 """Stands for the main subject of each shot."""
@@ -21,6 +24,8 @@ NOT = "not:"
 """Begins a point that takes away."""
 SHORTEST_LOSS = 0.15
 """Seconds for which an object must be missing before it is reported."""
+_ONE_JUMP = 0.5
+"""Seconds within which several jumps are reported as one."""
 
 
 @dataclass(frozen=True)
@@ -137,7 +142,7 @@ def following_marks(
                 )
                 raise MaskError("{problems}", problems=(missed, *doubts)) from None
         raise
-    notes += [*doubts, *_losses(objects, footage), *_swaps(objects, [row for row, _ in placed])]
+    notes += [*doubts, *_losses(objects, footage), *_swaps(objects, footage)]
     return objects
 
 
@@ -174,7 +179,9 @@ def _row_of(mark: Mark, footage: Footage) -> int:
 
 def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
     """Say when the object is missing."""
-    spans = [(float(footage.times[r.start]), float(footage.times[r.stop])) for r in objects.missing]
+    count = 1 if footage.is_still else len(footage.frames)
+    missing = runs(~np.isin(np.arange(count), objects.rows(Followed.seen)))
+    spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
     spans = [(begin, end) for begin, end in spans if end - begin >= SHORTEST_LOSS]
     if not spans:
         return []
@@ -188,11 +195,19 @@ def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
     ]
 
 
-def _swaps(objects: FollowedObjects, marked: Sequence[int]) -> list[Message]:
-    """Say when another thing may have taken the object's place. Beside a marked row, the user has asked for that."""
-    jumps = (shot.first + n for shot, own in objects.shots.items() for o in own for n in o.jumps())
-    unasked = (row for row in jumps if row not in marked and row - 1 not in marked)
-    times = [f"{float(objects.footage.times[row]):.1f}" for row in unasked]
+def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
+    """Join the ascending rows of jumps that closely follow each other."""
+    spans: list[range] = []
+    for row in rows:
+        is_close = spans and footage.times[row] - footage.times[spans[-1][-1]] < _ONE_JUMP
+        spans.append(range(spans.pop().start if is_close else row, row + 1))
+    return spans
+
+
+def _swaps(objects: FollowedObjects, footage: Footage) -> list[Message]:
+    """Say when a look-alike may have taken the object's place."""
+    spans = jump_spans(objects.rows(Followed.jumps), footage)
+    times = [f"{float(footage.times[span.start]):.1f}" for span in spans]
     if not times:
         return []
     return [

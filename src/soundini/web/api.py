@@ -193,10 +193,10 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         x: Annotated[float, Query(ge=0, le=1, description="Share of the frame's width.")],
         y: Annotated[float, Query(ge=0, le=1, description="Share of its height.")],
         smaller: Annotated[
-            bool, Query(description="Find a smaller thing there; all is black if there is none.")
+            bool, Query(description="Find a smaller object there; all is black if there is none.")
         ] = False,
     ) -> Response:
-        """Find the connected thing at a point of a frame: a small grey picture, white inside."""
+        """Find the connected object at a point of a frame: a small grey picture, white inside."""
         return picture_reply(service.object_mask(owner, file_id, index, x, y, smaller=smaller))
 
     @router.get("/files/{file_id}/strip.jpg", tags=["files"], response_class=Response)
@@ -298,7 +298,7 @@ def _add_model_routes(router: APIRouter, service: EditService) -> None:
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/picks", tags=["looking first"])
     def pick(owner: Owner, form: EditForm) -> PickView:
-        """Find the thing that the last mark of ``object`` means. After other marks, it is one like that of the first."""
+        """Find the object that the last mark of ``object`` means. After other marks, it is one like that of the first."""
         return PickView(mark=service.pick(owner, form))
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)

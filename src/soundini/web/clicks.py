@@ -1,6 +1,6 @@
-"""Turn a click into the mark of the thing that it means.
+"""Turn a click into the mark of the object that it means.
 
-Where the parser takes a cup for a part of a person, the thing at a point is the cup with an arm.
+A point can name too much, such as a cup with an arm: without the network, or where that is unsure.
 """
 
 from collections.abc import Callable
@@ -18,16 +18,16 @@ _WHOLE = 0.9
 """Fraction of a mask that the clicked piece must cover to count as all of it."""
 _ALIKE = 0.7
 _CLEARLY = 0.05
-"""Likeness from which two things may be one, and by which a second guess has to be better than the first."""
+"""Likeness from which two objects may be one, and by which a second guess has to be better than the first."""
 _REACH = 0.02
-"""Distance by which a click may miss its thing, as a share of the frame's longer side."""
+"""Distance by which a click may miss its object, as a share of the frame's longer side."""
 
 
 def mark_for(click: Mark, first: Mark | None, look: Look) -> str | None:
     """Return a mark whose outline is at a click, or None if there is none.
 
     Args:
-        first: the mark that named the thing, if the click corrects it in another frame. The answer is then a box, because a
+        first: the mark that named the object, if the click corrects it in another frame. The answer is then a box, because a
             point would add to what is followed.
     """
     picture, mask = look(click.text)

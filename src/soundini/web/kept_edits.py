@@ -27,8 +27,8 @@ from soundini.scene.mattes import matte_source
 from soundini.web.footage import cut_footage, still_footage
 from soundini.web.form import EditForm
 from soundini.web.latest import Latest
+from soundini.web.objects import Trace
 from soundini.web.small_frames import SmallFrames
-from soundini.web.things import Trace
 
 _KEPT = 4
 """Number of parts of videos, of their masks and of plans that are kept."""

@@ -147,14 +147,15 @@ class Pace:
 def _product_seconds() -> tuple[float, float]:
     """Return the least seconds in which one thread multiplies some matrices, and the factor by which other work slows it.
 
-    That work, such as following a thing, mostly ends long before a material is made.
+    That work, such as following an object, mostly ends long before a material is made.
     """
     matrices = np.ones(_MATRICES, np.float32)
     times, used = [time.perf_counter()], time.thread_time()
     while len(times) <= _TIMED_PRODUCTS or time.thread_time() == used:
         _ = matrices @ matrices
         times.append(time.perf_counter())
-    return float(np.diff(times).min()), (times[-1] - times[0]) / (time.thread_time() - used)
+    used, each = time.thread_time() - used, np.diff(times)
+    return min(float(each.min()), used / len(each)), float(each.sum()) / used
 
 
 def _sampled_pixels(recipe: Recipe) -> float:

@@ -38,7 +38,7 @@ from soundini.web.job_runner import preparing_preview
 from soundini.web.kept_edits import KeptEdits, PlayedEdit
 from soundini.web.limits import MIB
 from soundini.web.materials import Materials, with_materials
-from soundini.web.things import Things, Trace
+from soundini.web.objects import Objects, Trace
 from soundini.web.uploads import folder_bytes
 from soundini.web.urgency import Urgency
 from soundini.web.views import Following, HandleView, Marks
@@ -138,7 +138,7 @@ class FramePlayer:
         self._urgency = Urgency()
         self._pack = models
         self._models = ModelCache()
-        self.things = Things(MAX_SIDE, models)
+        self.objects = Objects(MAX_SIDE, models)
         self._edits = KeptEdits(MAX_SIDE)
 
     def is_read(self, key: FootageKey) -> bool:
@@ -168,7 +168,7 @@ class FramePlayer:
         with self._working:
             footage = self._edits.footage(trace.info, trace.key)
         assert footage is not None
-        yield from self.things.follow(trace, footage)
+        yield from self.objects.follow(trace, footage)
 
     def play(self, folder: Path, played: Played, fineness: Fineness) -> Iterator[tuple[int, bytes]]:
         """Yield each frame of an edit, as its number in the video and a JPEG; stop iterating to cancel.

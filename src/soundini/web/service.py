@@ -55,9 +55,9 @@ if TYPE_CHECKING:
     from soundini.models.pack import Pack
     from soundini.request.part import FootageKey
     from soundini.web.materials import Materials
+    from soundini.web.objects import Trace
     from soundini.web.overlays import OverlayState
     from soundini.web.playing import FramePlayer, Played
-    from soundini.web.things import Trace
 
 
 _UNDESCRIBED = {"description": None, "generate": False}
@@ -244,7 +244,7 @@ class EditService(FilePictures):
 
     def _unfollowed(self, owner: str, form: EditForm) -> int:
         return sum(
-            not self._player.things.is_followed(self._part(owner, form)[1], alone.object)
+            not self._player.objects.is_followed(self._part(owner, form)[1], alone.object)
             for alone in form.each
             if alone.object
         )
@@ -252,9 +252,9 @@ class EditService(FilePictures):
     def _trace(self, owner: str, form: EditForm) -> Trace:
         with about("object"):
             if form.object is None:
-                raise ConfigError("click the thing that is to be followed first")
+                raise ConfigError("click the object that is to be followed first")
             self.warm_network()
-            return self._player.things.trace(*self._part(owner, form), form.object)
+            return self._player.objects.trace(*self._part(owner, form), form.object)
 
     def follow(self, owner: str, form: EditForm) -> Generator[Following, None, None]:
         """Follow the object of a form through its part, and yield how far that is. The form needs no sound."""
@@ -267,10 +267,10 @@ class EditService(FilePictures):
             return np.rint(255 * self._trace(owner, form).matte(form.at)).astype(np.uint8)
 
     def pick(self, owner: str, form: EditForm) -> str | None:
-        """Turn the last click of ``form.object`` into a mark of the thing there, or return None if there is none."""
+        """Turn the last click of ``form.object`` into a mark of the object there, or return None if there is none."""
         with in_labels(self._labels(owner, form)), about("object"):
             self.warm_network()
-            return self._player.things.mark_for(self._part(owner, form)[0], form.object or "")
+            return self._player.objects.mark_for(self._part(owner, form)[0], form.object or "")
 
     def play(
         self,

@@ -158,10 +158,10 @@ class Price(JsonRecord):
 
 
 class PickView(JsonRecord):
-    """The thing at a click."""
+    """The object at a click."""
 
     mark: str | None
-    """What to write in ``object`` in place of the click; null if no thing is there."""
+    """What to write in ``object`` in place of the click; null if no object is there."""
 
 
 class HandleView(JsonRecord):
@@ -205,6 +205,8 @@ class Following(JsonRecord):
     """The stretches that have been looked at."""
     lost: tuple[tuple[int, int], ...]
     """Those in which it is not seen."""
+    jumps: tuple[tuple[int, int], ...] = ()
+    """Those in which it may have changed to a look-alike. They are known when all is done."""
 
 
 class ClipView(JsonRecord):

@@ -43,7 +43,7 @@ def test_one_of_two_balls_is_followed_both_ways(make_film, parse, side):
     followed = finish(follow(film, [prompt], parse, None), done.append)
     for frame, matte in enumerate(mattes(film, followed)):
         assert overlap(matte > 0.5, film.mask(frame)) > 0.85
-    assert followed.lost == followed.jumps() == []
+    assert followed.jumps() == []
     assert done == sorted(done)
     assert done[-1] == film.count
 
@@ -62,7 +62,8 @@ def test_a_hidden_ball_is_lost_and_comes_back(make_film, parse):
     film = make_film(count=29, post=40)
     alone = [picture[:56] for picture in film()]
     followed = finish(follow(lambda: alone, [Prompt(0, 24 / 160, 30 / 56)], parse, None))
-    (lost,) = followed.lost
+    lost = sorted(set(range(film.count)) - set(followed.seen()))
+    assert set(np.diff(lost)) == {1}
     assert {14, 15} <= set(lost) <= set(range(10, 21))
     assert not followed.matte(14, alone[14]).any()
     assert overlap(followed.matte(28, alone[28]) > 0.5, film.mask(28)[:56]) > 0.85
@@ -80,15 +81,31 @@ def test_a_ball_that_moves_its_own_width_in_a_frame_never_blinks(make_film, pars
     assert followed.jumps() == []
 
 
-def test_a_change_to_a_look_alike_is_reported_with_its_time(make_film):
-    film = make_film(count=14)
-    pictures = np.stack(list(film()))
-    pictures[4:, :56] = film.picture(99)[:56]
-    pictures[:8, 56:] = film.picture(99)[56:]
-    notes = []
-    reader = array_reader(pictures, 10, "embedded")
-    finish(following_marks("10,16,28,28", reader, (96, 160), "cpu", notes))
-    assert "jumps at 0.8 s, perhaps to a look-alike" in str(notes[-1])
+def test_a_change_to_a_look_alike_is_reported_with_its_time_until_it_is_marked(make_film):
+    """One of two balls goes, and the other is taken for it."""
+    pictures = np.stack([make_film().picture(99)] * 20)
+    for frame, picture in enumerate(pictures):
+        for x in (24, 110) if frame < 4 else (110,):
+            cv2.circle(picture, (x, 30), 13, (235, 50, 40), -1)
+
+    def notes(more):
+        said = []
+        reader = array_reader(pictures, 10, "embedded")
+        finish(following_marks(f"10,16,28,28{more}", reader, (96, 160), "cpu", said))
+        return " ".join(map(str, said))
+
+    assert "jumps at 0.5 s, perhaps to a look-alike" in notes("")
+    assert "jumps at 0.5 s" in notes(";96,16,28,28@19")
+    assert "jumps" not in notes(";96,16,28,28@4")
+
+
+def test_a_mark_names_what_it_does_in_a_preview_of_its_frame(make_film, parse):
+    film = make_film(count=3)
+    prompts = [Prompt(0, *film.centre(0)), Prompt(2, 0.65, 0.55, 0.25, 0.4)]
+    followed = finish(follow(film, prompts, parse, None))
+    for prompt in prompts:
+        shown = ColourSeeker(parse).pick(film.picture(prompt.frame), [prompt]).odds
+        assert np.abs(followed.odds(prompt.frame) - shown).max() < 0.1
 
 
 def test_later_points_add_and_take_away(make_film, parse):
@@ -121,7 +138,6 @@ def test_a_correction_keeps_what_comes_before_it(make_film, parse, sought):
     [
         (Prompt(0, 0.6, 0.1), "there is no object at 0.60,0.10; "),
         (Prompt(0, 1.0, 1.0), "there is no object at 1.00,1.00; "),
-        (Prompt(3, 0.15, 0.3), "frame 3 of a shot of 3 frames"),
         (Prompt(0, 0.15, 0.3, adds=False), "only take away"),
     ],
 )

@@ -7,17 +7,15 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 import torch
-from transformers import Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
 
+from soundini.base.boxes import Box
 from soundini.base.generators import finish
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene import store
 from soundini.scene.layers import PARTS
-from soundini.scene.objects import network
 from soundini.scene.objects.following import follow, load_network
-from soundini.scene.objects.network import Sam
-from soundini.scene.objects.odds import overlap
+from soundini.scene.objects.odds import overlap, pasted
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
 
@@ -27,7 +25,15 @@ SIDE = 64
 
 
 @pytest.fixture(scope="module")
-def model():
+def network():
+    """Import it late, since every process that collects tests would wait for transformers."""
+    from soundini.scene.objects import network
+
+    return network
+
+
+@pytest.fixture(scope="module")
+def model(network):
     backbone = {
         "hidden_size": 8,
         "embed_dim_per_stage": [8, 16, 32, 64],
@@ -35,7 +41,7 @@ def model():
         "global_attention_blocks": [],
         "window_size_per_stage": [8, 4, 4, 2],
     }
-    config = Sam2VideoConfig(
+    config = network.Sam2VideoConfig(
         image_size=SIDE,
         prompt_encoder_config={"image_size": SIDE},
         vision_config={
@@ -51,7 +57,7 @@ def model():
     )
     with torch.random.fork_rng(), torch.no_grad():
         torch.manual_seed(0)
-        model = Sam2VideoModel(config).eval()
+        model = network.Sam2VideoModel(config).eval()
         for weight in model.parameters():
             if weight.ndim > 1:  # the library starts some at 0, and the others too small to matter
                 weight.normal_(0, weight[0].numel() ** -0.5)
@@ -61,12 +67,14 @@ def model():
 
 
 @pytest.fixture
-def sam(model, monkeypatch):
+def sam(network, model, monkeypatch):
     monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: False)
-    return Sam(model, "cpu")
+    return network.Sam(model, "cpu")
 
 
-def test_memories_act_as_in_the_predictor_of_the_library(model, sam):
+def test_memories_act_as_in_the_predictor_of_the_library(network, model, sam):
+    from transformers import Sam2VideoInferenceSession
+
     pictures = np.random.default_rng(0).integers(0, 255, (4, SIDE, SIDE, 3), np.uint8)
     video = torch.from_numpy((pictures / np.float32(255) - network._MEAN) / network._DEVIATION)
     session = Sam2VideoInferenceSession(video.permute(0, 3, 1, 2), SIDE, SIDE, dtype=torch.float32)
@@ -78,7 +86,7 @@ def test_memories_act_as_in_the_predictor_of_the_library(model, sam):
     for frame, picture in enumerate(pictures):
         encoded = sam.encode(picture)
         points = [] if frame else [(0.25, 0.25, 2), (0.75, 0.5, 3)]
-        proposals = sam.propose(encoded, points, memories[:1], memories[:0:-1])
+        proposals = sam.propose(encoded, points, memories[:1] + memories[:0:-1])
         best = max(proposals, key=lambda proposal: proposal.quality)
         hard = replace(best, odds=1e6 * best.odds)
         memories.append(sam.remember(encoded, best if frame else hard))
@@ -86,11 +94,11 @@ def test_memories_act_as_in_the_predictor_of_the_library(model, sam):
         assert np.abs(best.odds - theirs).max() < 0.01 * np.abs(theirs).max()
 
 
-def test_bfloat16_gives_nearly_the_same_masks(sam, make_film, monkeypatch):
+def test_bfloat16_gives_nearly_the_same_masks(network, sam, make_film, monkeypatch):
     def odds():
         encoded = sam.encode(make_film().picture(0))
         memory = sam.remember(encoded, sam.propose(encoded, [(0.2, 0.3, 1)])[0])
-        return sam.propose(encoded, [], [memory], [memory])[0].odds
+        return sam.propose(encoded, [], [memory, memory])[0].odds
 
     exact = odds()
     monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
@@ -99,7 +107,7 @@ def test_bfloat16_gives_nearly_the_same_masks(sam, make_film, monkeypatch):
 
 def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
     film, tiny = make_film(count=10), SimpleNamespace(fingerprint="tiny", sam=sam)
-    prompts = [Prompt(2, 0.1, 0.1, 0.3, 0.4), Prompt(8, 0.3, 0.3)]
+    prompts = [Prompt(2, 0.1, 0.1, 0.25, 0.4), Prompt(8, 0.3, 0.3)]
 
     def mattes():
         followed = finish(follow(film, prompts, parse, tiny))
@@ -131,7 +139,8 @@ def test_the_published_network_follows_one_of_two_balls_behind_a_post(make_film,
     for frame in (*range(7), 21, 22, 23):
         assert overlap(mattes[frame], film.mask(frame)) > 0.9
     assert not any((matte & film.mask(n, lower=True)).any() for n, matte in enumerate(mattes))
-    assert [13 in frames for frames in followed.lost] == [True]
+    assert 13 not in followed.seen()
+    assert (np.diff(followed.seen()) > 1).sum() == 1
     short = make_film(count=3, scale=3)
     prompts = [
         Prompt(0, *short.centre(0)),
@@ -161,3 +170,25 @@ def test_a_loose_box_of_which_the_network_is_unsure_takes_the_figure_in_it(sam, 
     assert np.array_equal(loose.odds, tight.odds)
     elsewhere = seeker.pick(picture, [Prompt(0, 0.4, 0, 0.6, 0.6)])
     assert not np.array_equal(elsewhere.odds, tight.odds)
+
+
+@pytest.mark.parametrize(
+    ("clicked", "sureness", "taken"),
+    [("cup", 0.9, "cup"), ("shirt", 0.9, "person"), ("cup", 0.7, "person")],
+    ids=["held", "worn", "in a crowd"],
+)
+def test_a_point_takes_what_is_held_alone_and_what_is_worn_with_its_figure(
+    network, clicked, sureness, taken
+):
+    """The parser counts both to the person, as does the network once they are clicked."""
+    boxes = {"person": Box(20, 5, 60, 90), "shirt": Box(30, 20, 40, 30), "cup": Box(60, 60, 15, 20)}
+    odds = {name: pasted(np.float32([[8]]), box, (100, 100)) for name, box in boxes.items()}
+    shares = np.zeros((len(PARTS), 100, 100), np.float32)
+    shares[PARTS.index("person")] = odds["person"] > 0
+    by_points = {
+        1: network.Proposal(odds[clicked], 0.95, None),
+        2: network.Proposal(np.minimum(odds["person"], -odds["cup"]), sureness, None),
+        3: network.Proposal(odds["person"], sureness, None),
+    }
+    seeker = NetworkSeeker(SimpleNamespace(propose=lambda _, at: [by_points[len(at)]]), None)
+    assert seeker._object_at(boxes[clicked], None, shares, (100, 100)) == boxes[taken]

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from soundini.base.boxes import bounds
+from soundini.base.boxes import Box, bounds, roi_box
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import pieces
 from soundini.scene.layers import FOREGROUND, PARTS, Layers
@@ -13,6 +13,7 @@ from soundini.scene.objects.odds import (
     SPECK,
     SURE,
     Sighting,
+    connected,
     cut,
     nowhere,
     pasted,
@@ -33,7 +34,6 @@ _MOST_EVIDENCE = 4.0
 _MIN_PROBABILITY = 0.02
 """The parser's probabilities are clipped to this distance from 0 and 1."""
 _EPSILON = 1e-5
-_FAR_LOGIT = -9.0
 _LIGHTNESS_WEIGHT = 0.4
 """Weight of lightness in a difference of colours. Shading changes it within one object."""
 _TOLERANCES = 6 * 1.2 ** np.arange(12)
@@ -75,10 +75,10 @@ class ParsedPicture:
 
         It is empty if there is none that stands out and is clearly smaller than the object that :meth:`at` finds.
         """
-        row, column = self._pixel(x, y)
-        clicked = self._colours[max(0, row - 1) : row + 2, max(0, column - 1) : column + 2]
+        pixel = self._pixel(x, y)
+        clicked = cut(self._colours, roi_box(pixel, self._bins.shape, pad=1, min_size=1))
         distance = np.linalg.norm(self._colours - np.median(clicked, (0, 1)), axis=-1)
-        found = [_filled(_connected(_opened(distance < t), row, column)) for t in _TOLERANCES]
+        found = [_filled(connected(_opened(distance < t), pixel)) for t in _TOLERANCES]
         areas = np.array([piece.mean() for piece in found])
         least, most = _PIECE_AREA
         if (parsed := float((self.at(x, y) > 0).mean())) >= least:  # a speck is no object
@@ -100,25 +100,22 @@ class ParsedPicture:
             x: fraction of the frame's width, 0 to 1.
             y: fraction of its height.
         """
-        row, column = self._pixel(x, y)
+        pixel = self._pixel(x, y)
         name = self.part_at(x, y)
         names = FOREGROUND if name in FOREGROUND else (name,)
         probability = np.sum([self._probabilities[part] for part in names], axis=0)
         prior = _logit(probability)
-        found = _connected(probability >= min(0.5, probability[row, column]), row, column)
+        found = connected(probability >= min(0.5, probability[pixel.y, pixel.x]), pixel)
         for _ in range(_ROUNDS):
-            better = _connected(_refined(self._bins, found, prior) > 0, row, column)
-            if not better.any():
-                break
-            found = better
+            better = connected(_refined(self._bins, found, prior) > 0, pixel)
+            found = better if better.any() else found
         return found.astype(np.uint8) * 255
 
     def part_at(self, x: float, y: float) -> str:
-        return max(PARTS, key=lambda part: self._probabilities[part][self._pixel(x, y)])
+        return max(PARTS, key=lambda part: cut(self._probabilities[part], self._pixel(x, y)).max())
 
-    def _pixel(self, x: float, y: float) -> tuple[int, int]:
-        height, width = self._colours.shape[:2]
-        return min(height - 1, int(y * height)), min(width - 1, int(x * width))
+    def _pixel(self, x: float, y: float) -> Box:
+        return Prompt(0, x, y).box(self._bins.shape)
 
 
 class ColourSeeker:
@@ -135,13 +132,11 @@ class ColourSeeker:
         self,
         picture: np.ndarray,
         guess: np.ndarray,
-        anchor: np.ndarray,
-        recent: Sequence[np.ndarray],
+        memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
         """Fit the odds ``guess`` to the figures and the colours around them. If there are none, look for the colours."""
-        if any(prompt.is_box for prompt in prompts):
-            return self.pick(picture, prompts)
+        anchor = memories[0]
         window = window_around(bounds(guess) or whole(picture.shape), picture.shape)
         small = fit_within(cut(picture, window), _WINDOW_SIDE)
         bins, known = _bins(small), anchor[1:]
@@ -201,7 +196,7 @@ def _in_box(picture: np.ndarray, figures: np.ndarray, prompt: Prompt) -> np.ndar
     is_figure = spanned and 2 * spanned.width * spanned.height > box.width * box.height
     likely = boxed * (np.maximum(figures, _MISSED) if is_figure else 0.55)
     prior = _logit(shrink(cut(likely, window), small.shape[1::-1]))
-    prior[shrink(cut(boxed, window), small.shape[1::-1]) < 0.5] = _FAR_LOGIT
+    prior[shrink(cut(boxed, window), small.shape[1::-1]) < 0.5] = -SURE
     bins, found = _bins(small), prior > 0
     for _ in range(_ROUNDS):
         better = _refined(bins, found, prior) > 0
@@ -234,7 +229,7 @@ def _refined(
     near = cv2.distanceTransform((~found).astype(np.uint8), cv2.DIST_L2, 5) <= reach
     inside = _histogram(bins, found) if known is None else known
     evidence = prior + _colour_odds(bins, inside, _histogram(bins, near & ~found))
-    return np.where(near, cv2.blur(evidence.astype(np.float32), (3, 3)), _FAR_LOGIT)
+    return np.where(near, cv2.blur(evidence.astype(np.float32), (3, 3)), -SURE)
 
 
 def _colour_odds(bins: np.ndarray, inside: np.ndarray, outside: np.ndarray) -> np.ndarray:
@@ -250,12 +245,6 @@ def _histogram(bins: np.ndarray, mask: np.ndarray) -> np.ndarray:
         before, here, after = (padded.take(range(start, start + _BINS), axis) for start in range(3))
         counts = (before + 2 * here + after) / 4
     return counts.ravel() / max(1.0, counts.sum())
-
-
-def _connected(mask: np.ndarray, row: int, column: int) -> np.ndarray:
-    """Return the connected area of a mask that holds a pixel; empty if the pixel is outside."""
-    _, areas = cv2.connectedComponents(mask.astype(np.uint8), connectivity=4)
-    return (areas == areas[row, column]) & mask[row, column]
 
 
 def _opened(mask: np.ndarray) -> np.ndarray:

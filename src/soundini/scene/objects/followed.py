@@ -26,9 +26,7 @@ from soundini.scene.objects.following import (
     follow,
     load_network,
 )
-from soundini.scene.objects.odds import cut
-from soundini.scene.objects.prompts import Prompt, share_of, subjects
-from soundini.scene.picture import runs
+from soundini.scene.objects.prompts import Prompt, subjects
 from soundini.scene.shot import ShotFootage
 
 GLIMPSES = 5
@@ -69,20 +67,14 @@ class FollowedObjects:
     def close_up(self, shot: ShotFootage) -> float:
         """Rate a shot as a close-up of its objects, from 0 to 1, by their usual area."""
         frames = range(0, 1 if self.footage.is_still else len(shot), -(-len(shot) // GLIMPSES))
-        seen = [(o, n) for o in self.shots[shot] for n in frames if all(n not in r for r in o.lost)]
-        area = sum(float((each.odds(frame) > 0).mean()) for each, frame in seen) / len(frames)
+        area = sum((o.odds(n) > 0).mean() for o in self.shots[shot] for n in frames) / len(frames)
         left, top, right, bottom = shot.edges
         return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))
 
-    @property
-    def missing(self) -> list[range]:
-        """The rows in which no object is seen."""
-        is_missing = np.ones(len(self.footage.frames), bool)
-        for shot, followed in self.shots.items():
-            own = is_missing[shot.first : shot.first + len(shot)]
-            for each in followed:
-                own &= np.isin(np.arange(len(own)), [frame for lost in each.lost for frame in lost])
-        return [range(*run) for run in runs(is_missing)]
+    def rows(self, frames_of: Callable[[Followed], Iterable[int]]) -> list[int]:
+        """Return the rows of some frames of each object."""
+        shots = self.shots.items()
+        return [shot.first + n for shot, own in shots for each in own for n in frames_of(each)]
 
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
@@ -108,6 +100,7 @@ def following(
     footage = reader.read(READ_SIDE)
     lengths = {shot: 1 if footage.is_still else len(shot) for shot in prompts}
     total = sum(lengths[shot] * len(objects) for shot, objects in prompts.items())
+    progress = partial(MaskMade, total=total, is_following=True)
     done = 0
     found: dict[ShotFootage, list[Followed]] = {shot: [] for shot in prompts}
     for shot, objects in prompts.items():
@@ -116,18 +109,14 @@ def following(
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
             work = follow(pictures, own, footage.mattes.parts, network, partial(begun, rows))
-            progress = partial(_progress, done, total)
+            events = map_events(work, lambda n, done=done: progress(done + n))
             try:
-                found[shot].append((yield from map_events(work, progress)))
+                found[shot].append((yield from events))
             except MaskError:
                 if not is_optional:
                     raise
             done += len(rows)
     return FollowedObjects(footage, found)
-
-
-def _progress(before: int, total: int, frames: int) -> MaskMade:
-    return MaskMade(before + frames, total, is_following=True)
 
 
 def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, None, None]:
@@ -136,21 +125,11 @@ def follow_figures(reader: FootageReader, device: str) -> Generator[MaskMade, No
         return
     footage = reader.read(READ_SIDE)
     prompts = {
-        shot: [
-            [prompt]
-            for prompt in subjects_of(shot, footage.mattes, MAIN_FIGURES)
-            if _is_figure(prompt, shot, footage.mattes)
-        ]
+        shot: [[p] for p in subjects_of(shot, footage.mattes, MAIN_FIGURES) if not p.is_box]
         for shot in footage.camera.shots
     }
     objects = yield from following(reader, prompts, network, is_optional=True)
     reader.footage = replace(footage, mattes=FollowedMattes(footage.mattes, objects))
-
-
-def _is_figure(prompt: Prompt, shot: ShotFootage, mattes: MatteSource) -> bool:
-    picture = shot.copy(prompt.frame)
-    front = share_of(FOREGROUND, mattes.parts(picture), picture.shape)
-    return float(cut(front, prompt.box(picture.shape)).mean()) >= FIGURE_SHARE
 
 
 @dataclass(frozen=True, eq=False)

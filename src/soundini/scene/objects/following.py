@@ -13,7 +13,7 @@ import tempfile
 import zlib
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, fields
 from functools import cached_property
 from itertools import pairwise
 from pathlib import Path
@@ -33,10 +33,9 @@ from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.library import fitting_library
-from soundini.scene.objects.odds import SURE, Sighting, Step, nowhere, overlap
+from soundini.scene.objects.odds import AGREED, SURE, Sighting, Step, nowhere, overlap, unexplained
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
-from soundini.scene.picture import runs
 from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
@@ -47,7 +46,7 @@ READ_SIDE = 960
 FOLLOWING_SECONDS = 0.5
 """Usual processor time in which the network follows an object through a frame."""
 
-_METHOD = 4
+_METHOD = 5
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
@@ -61,7 +60,8 @@ _RIVAL_SHARE = 0.3
 """Least share of a sighting that a separate piece has to have to be taken for another object."""
 _STEADY = 0.55
 """Mean trust in the flow of one frame from which a piece counts as having been there before."""
-_WAYS = ("forwards", "backwards")
+_JUMP = 0.3
+"""Share of an object that its mask must gain or lose in unchanged pixels to have jumped. In DAVIS it stays below 0.2."""
 _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
@@ -108,8 +108,6 @@ class Followed:
     """The stored mattes of an object in a shot."""
 
     folder: Path
-    lost: Sequence[range]
-    """The frames in which it is not seen."""
 
     def matte(self, frame: int, picture: np.ndarray) -> np.ndarray:
         """Return the object's share of each pixel of a frame, which may have any size.
@@ -117,8 +115,6 @@ class Followed:
         Shape:
             ``picture``: ``[H, W, 3]``, ``uint8`` or in [0, 1]; returns ``float32 [H, W]``.
         """
-        if any(frame in frames for frames in self.lost):
-            return np.zeros(picture.shape[:2], np.float32)
         return fitted_matte(self.odds(frame), picture)
 
     def odds(self, frame: int) -> np.ndarray:
@@ -126,29 +122,21 @@ class Followed:
             data = np.fromfile(_file(self.folder, frame), np.uint8)
             if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
                 return levels.astype(np.float32) / _LEVELS - SURE
-        raise _gone(self.folder)
+        shutil.rmtree(self.folder, ignore_errors=True)
+        raise MaskError(
+            "the stored mattes of an object were deleted or damaged; run the edit again"
+        )
 
     def jumps(self) -> list[int]:
-        """Return the frames in which it is over its own size from where its motion leads, as after a change to a look-alike."""
-        seen = (frame for frame, is_seen in sorted(self.stored().items()) if is_seen)
-        shapes = {frame: cv2.moments((self.odds(frame) > 0).view(np.uint8)) for frame in seen}
-        shapes = {frame: each for frame, each in shapes.items() if each["m00"]}
-        if len(shapes) < 3:
-            return []
-        frames = np.array(list(shapes))
-        areas = np.array([each["m00"] for each in shapes.values()])
-        moves = np.diff([complex(each["m10"], each["m01"]) for each in shapes.values()] / areas)
-        gaps = np.diff(frames)
-        speeds = np.pad(moves / gaps, 1)
-        expected = gaps * np.stack([speeds[:-2], 0 * moves, speeds[2:]])
-        missed = (np.abs(moves - expected) - 0.5 * np.abs(expected)).min(0)
-        # What goes behind something shows its rear last, and its front first.
-        allowed = np.sqrt(np.maximum(areas[1:], np.median(areas))) * np.where(gaps > 1, 1.7, 1)
-        return frames[1:][missed > allowed].tolist()
+        """Return the frames in which it may have changed to a look-alike."""
+        return sorted(int(file.stem) for file in self.folder.glob("[0-9]*.jump"))
 
-    def stored(self) -> dict[int, bool]:
-        """Return whether the object is seen in each frame that it has been followed to."""
-        return {int(file.stem): file.stat().st_size > 0 for file in self.folder.glob("[0-9]*.png")}
+    def stored(self) -> list[int]:
+        """Return the frames that it has been followed to."""
+        return sorted(int(file.stem) for file in self.folder.glob("[0-9]*.png"))
+
+    def seen(self) -> list[int]:
+        return [frame for frame in self.stored() if self.odds(frame).max() > 0]
 
 
 def follow(
@@ -169,6 +157,9 @@ def follow(
         network: None to follow with the parser and colours, which is much coarser.
         begun: gets the mattes while they are still being stored.
     """
+    start = next((prompt.frame for prompt in prompts if prompt.adds), None)
+    if start is None:
+        raise MaskError("these points only take away; add a point or a box on the object")
     digests = [
         hashlib.sha256(repr((_METHOD, list(some), network and network.fingerprint)).encode())
         for some in (prompts, prompts[:-1])
@@ -179,57 +170,32 @@ def follow(
             digest.update(repr(picture.shape).encode() + picture.tobytes())
         count += 1
         yield 0
-    start = _first_frame(prompts, count)
     folder, uncorrected = (store.use(digest.hexdigest()[:32]) for digest in digests)
-    so_far = Followed(folder, ())
-    if (folder / "done").is_file() and len(so_far.stored()) < count:
+    followed = Followed(folder)
+    if (folder / "done").is_file() and len(followed.stored()) < count:
         shutil.rmtree(folder, ignore_errors=True)
     if not folder.exists() and (corrected := prompts[-1].frame) != start:
         _take_over(uncorrected, folder, start, corrected)
-    begun(so_far)
+    begun(followed)
     if not (folder / "done").is_file():
-        seeker = seeker_of(network, parse)
         with tempfile.TemporaryFile() as file:
-            reel = Reel(file, ".jpg")
-            for picture in pictures():
-                reel.append(picture)
-                yield 0
-            yield from _Follower(reel, prompts, seeker, folder).both_ways(start, count)
+            follower = _Follower(Reel(file, ".jpg"), prompts, seeker_of(network, parse), folder)
+            yield from follower.both_ways(pictures(), start)
         store.trim(keep=folder)
     yield count
-    return Followed(folder, _lost(folder, count))
+    return followed
 
 
 def _take_over(before: Path, folder: Path, start: int, corrected: int) -> None:
     """Copy the trails and the frames that a correction leaves as they are: all that were reached before its frame."""
     with suppress(OSError):
-        for way in _WAYS:
-            trails = [(file, _Trail.load(file)) for file in sorted(before.glob(f"{way}-*.npz"))]
-            kept = [
-                (file, trail.frame)
-                for file, trail in trails
-                if trail and (corrected - trail.frame) * (corrected - start) > 0
-            ]
-            if kept:
-                low, high = sorted((start, kept[-1][1]))
-                frames = [_file(before, frame) for frame in range(low, high + 1)]
-                for file in (*frames, *(file for file, _ in kept)):
-                    make_folder_of(folder / file.name)
-                    write_whole(folder / file.name, file.read_bytes())
-
-
-def _first_frame(prompts: Sequence[Prompt], count: int) -> int:
-    for prompt in prompts:
-        if not 0 <= prompt.frame < count:
-            raise MaskError(
-                "an object is marked in frame {frame} of a shot of {count} frames; mark it at another time",
-                frame=prompt.frame,
-                count=count,
-            )
-    for prompt in prompts:
-        if prompt.adds:
-            return prompt.frame
-    raise MaskError("these points only take away; add a point or a box on the object")
+        reached = {file: t.frame for file in before.glob("*.npz") if (t := _Trail.load(file))}
+        kept = {file: n for file, n in reached.items() if (corrected - n) * (corrected - start) > 0}
+        frames = range(min([start, *kept.values()]), max([start, *kept.values()]) + 1)
+        jumps = [_file(before, n, "jump") for n in Followed(before).jumps() if n in frames]
+        for file in (*(_file(before, n) for n in frames), *jumps, *kept) if kept else ():
+            make_folder_of(folder / file.name)
+            write_whole(folder / file.name, file.read_bytes())
 
 
 @dataclass
@@ -240,27 +206,21 @@ class _Trail:
     odds: np.ndarray
     rival: np.ndarray
     """The odds of another object that the seeker has mistaken for this one."""
-    anchor: np.ndarray
-    """The memory of the last frame with prompts."""
-    recent: list[np.ndarray] = field(default_factory=list)
+    memories: list[np.ndarray]
+    """That of the last frame with prompts, and then those of keyframes, the latest first."""
     leap: int = _LEAPS[0]
 
     def save(self, path: Path) -> None:
         data = io.BytesIO()
-        memories = np.stack([self.anchor, *self.recent])
-        fields = np.stack([self.odds, self.rival])
-        np.savez_compressed(
-            data, frame=self.frame, fields=fields, memories=memories, leap=self.leap
-        )
+        np.savez_compressed(data, **vars(self))
         write_whole(path, data.getvalue())
 
     @classmethod
     def load(cls, path: Path) -> _Trail | None:
         with suppress(OSError, ValueError, KeyError, EOFError, BadZipFile, zlib.error):
             saved = np.load(io.BytesIO(path.read_bytes()))
-            anchor, *recent = saved["memories"]
-            odds, rival = saved["fields"]
-            return cls(int(saved["frame"]), odds, rival, anchor, recent, int(saved["leap"]))
+            frame, odds, rival, memories, leap = (saved[each.name] for each in fields(cls))
+            return cls(int(frame), odds, rival, list(memories), int(leap))
         return None
 
 
@@ -278,9 +238,16 @@ class _Follower:
         self._prompts = {p.frame: [q for q in prompts if q.frame == p.frame] for p in prompts}
         self._steps: dict[tuple[int, int], Step] = {}
         """The flow between the frames of the present leap."""
+        self._marked: dict[int, np.ndarray] = {}
+        """The frames with prompts. In the reel's lossy copies, these might find something else than in a preview."""
 
-    def both_ways(self, start: int, count: int) -> Generator[int, None, None]:
-        first = self._seeker.pick(self._reel[start], self._prompts[start])
+    def both_ways(self, pictures: Iterable[np.ndarray], start: int) -> Generator[int, None, None]:
+        for frame, picture in enumerate(pictures):
+            self._reel.append(picture)
+            if frame in self._prompts:
+                self._marked[frame] = picture
+            yield 0
+        first = self._seeker.pick(self._marked[start], self._prompts[start])
         if first.memory is None:
             raise MaskError(
                 "there is no object at {x:.2f},{y:.2f}; point at the middle of one, or draw a box around it",
@@ -289,21 +256,20 @@ class _Follower:
             )
         make_folder_of(self._folder / "done")
         _write_odds(self._folder, start, first.odds)
-        nobody = nowhere(first.odds.shape)
         done = 1
-        for way, end in zip(_WAYS, (count - 1, 0), strict=True):
+        for way, end in (("forwards", len(self._reel) - 1), ("backwards", 0)):
             files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
             trail = next(filter(None, map(_Trail.load, files)), None)
-            trail = trail or _Trail(start, first.odds, nobody, first.memory)
+            trail = trail or _Trail(start, first.odds, nowhere(first.odds.shape), [first.memory])
             while trail.frame != end:
                 yield done + abs(trail.frame - start)
-                self._leap(trail, end)
+                self._leap(trail, end, int((first.odds > 0).sum()))
                 trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
             done += abs(end - start)
         write_whole(self._folder / "done", b"")
 
-    def _leap(self, trail: _Trail, end: int) -> None:
-        """Move a trail to its next keyframe, and store the frames on the way."""
+    def _leap(self, trail: _Trail, end: int, area: int) -> None:
+        """Move a trail to its next keyframe, and store the frames on the way. The object was first seen in ``area`` pixels."""
         self._steps.clear()
         way = 1 if end > trail.frame else -1
         frames = [trail.frame]
@@ -313,8 +279,11 @@ class _Follower:
             frames.append(frame)
         carried = self._carried(trail.odds, frames)[-1][0]
         prompts = self._prompts.get(frames[-1], [])
-        picture = self._reel[frames[-1]]
-        last = self._seeker.find(picture, carried, trail.anchor, trail.recent, prompts)
+        picture = (self._marked if prompts else self._reel)[frames[-1]]
+        if any(prompt.is_box for prompt in prompts):
+            last = self._seeker.pick(picture, prompts)
+        else:
+            last = self._seeker.find(picture, carried, trail.memories, prompts)
         rival = nowhere(carried.shape)
         if not prompts:
             last, rival = self._told_apart(last, carried, frames, trail.odds, trail.rival)
@@ -323,18 +292,18 @@ class _Follower:
         between = self._between(trail, frames, trail.odds, last)
         trail.rival = rival
         for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
-            before, trust = self._carried(trail.odds, [trail.frame, frame])[-1]
-            trail.odds = (
-                odds if frame in self._prompts else odds + _INERTIA * trust * (before - odds)
-            )
-            trail.frame = frame
-            _write_odds(self._folder, frame, trail.odds)
+            if frame not in self._prompts:
+                before, trust = self._carried(trail.odds, [trail.frame, frame])[-1]
+                if overlap(before, odds) > AGREED:  # a mix of two different masks is speckled
+                    odds = odds + _INERTIA * trust * (before - odds)
+                moved = unexplained(trail.odds, odds, self._reel[trail.frame], self._reel[frame])
+                if odds.max() > 0 and moved > _JUMP * max(area, (odds > 0).sum()):
+                    write_whole(_file(self._folder, frame, "jump"), b"")
+            trail.frame, trail.odds = frame, odds
+            _write_odds(self._folder, frame, odds)
         is_calm = last.memory is not None and overlap(carried, last.odds) > (1 + _AGREEMENT) / 2
         trail.leap = _LEAPS[is_calm]
-        if last.memory is not None and prompts:
-            trail.anchor, trail.recent = last.memory, []
-        else:
-            trail.recent = _with_memory(last, trail.recent)
+        trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
     def _between(
         self, trail: _Trail, frames: list[int], first: np.ndarray, last: Sighting
@@ -348,8 +317,8 @@ class _Follower:
         if overlap(forwards[half][0], backwards[half][0]) < _AGREEMENT:
             guess = np.maximum(forwards[half][0], backwards[half][0])
             del forwards, backwards
-            recent = _with_memory(last, trail.recent)
-            middle = self._seeker.find(self._reel[frames[half]], guess, trail.anchor, recent, [])
+            memories = _with_memory(last, trail.memories)
+            middle = self._seeker.find(self._reel[frames[half]], guess, memories, [])
             middle, _ = self._told_apart(middle, guess, frames[: half + 1], first, trail.rival)
             return [
                 *self._between(trail, frames[: half + 1], first, middle),
@@ -405,29 +374,16 @@ class _Follower:
         return carried
 
 
-def _with_memory(sighting: Sighting, recent: list[np.ndarray]) -> list[np.ndarray]:
-    return recent if sighting.memory is None else [sighting.memory, *recent][:_RECENT]
+def _with_memory(new: Sighting, old: list[np.ndarray], is_marked: bool = False) -> list[np.ndarray]:
+    if new.memory is None:
+        return old
+    return [new.memory] if is_marked else [old[0], new.memory, *old[1:_RECENT]]
 
 
-def _file(folder: Path, frame: int) -> Path:
-    return folder / f"{frame:06}.png"
+def _file(folder: Path, frame: int, kind: str = "png") -> Path:
+    return folder / f"{frame:06}.{kind}"
 
 
 def _write_odds(folder: Path, frame: int, odds: np.ndarray) -> None:
-    """Store the odds of a frame. Its file is empty if the object is not seen."""
-    levels = cv2.convertScaleAbs(odds, alpha=_LEVELS, beta=SURE * _LEVELS)
-    data = cv2.imencode(".png", levels)[1].tobytes() if odds.max() > 0 else b""
-    write_whole(_file(folder, frame), data)
-
-
-def _lost(folder: Path, count: int) -> list[range]:
-    try:
-        empty = [_file(folder, frame).stat().st_size == 0 for frame in range(count)]
-    except OSError:
-        raise _gone(folder) from None
-    return [range(*run) for run in runs(np.array(empty))]
-
-
-def _gone(folder: Path) -> MaskError:
-    shutil.rmtree(folder, ignore_errors=True)
-    return MaskError("the stored mattes of an object were deleted or damaged; run the edit again")
+    levels = cv2.convertScaleAbs(odds, alpha=_LEVELS, beta=SURE * _LEVELS) * (odds.max() > 0)
+    write_whole(_file(folder, frame), cv2.imencode(".png", levels)[1].tobytes())

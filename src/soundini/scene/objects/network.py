@@ -97,17 +97,12 @@ class Sam:
         return Encoded(maps, seen.fpn_position_encoding[-1])
 
     def propose(
-        self,
-        picture: Encoded,
-        points: Sequence[Point] = (),
-        anchors: Sequence[np.ndarray] = (),
-        recent: Sequence[np.ndarray] = (),
+        self, picture: Encoded, points: Sequence[Point] = (), memories: Sequence[np.ndarray] = ()
     ) -> list[Proposal]:
         """Propose masks: three for one point or none, which are ambiguous, and otherwise one.
 
         Args:
-            anchors: memories of frames with prompts.
-            recent: memories of other frames, the nearest first.
+            memories: that of a frame with prompts, and then those of other frames, the nearest first.
         """
         model = self._model
         given = self._tensor(np.array(points or [(0, 0, -1)], np.float32))[None, None]
@@ -116,7 +111,7 @@ class Sam:
                 given[..., :2] * self._side, given[..., 2].int(), None, None
             )
             masks, qualities, tokens, presence = model.mask_decoder(
-                image_embeddings=self._recalling(picture, anchors, recent),
+                image_embeddings=self._recalling(picture, memories),
                 image_positional_embeddings=model.get_image_wide_positional_embeddings(),
                 sparse_prompt_embeddings=sparse,
                 dense_prompt_embeddings=dense,
@@ -146,17 +141,14 @@ class Sam:
             pointer = model.object_pointer_proj(proposal.token).reshape(-1, model.mem_dim)
             return torch.cat([places[0].flatten(1).T, pointer]).half().cpu().numpy()
 
-    def _recalling(
-        self, picture: Encoded, anchors: Sequence[np.ndarray], recent: Sequence[np.ndarray]
-    ) -> torch.Tensor:
+    def _recalling(self, picture: Encoded, memories: Sequence[np.ndarray]) -> torch.Tensor:
         """Return the coarsest map of a picture after it has attended to memories."""
         model, coarse = self._model, picture.maps[-1]
-        if not anchors:
+        if not memories:
             return coarse + model.no_memory_embedding.view(1, -1, 1, 1)
         count = coarse.shape[2] * coarse.shape[3]
-        memories = self._tensor(np.stack([*anchors, *recent])).float()
-        places, pointers = memories[:, :count], memories[:, count:]
-        slots = [-1] * len(anchors) + list(range(len(recent)))
+        places, pointers = self._tensor(np.stack(memories)).float().tensor_split([count], 1)
+        slots = list(range(-1, len(memories) - 1))
         where = model.memory_encoder.position_encoding(
             torch.Size((1, model.mem_dim, *coarse.shape[2:])), self._device, torch.float32
         )

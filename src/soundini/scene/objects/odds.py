@@ -15,6 +15,8 @@ SURE = 8.0
 
 SPECK = 0.03
 """Share of a mask below which a separate piece of it is noise."""
+AGREED = 0.6
+"""Overlap from which two masks are of the same object."""
 
 _MARGIN = 0.3
 """Surroundings of an object in its window, on each side, as a fraction of its size."""
@@ -26,6 +28,8 @@ _SPREAD = (21, 21)
 """Pixels at that size over which the object's own motion is averaged."""
 _MISMATCH = 14.0
 """Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
+_UNCHANGED = 0.4
+"""Difference of colour below which a pixel has not changed, in standard deviations of its picture."""
 _FASTEST = 2.5
 """How far an object is sought that the flow has lost, in multiples of its size."""
 _SLIVER = 1.5
@@ -70,10 +74,23 @@ def pasted(odds: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
     return frame
 
 
+def connected(mask: np.ndarray, pixel: Box) -> np.ndarray:
+    """Return the connected area of a mask that holds a pixel; empty if the pixel is outside."""
+    _, areas = cv2.connectedComponents(mask.astype(np.uint8), connectivity=4)
+    return (areas == areas[pixel.y, pixel.x]) & mask
+
+
 def overlap(one: np.ndarray, other: np.ndarray) -> float:
     """Return the intersection over the union of what is above 0; 1 if both are empty."""
     union = np.count_nonzero((one > 0) | (other > 0))
     return float(np.count_nonzero((one > 0) & (other > 0)) / union) if union else 1.0
+
+
+def unexplained(before: np.ndarray, after: np.ndarray, here: np.ndarray, there: np.ndarray) -> int:
+    """Count the pixels that a mask gains or loses although they keep their colour, which an object that moves would change."""
+    changed = (before > 0) != (after > 0)
+    difference = np.abs(here[changed].astype(np.int16) - there[changed]).max(-1)
+    return int((difference < _UNCHANGED * there[::4, ::4].std()).sum())
 
 
 class Step:

@@ -6,9 +6,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from soundini.base.boxes import Box
+from soundini.base.boxes import Box, bounds
 from soundini.base.resize import fit_within
+from soundini.scene.figures import pieces
 from soundini.scene.layers import FOREGROUND, total_share
+from soundini.scene.objects.odds import cut
 
 Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the shares of the parts of a ``uint8`` picture, ``[10, h, w]``."""
@@ -28,9 +30,9 @@ _CENTRE_SPREAD = 0.3
 _MINOR = 0.15
 """Weight of a bystander, at most, as a fraction of the main subject's."""
 _STANDS_OUT = 18.0
-"""Difference from every colour at the frame's border, in units of CIELAB, from which a pixel belongs to a thing."""
-_THING_WEIGHT = 0.2
-"""Weight of a thing that is found by its colours, compared with a figure of its size."""
+"""Difference from every colour at the frame's border, in units of CIELAB, from which a pixel belongs to an object."""
+_COLOUR_WEIGHT = 0.2
+"""Weight of an object that is found by its colours, compared with a figure of its size."""
 
 
 @dataclass(frozen=True)
@@ -68,8 +70,8 @@ def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...])
 def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) -> list[Prompt]:
     """Return a prompt for each of the main subjects of a shot, the best first. There may be none.
 
-    A subject is large and near the middle. It is a figure, or a thing whose colours the border of the frame does not have.
-    All prompts are in one frame, so no two are the same subject.
+    A subject is large and near the middle. It is a figure, which gets a point, or else has colours that the border of the
+    frame lacks, and gets a box. All prompts are in one frame, so no two are the same subject.
 
     Args:
         pictures: a few frames of the shot, ``uint8``, by their number in it.
@@ -91,21 +93,18 @@ def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float,
     central = np.exp(-(x * x + y * y) / (2 * _CENTRE_SPREAD**2))
     found = []
     for mask, are_figures in ((figures > 0.5, True), (_standing_out(small), False)):
-        count, labels, boxes, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
-        for label in range(1, count):
-            left, top, wide, high, area = boxes[label].tolist()
-            if not _SMALLEST <= area / mask.size < LARGEST:
+        for inside in pieces(mask, pixels=round(_SMALLEST * mask.size)):
+            if inside.mean() >= LARGEST or not (box := bounds(inside)):
                 continue
-            inside = labels == label
             if are_figures:  # it may be a crowd, of which a point takes one figure and a box all
                 depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
                 row, column = divmod(int((depth[1:-1, 1:-1] * central).argmax()), width)
                 point = Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)
                 found.append((float((central * figures)[inside].sum()), point))
             elif (figures[inside] > 0.5).mean() < 0.25:
-                weight = _THING_WEIGHT * central[inside].sum() * area / (wide * high)
-                box = Prompt(frame, left / width, top / height, wide / width, high / height)
-                found.append((float(weight), box))
+                weight = _COLOUR_WEIGHT * central[inside].sum() * cut(inside, box).mean()
+                shares = box.x / width, box.y / height, box.width / width, box.height / height
+                found.append((float(weight), Prompt(frame, *shares)))
     return sorted(found, key=lambda weighed: -weighed[0])
 
 

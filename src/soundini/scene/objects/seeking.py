@@ -14,8 +14,10 @@ from soundini.base.boxes import Box, bounds, roi_box
 from soundini.scene.figures import pieces
 from soundini.scene.layers import FOREGROUND
 from soundini.scene.objects.odds import (
+    AGREED,
     SPECK,
     Sighting,
+    connected,
     cut,
     nowhere,
     overlap,
@@ -29,17 +31,19 @@ if TYPE_CHECKING:
     from soundini.scene.objects.network import Encoded, Point, Proposal, Sam
 
 _CONVINCING = 0.8
-"""Quality from which a mask is surely of one thing."""
-_AGREED = 0.6
-"""Overlap from which two masks are of the same thing."""
+"""Quality from which a mask is surely of one object."""
 _LOOSE = (0.25, 0.5)
 """Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
 _BACKDROP_BORDER = (0.33, 0.1)
-"""Share of the frame's border from which a mask is no thing: usually, and where the parser sees sky, ground or water."""
+"""Share of the frame's border from which a mask is no object: usually, and where the parser sees sky, ground or water."""
 _MEMORABLE = 0.5
 """Quality from which a mask is remembered. A worse one would lead the next frames astray."""
 _WITHIN = 0.9
 """Share of a figure from which it lies in a box."""
+_WORN = 0.7
+"""Share of a piece within a figure from which it belongs to it."""
+_HELD = 0.25
+"""Largest area of what a figure holds, relative to its own. A larger piece is of its neighbour."""
 _CUT_OFF = 0.03
 """Share of a window's side that an object has to touch to count as reaching beyond it."""
 
@@ -58,8 +62,7 @@ class NetworkSeeker:
         if not boxes:
             encoded = self._sam.encode(picture)
             shares = self._parse(picture)
-            things = (self._thing_at(point, encoded, shares, shape) for point in adding)
-            boxes = [thing for thing in things if thing]
+            boxes = [box for at in adding if (box := self._object_at(at, encoded, shares, shape))]
         if not boxes:
             return Sighting(nowhere(shape))
         box = reduce(Box.union, boxes + adding)
@@ -68,7 +71,7 @@ class NetworkSeeker:
         inside = [_point(point.x, point.y, 1, window) for point in adding]
         (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
         # Found again by its own memory, the mask is as whole as in the frames that follow.
-        again = _surest(self._sam.propose(encoded, anchors=[self._sam.remember(encoded, first)]))
+        again = _surest(self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)]))
         best = again if _is_seen(again) else first
         if best.quality < _MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
             return self.pick(picture, [tight, *points])
@@ -83,18 +86,15 @@ class NetworkSeeker:
         self,
         picture: np.ndarray,
         guess: np.ndarray,
-        anchor: np.ndarray,
-        recent: Sequence[np.ndarray],
+        memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Find the object again, near the odds ``guess`` or else anywhere. A box, or a point where it is lost, names it anew."""
+        """Find the object again, near the odds ``guess`` or else anywhere. A point where it is lost names it anew."""
         shape = picture.shape
-        if any(prompt.is_box for prompt in prompts):
-            return self.pick(picture, prompts)
 
         def look(window: Box) -> tuple[Box, Encoded, Proposal]:
             encoded = self._sam.encode(cut(picture, window))
-            return window, encoded, _surest(self._sam.propose(encoded, [], [anchor], recent))
+            return window, encoded, _surest(self._sam.propose(encoded, [], memories))
 
         expected = bounds(guess)
         if expected:
@@ -132,34 +132,35 @@ class NetworkSeeker:
     def _corrected(
         self, mask: Proposal, picture: Encoded, point: Prompt, window: Box, shape: tuple[int, ...]
     ) -> Proposal:
-        """Add the thing at a point to a mask, or take the part there away. Beside memories, the network would hardly heed it."""
+        """Add the object at a point to a mask, or take the part there away. Beside memories, the network would hardly heed it."""
         clicked = _point(point.x * shape[1], point.y * shape[0], 1, window)
         proposals = self._sam.propose(picture, [clicked])
         if point.adds:
             return replace(mask, odds=np.maximum(mask.odds, _surest(proposals).odds))
-        parts = [part for part in proposals if overlap(part.odds, mask.odds) < _AGREED]
+        parts = [part for part in proposals if overlap(part.odds, mask.odds) < AGREED]
         with_rim = cv2.dilate(_surest(parts or proposals).odds, np.ones((3, 3), np.uint8))
         return replace(mask, odds=np.minimum(mask.odds, -with_rim))
 
-    def _thing_at(
+    def _object_at(
         self, point: Box, picture: Encoded, shares: np.ndarray, shape: tuple[int, ...]
     ) -> Box | None:
-        """Return the box of the whole thing at a pixel. The mask that the network is surest of is often a shirt or a door."""
+        """Return the box of the whole object at a pixel. The mask that the network is surest of is often a shirt or a door."""
         frame = whole(shape)
         clicked = [_point(point.x, point.y, 1, frame)]
         proposals = self._sam.propose(picture, clicked)
-        figures = (share_of(FOREGROUND, shares, shape) > 0.5).astype(np.uint8)
-        if not figures[point.y, point.x]:
+        parsed = connected(share_of(FOREGROUND, shares, shape) > 0.5, point)
+        if not (around := bounds(parsed)):
             is_scenery = bool(share_of(SCENERY, shares, shape)[point.y, point.x] > 0.5)
-            return _largest_box(_things(proposals, is_scenery), shape)
+            return _largest_box(_likely(proposals, is_scenery), shape)
 
         def boxed(box: Box) -> Proposal:
             return self._sam.propose(picture, _corners(box, frame) + clicked)[0]
 
-        _, labels = cv2.connectedComponents(figures)
-        parsed = labels == labels[point.y, point.x]
-        figure = boxed(bounds(parsed) or point)
-        is_same = overlap(pasted(figure.odds, frame, shape), parsed) > _AGREED
+        (unclicked,) = self._sam.propose(picture, _corners(around, frame))
+        if _is_held(_surest(proposals), unclicked):
+            return _largest_box([_surest(proposals)], shape)
+        figure = boxed(around)
+        is_same = overlap(pasted(figure.odds, frame, shape), parsed) > AGREED
         if figure.quality > (_MEMORABLE if is_same else _CONVINCING):
             return _largest_box([figure], shape)
         # The parser sees a crowd. A loose box around a piece of one figure gets more of it.
@@ -170,7 +171,14 @@ class NetworkSeeker:
         return _largest_box([looser if looser.quality > _CONVINCING else loose], shape)
 
 
-def _things(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
+def _is_held(piece: Proposal, figure: Proposal) -> bool:
+    """Check whether the network's mask of a figure leaves out a piece that the parser counts to it: a cup, but no shirt."""
+    inside = figure.odds[piece.odds > 0] > 0
+    is_apart = inside.sum() / _WORN < inside.size < _HELD * (figure.odds > 0).sum()
+    return is_apart and min(piece.quality, figure.quality) > _CONVINCING
+
+
+def _likely(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
     """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
     surest = _surest(proposals)
     border = _BACKDROP_BORDER[is_scenery]

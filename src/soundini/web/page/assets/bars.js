@@ -23,7 +23,7 @@ import * as hits from "./hits.js";
 import * as lane from "./lane.js";
 import { namesIn } from "./layers.js";
 import { refit } from "./synthetic.js";
-import { repair } from "./things.js";
+import { repair } from "./objects.js";
 import { now } from "./playback.js";
 import { layOut, secondsIn, watchView } from "./view.js";
 
@@ -117,24 +117,25 @@ const nameOf = (row, heard) => {
       ? effect && soundName(effect)
       : row.description || text(row.generate ? "paper.title" : "describe.title");
   const parts = namesIn(row.layers[0]).map((name) => text(`part.${name}`));
-  const where = row.object ? text("thing.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
+  const where = row.object ? text("object.this") : parts.join(", ") || (row.layers.length ? text("bar.painted") : "");
   return [what || row.sound.label, where].filter(Boolean).join(" · ");
 };
-// Show where the thing of a bar has not been followed yet, and where it is lost.
+// Show where the object of a bar has not been followed yet, where it is lost, and where it may be a look-alike.
 const showFollowing = ({ following }, row, place, extent) => {
-  const { waiting, lost } = stateOf(row);
+  const { waiting, lost, jumps } = stateOf(row);
   const isInBar = ([begin, end]) => end > extent[0] && begin < extent[1];
-  const said = JSON.stringify([waiting, lost, extent]);
+  const said = JSON.stringify([waiting, lost, jumps, extent]);
   if (following.dataset.said === said) return;
   following.dataset.said = said;
-  const gap = ([begin, end]) => {
-    const label = text("thing.lost", { from: brief(begin), to: brief(end) });
+  const mark = ([begin, end], words, sign) => {
+    const label = text(words, { from: brief(begin), to: brief(end) });
     const onclick = () => repair(place, [begin, end]);
-    return make("button", { type: "button", class: "lost", title: label, "aria-label": label, onclick }, "!");
+    return make("button", { type: "button", class: "lost", title: label, "aria-label": label, onclick }, sign);
   };
   following.replaceChildren(
     ...waiting.filter(isInBar).map((run) => layOut(make("div", { class: "unfollowed" }), run, extent)),
-    ...lost.filter(isInBar).map((run) => layOut(gap(run), run, extent)),
+    ...jumps.filter(isInBar).map((run) => layOut(mark(run, "object.jumps", "?"), run, extent)),
+    ...lost.filter(isInBar).map((run) => layOut(mark(run, "object.lost", "!"), run, extent)),
   );
 };
 const fill = (shown, stored, place) => {

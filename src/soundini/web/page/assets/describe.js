@@ -102,7 +102,7 @@ const attempt = async (work) => {
   }
   show();
 };
-// A material for a thing is sampled where that was clicked, with the loudest moment of the sound. So nothing waits for its following.
+// A material for an object is sampled where that was clicked, with the loudest moment of the sound. So nothing waits for its following.
 const formToSample = async () => {
   const [mark] = marksOf(draft);
   if (!mark) return { ...formOf("eight", await place()), material: "" };

@@ -8,8 +8,8 @@ const NOTHING = {
   filmFrames: 125, // of a photograph's film
   frame: 0,
   span: null, // [begin, end] of the bar, in seconds of the video; its end may be null; null for all of the part
-  object: "", // the marks of a thing that is followed
-  layers: [], // [{frame, base, items}], parts of the scene and painted strokes, by frame; without them or a thing, the effect finds its place
+  object: "", // the marks of an object that is followed
+  layers: [], // [{frame, base, items}], parts of the scene and painted strokes, by frame; without them or an object, the effect finds its place
   track: false,
   preset: "fast",
   strength: 1,
@@ -69,11 +69,16 @@ const TOGETHER = 1000; // milliseconds within which a slider's steps are one cha
 const STEPWISE = ["layers", "times", "object"]; // fields of which each change counts by itself
 const MOST = 200;
 
-// Earlier releases kept a clicked thing among the layers.
+// Earlier releases kept a clicked object among the layers.
 const withObject = (row) => {
-  const thing = row.layers?.flatMap(({ items }) => items).find(({ tool }) => tool === "thing");
-  if (!thing) return row;
-  return { ...row, object: `${thing.point.map((share) => share.toFixed(4))}@${thing.frame}`, layers: [], track: false };
+  const object = row.layers?.flatMap(({ items }) => items).find(({ tool }) => tool === "thing");
+  if (!object) return row;
+  return {
+    ...row,
+    object: `${object.point.map((share) => share.toFixed(4))}@${object.frame}`,
+    layers: [],
+    track: false,
+  };
 };
 // The page has no field for the method, so that of a recipe is shown among the settings.
 const methodLines = (method = "auto") => (method === "auto" ? [] : [`method=${method}`]);
@@ -163,7 +168,7 @@ export const madeFrom = (some) =>
 export const isFull = () => rows().filter((row) => row.sound || row.object).length >= MOST_ROWS;
 const setRows = (all, row, joined = false) =>
   change({ ...all[row], others: all.filter((_, i) => i !== row), row }, joined);
-// Open a new row. A row that has no sound yet does not stay beside it, unless a thing is chosen in it.
+// Open a new row. A row that has no sound yet does not stay beside it, unless an object is chosen in it.
 export const addRow = (span = null) => {
   const kept = rows().filter((row) => row.sound || row.object);
   setRows([...kept, { ...rowOf(NOTHING), span }], kept.length);
@@ -221,7 +226,7 @@ export const soundAt = (time, row, lasts) => {
   if (row.loop && lasts) return ((since % lasts) + lasts) % lasts;
   return since < 0 || since >= lasts ? null : since;
 };
-// Return the marks of a row's thing that are in the part, each with its frame.
+// Return the marks of a row's object that are in the part, each with its frame.
 export const marksOf = ({ object }) =>
   (object ? object.split(";") : [])
     .map((mark) => ({

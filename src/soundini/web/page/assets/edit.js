@@ -41,7 +41,7 @@ const SETTLE = 50; // milliseconds after a change, in which another may follow
 const TRY_AGAIN = 3000;
 const MAX_FAILURES = 20; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
-const unknown = new Set(); // frames that were drawn before a thing was followed there
+const unknown = new Set(); // frames that were drawn before an object was followed there
 const listeners = [];
 let stream = null; // {abort, level, arrivals, last}
 let pending = false; // whether drawing starts in a moment
@@ -237,7 +237,7 @@ watchReading((isNew) => {
   latency = LEAST_LATENCY;
   drawAgain();
 });
-// Frames to which a thing has been followed since they were drawn are drawn again.
+// Frames to which an object has been followed since they were drawn are drawn again.
 following.watchFollowing(() => {
   const stale = [...unknown].filter(following.knownNow());
   const isSeen = stale.includes(draft.frame) && playing === null;

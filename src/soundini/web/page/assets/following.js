@@ -1,11 +1,11 @@
-// Let the server follow the thing of each bar, one after the other, while the visitor goes on working.
+// Let the server follow the object of each bar, one after the other, while the visitor goes on working.
 import { streamLines } from "./api.js";
 import { draft, facts, formOf, marksOf, objectOf, partEnd, partStart, rows, timeOf, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { complain } from "./problems.js";
 
 const SETTLE = 100; // milliseconds after a change, in which another may follow
-const known = new Map(); // {share, followed, lost}, as the server says, by their requests
+const known = new Map(); // {share, followed, lost, jumps}, as the server says, by their requests
 const listeners = [];
 let asking = null; // {request, abort}
 
@@ -18,7 +18,7 @@ const unfinished = () =>
   [draft, ...draft.others].filter((row) => objectOf(row) && known.get(requestOf(row))?.share !== 1);
 // Return the share of the following that is done, or null if there is nothing to do.
 export const share = () => (unfinished().length ? (known.get(requestOf(unfinished()[0]))?.share ?? 0) : null);
-// Return a function that tells of a frame whether it is known by now where all things are in it.
+// Return a function that tells of a frame whether it is known by now where all objects are in it.
 export const knownNow = () => {
   const each = unfinished().map((row) => [
     ...marksOf(row).flatMap(({ text, frame }) => (text.endsWith(`@${frame}`) ? [[frame, frame + 1]] : [])),
@@ -26,13 +26,14 @@ export const knownNow = () => {
   ]);
   return (frame) => each.every((runs) => runs.some(([first, stop]) => first <= frame && frame < stop));
 };
-// Return the stretches of seconds in which the thing of a row is not followed yet, and in which it is lost.
+// Return the stretches of seconds in which the object of a row is not followed yet, is lost, and may be a look-alike.
 export const stateOf = (row) => {
-  if (!objectOf(row)) return { waiting: [], lost: row.object ? [[partStart(), partEnd()]] : [] };
-  const { followed = [], lost = [], share: done } = known.get(requestOf(row)) ?? {};
+  if (!objectOf(row)) return { waiting: [], jumps: [], lost: row.object ? [[partStart(), partEnd()]] : [] };
+  const { followed = [], lost = [], jumps = [], share: done } = known.get(requestOf(row)) ?? {};
   const edges = done === 1 ? [] : [partStart(), ...followed.flat().map(timeOf), partEnd()];
   const waiting = edges.flatMap((edge, i) => (i % 2 || edges[i + 1] <= edge ? [] : [[edge, edges[i + 1]]]));
-  return { waiting, lost: lost.map((frames) => frames.map(timeOf)) };
+  const seconds = (frames) => frames.map(timeOf);
+  return { waiting, lost: lost.map(seconds), jumps: jumps.map(seconds) };
 };
 
 export const start = debounce(async () => {
@@ -55,7 +56,7 @@ export const start = debounce(async () => {
   take({ followed: [], lost: [], ...known.get(mine.request), share: 1 }); // playing reports what is wrong
   start();
 }, SETTLE);
-// Follow all things again, because the server has got a better way to.
+// Follow all objects again, because the server has got a better way to.
 export const again = () => {
   asking?.abort.abort();
   asking = null;

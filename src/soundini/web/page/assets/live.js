@@ -57,7 +57,7 @@ export const drawLive = async (canvas, job) => {
   const laid = document.createElement("canvas");
   [laid.width, laid.height] = [canvas.width, canvas.height];
   if (preview && job.form.object && job.form.description !== null && !job.form.generate) {
-    // It shows only the thing, enlarged.
+    // It shows only the object, enlarged.
     const scale = Math.min(laid.width / preview.width, laid.height / preview.height) * INSET;
     laid.getContext("2d").drawImage(preview, 0, 0, scale * preview.width, scale * preview.height);
   } else if (preview) {

@@ -308,7 +308,7 @@ const open = async (kind, file) => {
   try {
     const stored = await upload(kind === "recipe" ? kind : "mask", file, file.name);
     if (kind === "recipe") await restore(stored.id, new AbortController().signal);
-    else if (draft.object) sayWrong(text("thing.no_mask"));
+    else if (draft.object) sayWrong(text("object.no_mask"));
     else setBase(draft.frame, stored.id);
   } catch (problem) {
     sayWrong(problem.message);

@@ -3,7 +3,7 @@ import { url } from "./api.js";
 
 // Names by their numbers in the server's picture. Higher numbers have no name.
 export const NAMES = ["sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle"];
-// A click chooses these in every frame. People, animals and vehicles are things.
+// A click chooses these in every frame. People, animals and vehicles are objects.
 export const SURFACES = NAMES.slice(0, 6);
 const KEPT = 24;
 const frames = new Map();

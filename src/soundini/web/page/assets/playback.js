@@ -42,7 +42,7 @@ export const goTo = (frame) => {
   pause();
   change({ frame: Math.min(facts().frames - 1, Math.max(0, frame)) });
 };
-// Play, and begin with the open bar unless the playhead is in it. A thing that is not followed yet is seen best where it was clicked.
+// Play, and begin with the open bar unless the playhead is in it. An object that is not followed yet is seen best where it was clicked.
 export const playBar = () => {
   if (draft.object && following.share() !== null) return;
   const [begin, end] = barOf(draft);

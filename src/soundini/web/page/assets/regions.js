@@ -1,14 +1,14 @@
-// Choose where the open bar acts: on a thing, on a part of the scene, or where it is painted. Meanwhile no edit is shown.
+// Choose where the open bar acts: on an object, on a part of the scene, or where it is painted. Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as following from "./following.js";
 import { addItem, clear, dropPart, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { screen } from "./stage.js";
-import * as things from "./things.js";
+import * as objects from "./objects.js";
 import { button as zoomButton, zoomByKey, zoomTo } from "./zoom.js";
 
-const DRAGGED = 8; // pixels from which a press draws a box around a thing
+const DRAGGED = 8; // pixels from which a press draws a box around an object
 const EDGE = 2; // pixels of the outline
 const SHADE_SIDE = 1280; // most pixels of a side
 let tool = "choose";
@@ -64,7 +64,7 @@ const chosen = make("div", { class: "row chosen", role: "group", "aria-label": t
 export const element = make(
   "div",
   { class: "regions", hidden: true },
-  make("div", { class: "row said" }, hint, chosen, things.fates),
+  make("div", { class: "row said" }, hint, chosen, objects.fates),
   make(
     "div",
     { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
@@ -124,20 +124,20 @@ let drawings = 0;
 let isOutlined = false;
 const redraw = async () => {
   const mine = ++drawings;
-  const thing = choosing && (guessed ?? (await things.pictureAt(draft.frame)));
+  const object = choosing && (guessed ?? (await objects.pictureAt(draft.frame)));
   const painting = stroke?.tool === "choose" ? null : stroke;
   if (mine === drawings) await paintLayer(mask, draft.video?.id, layerAt(draft.frame), painting);
   if (mine !== drawings) return;
-  isOutlined = Boolean(thing) && !guessed;
-  if (thing) mask.getContext("2d").drawImage(thing, 0, 0, mask.width, mask.height);
+  isOutlined = Boolean(object) && !guessed;
+  if (object) mask.getContext("2d").drawImage(object, 0, 0, mask.width, mask.height);
   shade.getContext("2d").clearRect(0, 0, shade.width, shade.height);
-  if (thing || painting || layerAt(draft.frame)) darken();
+  if (object || painting || layerAt(draft.frame)) darken();
   showTools();
 };
 const redrawSoon = debounce(redraw, 150);
 const brushWidth = () => (Number(size.value) / 100) * Math.min(mask.width, mask.height);
 const paints = () => ["brush", "eraser"].includes(tool);
-// Draw the pointer, and the box that it is pulling around a thing.
+// Draw the pointer, and the box that it is pulling around an object.
 const aim = () => {
   const pen = above.getContext("2d");
   pen.clearRect(0, 0, above.width, above.height);
@@ -156,22 +156,22 @@ const aim = () => {
 };
 const say = (words) => {
   notice = words;
-  screen.classList.toggle("is-looking", words === text("thing.looking"));
+  screen.classList.toggle("is-looking", words === text("object.looking"));
   showTools();
 };
 const click = async (first, last) => {
   const [from, to] = [first, last].map(([x, y]) => [x / mask.width, y / mask.height]);
   const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
   const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
-  say(text("thing.looking"));
+  say(text("object.looking"));
   let isFound = false;
-  const show = (thing) => {
-    guessed = isFound ? null : thing;
+  const show = (object) => {
+    guessed = isFound ? null : object;
     redraw();
   };
-  if (!isBox) things.guess(from).then(show);
+  if (!isBox) objects.guess(from).then(show);
   try {
-    say((await things.take(isBox ? box : from)) ? "" : text(draft.object ? "thing.none" : "part.none"));
+    say((await objects.take(isBox ? box : from)) ? "" : text(draft.object ? "object.none" : "part.none"));
   } catch (error) {
     say(sentence(error.message));
   }
@@ -258,8 +258,8 @@ const chip = (name) =>
     icon(ICONS.close),
   );
 const advice = (layer) => {
-  if (draft.object && isOutlined) return text("thing.fate");
-  if (draft.object) return text(following.knownNow()(draft.frame) ? "thing.again" : "thing.not_yet");
+  if (draft.object && isOutlined) return text(objects.isRepaired ? "object.check" : "object.fate");
+  if (draft.object) return text(following.knownNow()(draft.frame) ? "object.again" : "object.not_yet");
   if (!layer) return text("paint.help");
   return draft.track && !onlyParts() && layer.frame !== draft.frame ? text("mask.unseen") : "";
 };
@@ -274,7 +274,7 @@ const showTools = () => {
   follow.setAttribute("aria-pressed", String(draft.track));
   follow.hidden = !layer || onlyParts();
   button.classList.toggle("is-set", !clearButton.disabled);
-  things.fates.hidden = !isOutlined || !draft.object || Boolean(notice);
+  objects.fates.hidden = !isOutlined || !draft.object || objects.isRepaired || Boolean(notice);
   const names = namesIn(layer);
   if (chosen.dataset.names !== String(names)) chosen.replaceChildren(...names.map(chip));
   chosen.dataset.names = String(names);
@@ -298,7 +298,7 @@ watch(["frame", "layers", "track", "object"], (names) => {
 });
 following.watchFollowing(() => choosing && !isOutlined && following.knownNow()(draft.frame) && redrawSoon());
 export const start = () => {
-  element.append(things.asking);
+  element.append(objects.asking);
   screen.append(mask, shade, above);
   showVideo();
 };

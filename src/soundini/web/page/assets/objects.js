@@ -1,4 +1,4 @@
-// Click a thing, and choose what happens to it. Clicks on other frames correct it there.
+// Click an object, and choose what happens to it. Clicks on other frames correct it there.
 import { outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
 import { change, draft, formOf, framesBefore, marksOf, objectOf, openRow, watch } from "./draft.js";
@@ -14,9 +14,9 @@ import { goTo } from "./playback.js";
 
 const KEPT = 12;
 const outlines = new Map(); // by their requests
-let isRepaired = false; // whether the next click ends the choice
+export let isRepaired = false; // whether the next click ends the choice
 
-// Return the picture of a thing in a frame, opaque inside. Null if it is not seen there.
+// Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
 const outlineOf = (object, at) => {
   const { video, start, end } = formOf("all");
   const request = JSON.stringify({ video, start, end, object, at });
@@ -43,10 +43,10 @@ const read = (bitmap) => {
 };
 export const pictureAt = async (frame) =>
   objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(() => null) : null;
-// Guess the thing at a point by its colours. The network takes a while, above all the first time.
+// Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, () => null);
 
-// Take the thing at a point or in a box of the current frame. Unless the bar has a thing, a part of the scene will do.
+// Take the object at a point or in a box of the current frame. Unless the bar has an object, a part of the scene will do.
 // Returns whether there was any.
 export const take = async (numbers) => {
   const { frame, row } = draft;
@@ -70,7 +70,7 @@ export const take = async (numbers) => {
   if (isRepaired) choose(false);
   return true;
 };
-// Go to where the thing of a row gets lost, seen from its first click, and wait for another click on it.
+// Go to where the object of a row gets lost or jumps, seen from its first click, and wait for another click on it.
 export const repair = (place, lost) => {
   if (place !== draft.row) openRow(place);
   const [first, stop] = lost.map(framesBefore);
@@ -84,11 +84,11 @@ const fate = (name, work) => {
     choose(false);
     work();
   };
-  return make("button", { type: "button", class: "small strong", onclick }, text(`thing.${name}`));
+  return make("button", { type: "button", class: "small strong", onclick }, text(`object.${name}`));
 };
 export const fates = make(
   "div",
-  { class: "row fates", role: "group", "aria-label": text("thing.fate") },
+  { class: "row fates", role: "group", "aria-label": text("object.fate") },
   fate("burns", () => chooseEffect("fire")),
   fate("glows", () => chooseEffect("music")),
   fate("turns", () => describe.choose()),

@@ -16,7 +16,7 @@ from soundini.base.boxes import Box, bounds
 from soundini.base.resize import size_within
 from soundini.config.recipe import RegionConfig
 from soundini.errors import ConfigError
-from soundini.masks.objects import SHORTEST_LOSS, Mark, following_marks, parse_marks
+from soundini.masks.objects import SHORTEST_LOSS, Mark, following_marks, jump_spans, parse_marks
 from soundini.masks.requested import refine_masks
 from soundini.media.photograph import open_again
 from soundini.media.video_info import VideoInfo
@@ -43,6 +43,7 @@ class Trace:
         boxes: around the object, or None where it is not seen.
         odds: return the log odds of the frames in which it is seen.
         folders: in which these are stored.
+        jumps: the stretches in which it may have changed to a look-alike.
     """
 
     info: VideoInfo
@@ -53,6 +54,7 @@ class Trace:
     boxes: dict[int, Box | None] = field(default_factory=dict)
     odds: dict[int, Callable[[], np.ndarray]] = field(default_factory=dict)
     folders: frozenset[Path] = frozenset()
+    jumps: tuple[range, ...] = ()
     is_done: bool = False
 
     def is_gone(self) -> bool:
@@ -69,9 +71,9 @@ class Trace:
             return np.zeros(self.size, np.float32)
         return plain_matte(odds(), self.size)
 
-    def add(self, frame: int, odds: Callable[[], np.ndarray] | None) -> None:
-        box = odds and bounds(plain_matte(odds(), self.size))
-        if odds and box:
+    def add(self, frame: int, odds: Callable[[], np.ndarray]) -> None:
+        box = bounds(plain_matte(odds(), self.size))
+        if box:
             self.odds[frame] = odds
         else:
             self.odds.pop(frame, None)
@@ -94,6 +96,7 @@ class Trace:
             share=share,
             followed=_runs([*known]),
             lost=tuple(run for run in lost if run[1] - run[0] >= shortest),
+            jumps=tuple((frames.start, frames.stop) for frames in self.jumps),
         )
 
 
@@ -123,7 +126,7 @@ class _Mattes:
         return next(refine_masks([trace.matte(self.frames[row])], self.edge, [], scale=scale))
 
 
-class Things:
+class Objects:
     """The objects that were clicked last. Any thread may use them.
 
     Args:
@@ -177,10 +180,10 @@ class Things:
 
         parsed = parse_marks(marks, size)[0]
         if not parsed or not isinstance(parsed[-1].point.moment, int):
-            raise ConfigError("click the thing that is to be followed first")
+            raise ConfigError("click the object that is to be followed first")
         earlier = (mark for mark in parsed[:-1] if mark.adds and isinstance(mark.point.moment, int))
         with self._picking:
-            # Of a thing that was named in another way, the click is all that is known.
+            # Of an object that was named in another way, the click is all that is known.
             return mark_for(parsed[-1], next(earlier, parsed[-1] if ";" in marks else None), look)
 
     def _picked(
@@ -209,9 +212,9 @@ class Things:
         def add_stored() -> bool:
             count = len(added)
             for frames, followed in shots.items():
-                for row, is_seen in followed.stored().items():
+                for row in followed.stored():
                     if frames[row] not in added:
-                        trace.add(frames[row], partial(followed.odds, row) if is_seen else None)
+                        trace.add(frames[row], partial(followed.odds, row))
                         trace.folders |= {followed.folder}
                         added.add(frames[row])
             return len(added) > count
@@ -228,8 +231,14 @@ class Things:
                 if add_stored() and step is not None and step.total:
                     yield trace.view(min(0.99, step.frames / step.total))
                 if step is None:
+                    trace.jumps = _jumps(shots, footage)
                     _finish(trace, footage, added)
         yield trace.view(1.0)
+
+
+def _jumps(shots: dict[range, Followed], footage: Footage) -> tuple[range, ...]:
+    rows = [footage.frames.index(frames[n]) for frames, own in shots.items() for n in own.jumps()]
+    return tuple(footage.frames[span.start : span.stop] for span in jump_spans(rows, footage))
 
 
 def _finish(trace: Trace, footage: Footage, followed: set[int]) -> None:

@@ -26,6 +26,8 @@ DRAWS = (
 
 MICROPHONE = ("--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream")
 """One that beeps, and that every page may hear."""
+NO_GPU = ("--disable-gpu", "--disable-software-rasterizer")
+"""Emulating one takes longer than drawing without it."""
 NAMES = ("chromium", "chromium-browser", "google-chrome")
 
 
@@ -54,7 +56,7 @@ def browser(chromium):
 
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=chromium, args=["--no-sandbox", *MICROPHONE]
+            executable_path=chromium, args=["--no-sandbox", *NO_GPU, *MICROPHONE]
         )
         yield browser
         browser.close()
@@ -70,8 +72,10 @@ def folder(tmp_path_factory):
     (folder / "suite.yaml").write_text(SUITE)
     run = ["--run", str(folder / "run"), "--models", "debug"]
     suite = str(folder / "suite.yaml")
-    assert main(["benchmark", suite, *run]) == 0
-    assert main(["study", "make", suite, *run, "-o", str(folder / "study.html")]) == 0
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", str(folder))  # a fetched CLIP would measure every edit
+        assert main(["benchmark", suite, *run]) == 0
+        assert main(["study", "make", suite, *run, "-o", str(folder / "study.html")]) == 0
     return folder
 
 

@@ -2,10 +2,11 @@
 
 from contextlib import suppress
 
+import pytest
 from playwright.sync_api import Error
 
 import media_factory as make
-from web_visitor import SLOW, STROKE
+from web_visitor import SCREENS, STROKE
 
 VIDEO_NAME = ".pill[data-kind=video] .pill-name"
 NOTE_ALL = """() => { window.noted = []; const place = document.querySelector(".making");
@@ -14,15 +15,17 @@ NOTE_ALL = """() => { window.noted = []; const place = document.querySelector(".
 """Keeps all that is said of the progress from now on."""
 
 
-def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tmp_path):
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tmp_path, screen):
     notes = tmp_path / "notes<b>.mp4"
     notes.write_text("no video at all")
-    visitor = visit()
+    visitor = visit(**SCREENS[screen])
     for kind, good in zip(("video", "sound"), media, strict=True):
         visitor.choose(kind, notes)
         problem = visitor.page.locator(f".problem[data-about={kind}]")
         problem.wait_for()
         assert "notes<b>.mp4: is not a video" in problem.inner_text()
+        assert visitor.in_sight(f".problem[data-about={kind}]")
         visitor.choose(kind, good)
         problem.wait_for(state="hidden")  # mended
     visitor.heard()
@@ -74,16 +77,17 @@ def one_frame_is_seen_in_several_ways(visitor):
     figures.nth(3).wait_for()
 
 
-def test_cancel_never_turns_into_another_button_and_delete_is_undone(visit, media):
-    visitor = visit().bring(media).set(*SLOW).paint(*STROKE)
-    visitor.save("film")
-    visitor.steps_done()
-    stop = visitor.page.locator(".making").get_by_role("button", name="Cancel")
-    place = stop.bounding_box()
-    visitor.page.evaluate(NOTE_ALL)
-    stop.click()
-    visitor.page.mouse.click(place["x"] + 20, place["y"] + 10)
-    visitor.state("cancelled")
+def test_cancel_never_turns_into_another_button_and_delete_is_undone(visit, server, media):
+    visitor = visit().bring(media).paint(*STROKE)
+    with server.holding():
+        visitor.save("film")
+        visitor.steps_done()
+        stop = visitor.page.locator(".making").get_by_role("button", name="Cancel")
+        place = stop.bounding_box()
+        visitor.page.evaluate(NOTE_ALL)
+        stop.click()
+        visitor.page.mouse.click(place["x"] + 20, place["y"] + 10)
+        visitor.state("cancelled")
     assert visitor.page.evaluate("window.noted.some(words => words.includes('Stopping…'))")
     visitor.page.mouse.click(place["x"] + 20, place["y"] + 10)
     job = visitor.page.locator(".job")

@@ -29,7 +29,7 @@ def test_everything_can_be_done_with_the_keyboard(visit, media, axe, screen):
     page.get_by_label("Beginning of the bar").press("ArrowRight")
     visitor.until(f"String({DRAFT}.span) === '0.2,1' && {DRAFT}.offset === -0.1")
 
-    page.get_by_role("button", name="Choose a thing").press("Enter")
+    page.get_by_role("button", name="Choose an object").press("Enter")
     page.get_by_role("button", name="Brush").press("Enter")
 
     def paint():

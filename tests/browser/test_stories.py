@@ -1,5 +1,6 @@
 """What people come for, on a desktop in the light theme and on a phone in the dark one."""
 
+import cv2
 import numpy as np
 import pytest
 
@@ -141,7 +142,7 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     visitor.choose("video", make.write_video(tmp_path / "ball.mp4", frames, fps=6))
     visitor.frame(0)
     page.route("**/sam", lambda route: route.fulfill(json={"state": "installing"}))
-    visitor.click("Choose a thing")
+    visitor.click("Choose an object")
     page.get_by_text("still being installed").wait_for()
     page.unroute_all(behavior="ignoreErrors")
     page.get_by_text("156 MB from huggingface.co").wait_for()
@@ -157,12 +158,12 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     is_sound(visitor, axe)
     assert not page.get_by_role("button", name="Eraser").count()
     visitor.click("burns")
-    page.locator(".bar-name").get_by_text("fire · one thing").wait_for()
+    page.locator(".bar-name").get_by_text("fire · one object").wait_for()
     visitor.drawn()
     page.get_by_role("button", name="Lost from 1.0 to 2.0 s").click()
     page.get_by_text("It is lost here").wait_for()
     visitor.drop(make.write_image(tmp_path / "mask.png", make.disc_mask((height, width))))
-    page.get_by_text("This bar follows a thing").wait_for()
+    page.get_by_text("This bar follows an object").wait_for()
     visitor.click("Close")
     visitor.tap(0.5, 0.1)
     page.get_by_text("so nothing changed").wait_for()
@@ -176,6 +177,24 @@ def test_a_ball_burns_is_lost_and_is_shown_again(visit, screen, axe, tmp_path):
     assert left[4] > right[4]
     assert right[10] > left[10]
     assert downloads == []
+
+
+def test_a_change_to_a_look_alike_is_marked_on_the_bar(visit, screen, tmp_path):
+    """One of two balls goes, and the other is taken for it."""
+    frames = np.stack([make.texture(96, 160, 0) * (0.2, 0.5, 0.6)] * 10).astype(np.uint8)
+    for number, frame in enumerate(frames):
+        for x in (24, 110) if number < 4 else (110,):
+            cv2.circle(frame, (x, 48), 13, (235, 50, 40), -1)
+    visitor = visit(**screen)
+    visitor.choose("video", make.write_video(tmp_path / "balls.mp4", list(frames), fps=10))
+    visitor.frame(0)
+    visitor.choose_where()
+    visitor.tap(0.15, 0.5)
+    visitor.click("burns")
+    visitor.page.get_by_role("button", name="It may change to a look-alike at 0.").click()
+    visitor.page.get_by_text("If this outline is wrong").wait_for()
+    assert visitor.page.evaluate(f"{DRAFT}.frame") >= 4
+    assert visitor.trouble == []
 
 
 def test_a_song_gets_a_style_and_begins_where_it_is_chosen(visit, screen, axe, tmp_path):

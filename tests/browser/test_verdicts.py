@@ -4,7 +4,7 @@ import pytest
 
 from web_visitor import STROKE
 
-GOOD = {"flicker": 6.1, "seams": 1.37, "seam_step": 7.2, "follows": 0.7}
+GOOD = {"flicker": 6.1, "seams": 1.37, "seam_step": 9.0, "follows": 0.7}
 """Of a good fire, which changes from frame to frame by itself."""
 
 
@@ -39,9 +39,6 @@ def told(visit, media):
 
 def test_words_fit_the_figures(told):
     assert told() == ["Moves as the effect does", "Follows the sound", "No visible seams"]
-    assert told(flicker=-1.0)[0] == "Looks steady"
-    assert told(flicker=28.0)[0] == "Flickers"
-    assert told(seams=1.3, seam_step=9.0)[2] == "No visible seams"
-    assert told(seams=2.0, seam_step=3.0)[2] == "No visible seams"
-    assert told(seams=2.0, seam_step=12.0)[2] == "Seams may show"
+    assert told(flicker=-1.0, seams=2.0, seam_step=3.0)[::2] == ["Looks steady", "No visible seams"]
+    assert told(flicker=28.0, seams=2.0, seam_step=12.0)[::2] == ["Flickers", "Seams may show"]
     assert told(flicker=None, seam_step=None, seams=None) == ["Follows the sound"]

@@ -4,14 +4,16 @@ import hashlib
 import json
 
 import numpy as np
+import pytest
 
 import media_factory as make
 from soundini.config.presets import load_preset
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import Record
-from web_visitor import BEYOND, DRAFT, LONG, SCREENS, SLOW, STROKE
+from web_visitor import BEYOND, DRAFT, LONG, SCREENS, STROKE
 
+SAMPLED = ("sampling.steps=6", "region.size=32", "window.frames=12", "guidance.gradient=fast")
 MUTED = "() => [...document.querySelectorAll('.screen video')].map(v => v.muted)"
 CUT = "() => document.querySelector('.screen').style.getPropertyValue('--cut')"
 
@@ -59,20 +61,18 @@ def choose_a_part(visitor):
     visitor.page.get_by_text("Edited as rain").wait_for()
 
 
-def edit_with_interruptions(visitor):
-    """On the way the page is loaded anew, and the edit is cancelled and resumed."""
+def interrupt(visitor):
+    """On the way the page is loaded anew, and the edit is cancelled."""
     visitor.save("film")
     visitor.steps_done()
     visitor.page.reload()  # in mid-run
     visitor.steps_done()
-    assert SLOW[0] in visitor.more("textarea").input_value()
+    assert SAMPLED[0] in visitor.more("textarea").input_value()
     visitor.until_painted((0.5, 0.55))
     assert visitor.painted((0.1, 0.1)) == [0]
     visitor.page.get_by_text("Edited as rain").wait_for()
     visitor.click("Cancel", within=".making")
     visitor.state("cancelled")
-    visitor.click("Resume", within=".making")
-    visitor.state("done")
 
 
 def compare(visitor):
@@ -118,19 +118,22 @@ def restore(other, recipe, media, setting):
     assert other.trouble == []
 
 
-def test_the_story(visit, media, axe, tmp_path):
+def test_the_story(visit, server, media, axe, tmp_path):
     """From an empty page to the edit on disk, and from its recipe to the same again in another browser."""
     visitor = visit(**SCREENS["desktop"])
     see_the_edit(visitor, media, axe)
     choose_a_part(visitor)
-    visitor.set(*SLOW)
+    visitor.set(*SAMPLED)
     visitor.page.get_by_text("the download is sampled").wait_for()
-    edit_with_interruptions(visitor)
+    with server.holding():
+        interrupt(visitor)
+    visitor.click("Resume", within=".making")
+    visitor.state("done")
     compare(visitor)
     assert visitor.page.evaluate(BEYOND) == []
     recipe = keep(visitor, media, tmp_path)
     assert visitor.trouble == []
-    restore(visit(), recipe, media, SLOW[0])
+    restore(visit(), recipe, media, SAMPLED[0])
 
 
 def test_tabs_show_the_same_edits(visit, media):
@@ -143,22 +146,6 @@ def test_tabs_show_the_same_edits(visit, media):
     visitor.players()
     first.locator(".job[data-state=done]").wait_for()
     assert visitor.trouble == []
-
-
-def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, media):
-    visitor = visit().bring(media).set(*SLOW).paint(*STROKE)
-    visitor.save("film")
-    visitor.steps_done()
-    visitor.page.goto("about:blank")
-    assert server.stop() == 0
-    server.start()
-    visitor.open()
-    visitor.state("interrupted")
-    visitor.until_painted((0.5, 0.55))
-    visitor.page.get_by_text("Nothing is lost").first.wait_for()
-    with visitor.page.expect_download(timeout=3 * LONG):
-        visitor.click("Resume", within=".making")
-    visitor.players()
 
 
 def test_a_recipe_of_the_command_line_comes_back(visit, media, tmp_path):
@@ -214,3 +201,23 @@ def test_few_clicks_make_an_edit_of_two_seconds(visit, media, tmp_path):
         assert len(Video(tmp_path / name)) == 24
     assert visitor.clicks <= 6
     assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_the_server_is_started_again_with_an_unfinished_edit(visit, server, media, screen):
+    """It comes last, since a new server has to load its models again."""
+    visitor = visit(**SCREENS[screen]).bring(media).paint(*STROKE)
+    with server.holding():
+        visitor.save("film")
+        visitor.steps_done()
+        visitor.page.goto("about:blank")
+        assert server.stop() == 0
+    server.start()
+    visitor.open()
+    visitor.state("interrupted")
+    visitor.until_painted((0.5, 0.55))
+    visitor.page.get_by_text("Nothing is lost").first.wait_for()
+    assert visitor.page.evaluate(BEYOND) == []
+    with visitor.page.expect_download(timeout=LONG) as download:
+        visitor.click("Resume", within=".making")
+    assert len(frames(download.value.path())) == 12

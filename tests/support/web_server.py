@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import os
+import runpy
 import signal
 import subprocess
 import sys
+import time
+from contextlib import closing, contextmanager
 from pathlib import Path
+
+HOLD = "hold"
 
 
 class Server:
@@ -21,7 +26,7 @@ class Server:
         self.start()
 
     def start(self) -> None:
-        command = [sys.executable, "-m", "soundini", "web", "--no-browser"]
+        command = [sys.executable, __file__, "web", "--no-browser"]
         options = ["--port", str(self.port), "--folder", str(self.folder / "web")]
         log = (self.folder / "log").open("a")
         self.process = subprocess.Popen(
@@ -52,3 +57,34 @@ class Server:
         assert self.process.stdout is not None
         self.process.stdout.close()
         return code
+
+    @contextmanager
+    def holding(self):
+        """Keep edits at their first step, where they can be interrupted however fast the machine is."""
+        (self.folder / HOLD).touch()
+        try:
+            yield
+        finally:
+            (self.folder / HOLD).unlink()
+
+
+def main() -> None:
+    """Run ``python -m soundini``, with edits that can be held."""
+    sys.path[0] = str(Path.cwd())
+    from soundini.events import StepDone
+    from soundini.web import job_runner
+
+    def held(*given, work=job_runner._with_source):
+        with closing(work(*given)) as events:
+            for event in events:
+                yield event
+                while isinstance(event, StepDone) and Path(HOLD).exists():
+                    time.sleep(0.5)
+                    yield event
+
+    job_runner._with_source = held
+    runpy.run_module("soundini", run_name="__main__")
+
+
+if __name__ == "__main__":
+    main()

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import time
+from base64 import b64encode
 from pathlib import Path
 
 LONG = 120_000
 """Milliseconds that an edit may take on a busy machine."""
-SLOW = ("sampling.steps=600", "region.size=32", "window.frames=12", "guidance.gradient=fast")
-"""Settings of an edit that lasts long enough to be interrupted."""
 PLAYABLE = """[...document.querySelectorAll('.screen video')].length === 2
     && [...document.querySelectorAll('.screen video')].every(v => v.readyState >= 2 && v.error === null)"""
 
@@ -45,6 +44,7 @@ class Visitor:
         self, browser, address: str, *, has_examples=False, has_thumbnails=False, **options
     ) -> None:
         options.setdefault("locale", "en-US")
+        options.setdefault("reduced_motion", "no-preference" if has_examples else "reduce")
         self.context = browser.new_context(accept_downloads=True, **options)
         self.context.add_init_script(
             NO_EXAMPLES * (not has_examples) + NO_THUMBNAILS * (not has_thumbnails)
@@ -111,7 +111,7 @@ class Visitor:
 
     def choose_where(self) -> None:
         """Show the tools that choose a region."""
-        button = self.page.get_by_role("button", name="Choose a thing")
+        button = self.page.get_by_role("button", name="Choose an object")
         if button.get_attribute("aria-pressed") == "false":
             button.click()
             self.page.locator(".regions .asking").wait_for()  # it moves the picture
@@ -177,9 +177,13 @@ class Visitor:
         kinds = {".wav": "audio/wav", ".mp4": "video/mp4", ".png": "image/png"}
         dropped = self.page.evaluate_handle(
             """files => { const data = new DataTransfer();
-                for (const [bytes, name, type] of files) data.items.add(new File([new Uint8Array(bytes)], name, { type }));
+                for (const [bytes, name, type] of files)
+                    data.items.add(new File([Uint8Array.from(atob(bytes), c => c.charCodeAt())], name, { type }));
                 return data; }""",
-            [[list(path.read_bytes()), path.name, kinds.get(path.suffix, "")] for path in paths],
+            [
+                [b64encode(path.read_bytes()).decode(), path.name, kinds.get(path.suffix, "")]
+                for path in paths
+            ],
         )
         self.page.locator(onto).dispatch_event("drop", {"dataTransfer": dropped})
 
@@ -280,8 +284,11 @@ class Visitor:
 
     def faults(self, axe: str) -> list[str]:
         """All that axe-core finds, whatever its impact."""
-        self.page.evaluate(axe)
-        found = self.page.evaluate("axe.run()")["violations"]
+        if not self.page.evaluate("'axe' in window"):
+            self.page.evaluate(axe)
+        found = self.page.evaluate(
+            "axe.run({resultTypes: ['violations']}).then(all => all.violations)"
+        )
         return [
             f"{fault['id']}: {node['html'][:200]}" for fault in found for node in fault["nodes"]
         ]

@@ -4,8 +4,8 @@
 
 DAVIS has the layout of davischallenge.org: JPEGImages/480p/CLIP and Annotations/480p/CLIP. "Lost" is the share of a mask that
 the matte does not cover. "Rim" is the matte's area within 16 pixels around the mask, as a share of the mask's area. It counts
-bystanders too, because the masks show only the main figure. --followed measures effect.figures=followed, which the
-preset quality uses, and needs: soundini weights fetch objects.
+bystanders too, because the masks show only the main figure. --followed measures effect.figures=followed, which
+needs: soundini weights fetch objects.
 """
 
 from __future__ import annotations

@@ -100,10 +100,11 @@ def check_effect(effect: Effect) -> None:
     with ThreadPoolExecutor(len(scenes)) as pool:
         same = map(np.array_equal, pictures, pool.map(draw, scenes))
         require(all(same), "must draw a scene the same way every time")
-    tiny, small, half, full = (
+    tiny, small, half = (
         sum(np.abs(draw(replace(each, amount=amount)) - each.picture).mean() for each in scenes)
-        for amount in (0.02, 0.15, 0.5, 1.0)
+        for amount in (0.02, 0.15, 0.5)
     )
+    full = sum(np.abs(a - b.picture).mean() for a, b in zip(pictures, scenes, strict=True))
     require(tiny <= small < half < full, "must change more with a larger amount")
     require(tiny < 0.15 * full, "must change hardly anything with a tiny amount")
     for name, schema in effect.settings.model_json_schema()["properties"].items():

@@ -15,8 +15,9 @@ NOT_IMPORTED := /(_inductor|_dynamo|testing|onnx|ao|tests|pipelines|modular_pipe
 COMPILE = cd "$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')" \
 	&& "$(abspath $(BIN))/python" -m compileall -q -j 0 -x '$(NOT_IMPORTED)' $(COMPILED)
 export PYTHONDONTWRITEBYTECODE :=
-# One thread per process. tests/conftest.py sets the number of processes, and which tests stay together in one.
-PYTEST = OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --durations 15
+# One thread per process; where a test asks for more, they must not spin while they wait.
+# tests/conftest.py sets the number of processes, and which tests stay together in one.
+PYTEST = OMP_NUM_THREADS=1 OMP_WAIT_POLICY=PASSIVE $(BIN)/python -m pytest -n auto --maxprocesses 4 --durations 15
 CHECKED := src tests bench docs/generate.py
 # Modules of Python that lack names on some systems. Only files that import one are checked for the other systems.
 SYSTEM_MODULES := os|sys|signal|resource|ctypes|fcntl|select|socket|asyncio|multiprocessing|subprocess|mmap|errno|time
@@ -65,8 +66,9 @@ types-elsewhere:
 	files=$$(grep -rlE '^ *(import|from) ($(SYSTEM_MODULES))( |$$)' src --include='*.py') \
 		&& $(PYRIGHT) Windows $$files && $(PYRIGHT) Darwin $$files
 
+# The ignored folders have only long tests, and slow imports.
 quick-tests:
-	$(PYTEST) -m "not long"
+	$(PYTEST) -m "not long" --ignore tests/browser --ignore tests/cluster --ignore tests/lab
 
 long-tests:
 	SOUNDINI_FUZZ_CASES=2000 $(PYTEST) -m "long or fuzz"

@@ -1,12 +1,19 @@
 import gc
 import os
+import tempfile
+from functools import lru_cache, wraps
+from importlib import import_module
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
 
+from soundini.base.files import file_hash
+from soundini.media.file_cache import once_per_file
 from soundini.media.sound import Sound
 from soundini.paper.packs.loading import load_pack
+from soundini.scene.parser import SceneParser
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
@@ -47,9 +54,10 @@ def pytest_collection_finish():
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers():
-    """One process more than cores: those that drive a browser or a cluster mostly wait."""
-    return len(os.sched_getaffinity(0)) + 1 if hasattr(os, "sched_getaffinity") else None
+def pytest_xdist_auto_num_workers(config):
+    """A process for each core, and one more for the long tests: those that drive a browser or a cluster mostly wait."""
+    waiting = config.option.markexpr != "not long"
+    return len(os.sched_getaffinity(0)) + waiting if hasattr(os, "sched_getaffinity") else None
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -66,10 +74,54 @@ def pytest_xdist_make_scheduler(config, log):
     return ByFile(config, log)
 
 
+@lru_cache(128)
+def _parsed(parse, parser, shape, pixels):
+    return parse(parser, np.frombuffer(pixels, np.uint8).reshape(shape))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def pictures_are_parsed_once():
+    """Remember the parser's results: most tests edit the same few pictures, and parsing takes longer than editing them.
+
+    Tests of the parser itself override this fixture. Those that count its calls still see them all.
+    """
+    parse = SceneParser.parse_resized
+
+    @wraps(parse)
+    def remembered(parser, picture):
+        return _parsed(parse, parser, picture.shape, picture.tobytes()).copy()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(SceneParser, "parse_resized", remembered)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def weights_are_hashed_once():
+    """Remember the hash of a weight file until the file changes. Every edit records those of its pack."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("soundini.models.pack.file_hash", once_per_file()(file_hash))
+        yield
+
+
+@pytest.fixture(scope="session")
+def homes(tmp_path_factory):
+    """A folder apart, because pytest lists all of its own whenever it adds one."""
+    return tmp_path_factory.mktemp("homes")
+
+
+@pytest.fixture(scope="module")
+def shared_home(homes):
+    """A home for fixtures that edit once for all tests of a file."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", tempfile.mkdtemp(dir=homes))
+        yield
+
+
 @pytest.fixture(autouse=True)
-def home(tmp_path_factory, monkeypatch):
+def home(homes, monkeypatch):
     """A home of soundini's own for every test: every edit leaves a job there."""
-    folder = tmp_path_factory.mktemp("home")
+    folder = Path(tempfile.mkdtemp(dir=homes))
     monkeypatch.setenv("SOUNDINI_HOME", str(folder))
     return folder
 
@@ -78,6 +130,14 @@ def home(tmp_path_factory, monkeypatch):
 def debug():
     """The tiny random pack."""
     return load_pack("debug")
+
+
+@pytest.fixture
+def librosa(monkeypatch):
+    """Librosa, without a minute of compiling at its first use. No spectrogram calls the functions that it would compile."""
+    for decorator in ("numba.vectorize", "numba.guvectorize"):
+        monkeypatch.setattr(decorator, lambda *_, **__: lambda function: function)
+    return import_module("librosa")
 
 
 @pytest.fixture

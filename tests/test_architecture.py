@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 import soundini
+from raised_messages import syntax_of
 
 SOURCE = Path(soundini.__file__).parent
 LAB = SOURCE.with_name("soundini_lab")
@@ -28,13 +29,13 @@ BORDER_NAMES = {"editing": 20}
 @functools.cache
 def trees():
     """The syntax of every file of the package; parsed when a test asks, not while tests are collected."""
-    return {path: ast.parse(path.read_text()) for path in sorted(SOURCE.rglob("*.py"))}
+    return {path: syntax_of(path) for path in sorted(SOURCE.rglob("*.py"))}
 
 
 @functools.cache
 def all_trees():
     """With the laboratory."""
-    return trees() | {path: ast.parse(path.read_text()) for path in sorted(LAB.rglob("*.py"))}
+    return trees() | {path: syntax_of(path) for path in sorted(LAB.rglob("*.py"))}
 
 
 def table():
@@ -61,9 +62,16 @@ def package_of(path):
     return path.relative_to(SOURCE).parts[0].removesuffix(".py")
 
 
+@functools.cache
+def nodes(tree):
+    """The imports, calls and ``with`` blocks of a file, which are all that the rules ask about."""
+    kinds = ast.Import, ast.ImportFrom, ast.Call, ast.With
+    return [node for node in ast.walk(tree) if isinstance(node, kinds)]
+
+
 def imported(tree):
     """Modules of ours that a file names, ``from soundini import judge`` included."""
-    for node in ast.walk(tree):
+    for node in nodes(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
@@ -135,7 +143,7 @@ def test_the_files_of_the_kit_form_no_circle():
     arrows = {}
     for path, tree in trees().items():
         if package_of(path) == "kit" and path.stem != "__init__":
-            whole = [n for n in ast.walk(tree) if getattr(n, "module", "") == "soundini.kit"]
+            whole = [n for n in nodes(tree) if getattr(n, "module", "") == "soundini.kit"]
             named = {alias.name for node in whole for alias in node.names}
             named |= {n.split(".")[2] for n in imported(tree) if n.startswith("soundini.kit.")}
             arrows[path.stem] = named
@@ -192,7 +200,7 @@ def test_few_names_cross_a_border(package, most):
         alias.name
         for path, tree in trees().items()
         if package_of(path) != package
-        for node in ast.walk(tree)
+        for node in nodes(tree)
         if isinstance(node, ast.ImportFrom)
         and (node.module or "").startswith(f"soundini.{package}")
         for alias in node.names
@@ -211,7 +219,7 @@ def calls(name):
     return [
         (path, node)
         for path, tree in all_trees().items()
-        for node in ast.walk(tree)
+        for node in nodes(tree)
         if isinstance(node, ast.Call)
         and last in (getattr(node.func, "attr", ""), getattr(node.func, "id", ""))
         and ast.unparse(node.func) == name
@@ -230,7 +238,7 @@ def test_nothing_unpickles():
     for path, tree in all_trees().items():
         named = {
             f"{n.module}.{m.name}"
-            for n in ast.walk(tree)
+            for n in nodes(tree)
             if isinstance(n, ast.ImportFrom)
             for m in n.names
         }
@@ -241,7 +249,7 @@ def test_nothing_touches_the_global_random_state():
     forked = {
         id(node)
         for tree in all_trees().values()
-        for block in ast.walk(tree)
+        for block in nodes(tree)
         if isinstance(block, ast.With) and "fork_rng" in ast.unparse(block.items[0])
         for node in ast.walk(block)
     }

@@ -8,7 +8,7 @@ from string import Formatter
 
 import pytest
 
-from raised_messages import SOURCE, raised
+from raised_messages import SOURCE, raised, syntax_of
 from soundini.cli.options import shown
 from soundini.errors import ConfigError, MediaError, Message, Option, message_of, shell_command
 
@@ -95,7 +95,7 @@ def test_no_option_of_the_command_line_is_named_outside_the_front_ends():
         f"{path.relative_to(SOURCE)}:{node.lineno}"
         for path in sorted(SOURCE.rglob("*.py"))
         if path.relative_to(SOURCE).parts[0] not in FRONT_ENDS
-        for node in ast.walk(ast.parse(path.read_text()))
+        for node in ast.walk(syntax_of(path))
         if isinstance(node, ast.Constant)
         and isinstance(node.value, str)
         and OPTION.search(node.value)

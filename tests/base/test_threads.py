@@ -4,6 +4,7 @@ import os
 
 import cv2
 import numpy as np
+import pytest
 import torch
 
 import media_factory as make
@@ -12,6 +13,11 @@ from soundini.base.threads import one_thread
 from soundini.config.recipe import Recipe
 from soundini.drawing.draw import Drawing
 from soundini.media.video import Video
+
+
+@pytest.fixture(scope="module")
+def pictures_are_parsed_once():
+    """Run the parser every time, or these tests would compare a result with itself."""
 
 
 def test_each_thread_draws_one_frame(monkeypatch):

@@ -1,4 +1,3 @@
-import librosa
 import numpy as np
 import pytest
 
@@ -14,7 +13,7 @@ LIBROSA_NORM = {"sum": 1.0, "slaney": "slaney", None: None}
 
 @pytest.mark.long
 @pytest.mark.parametrize("config", CONFIGS)
-def test_filters_are_librosas(config):
+def test_filters_are_librosas(librosa, config):
     theirs = librosa.filters.mel(
         sr=config.sample_rate,
         n_fft=config.n_fft,
@@ -29,7 +28,7 @@ def test_filters_are_librosas(config):
 
 @pytest.mark.long
 @pytest.mark.parametrize("config", CONFIGS)
-def test_spectrogram_is_librosas(config):
+def test_spectrogram_is_librosas(librosa, config):
     samples = np.random.default_rng(0).normal(0, 0.2, 30_000).astype(np.float32)
     theirs = librosa.feature.melspectrogram(
         y=samples,

@@ -1,4 +1,3 @@
-import librosa
 import numpy as np
 import pytest
 import torch
@@ -17,7 +16,7 @@ MASKS = {"masks": 2, "max_frequency": 0.15, "max_time": 0.3}
 
 
 @pytest.mark.parametrize("seconds", [3, 12])
-def test_a_window_is_librosas(seconds):
+def test_a_window_is_librosas(librosa, seconds):
     noise = np.random.default_rng(0).normal(0, 0.1, seconds * 44_100).astype(np.float32)
     noise *= np.linspace(0.001, 1, len(noise), dtype=np.float32)
     power = librosa.feature.melspectrogram(y=noise, sr=44_100, n_fft=2048, hop_length=512)

@@ -18,6 +18,11 @@ from soundini.scene.mattes import READ_AHEAD, ParsedMattes, matte_source
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser, load_parser
 
 
+@pytest.fixture(scope="module")
+def pictures_are_parsed_once():
+    """Run the parser every time, or these tests would compare a result with itself."""
+
+
 @pytest.mark.parametrize("size", [(90, 160), (37, 211), (16, 16), (1080, 1920)])
 def test_shares_of_a_place_sum_to_one_and_layers_have_the_pictures_size(size):
     picture = np.random.default_rng(0).integers(0, 256, (*size, 3), np.uint8)

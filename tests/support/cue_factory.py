@@ -1,5 +1,8 @@
 """Cue sheets and sound tracks, without a video."""
 
+from copy import deepcopy
+from functools import cache
+
 import cv2
 import numpy as np
 
@@ -24,6 +27,11 @@ def path_of(frames):
     return path
 
 
+@cache
+def _still_path(count):
+    return path_of([GREY] * count)
+
+
 class Parser:
     """Sees the same parts in every picture, and counts them."""
 
@@ -37,7 +45,7 @@ class Parser:
 
 
 def footage(count, first=0, pictures=None, parser=None):
-    camera = path_of([GREY] * count if pictures is None else pictures)
+    camera = deepcopy(_still_path(count)) if pictures is None else path_of(pictures)
     mattes = ParsedMattes(parser or load_parser())
     return Footage(
         range(first, first + count), (first + np.arange(count + 1)) / RATE, camera, mattes

@@ -186,6 +186,7 @@ def _converted(
         dst_colorspace=matrix or (1 if color[1] == 1 else 5),
         src_color_range=2,
         dst_color_range=color[0] or 1,
+        threads=1,
     )
 
 

@@ -1,6 +1,7 @@
 """The messages that stand in the source, read from its syntax."""
 
 import ast
+from functools import cache
 from pathlib import Path
 
 import soundini
@@ -68,14 +69,20 @@ NOT_REACHED = {
 }
 
 
+@cache
+def syntax_of(path):
+    return ast.parse(path.read_text("utf-8"))
+
+
 def raised(*modules):
     """Every call that makes an error or a message: file and function (``media/sound.py:load``), and the call."""
     for path in sorted(SOURCE.rglob("*.py")):
         name = path.relative_to(SOURCE).as_posix()
         if not modules or name.startswith(modules):
-            yield from _calls(name, "", ast.parse(path.read_text("utf-8")))
+            yield from _calls(name, "", syntax_of(path))
 
 
+@cache
 def visible():
     """The sentences that a visitor of the page can meet."""
     return {

@@ -1,6 +1,5 @@
 """The front end against librosa."""
 
-import librosa
 import numpy as np
 import pytest
 import torch
@@ -8,15 +7,15 @@ import torch
 from soundini.paper.joint.spectrogram import PAPER_MEL, decibel_image, mel_power
 
 
-def _librosa_mel(waveform):
+def _librosa_mel(librosa, waveform):
     return librosa.feature.melspectrogram(
         y=waveform.numpy(), sr=44_100, n_mels=128, n_fft=2048, hop_length=512
     )
 
 
 @pytest.mark.long
-def test_decibels_are_librosas_where_the_reference_is_the_clips_own(waveform):
-    power = _librosa_mel(waveform)
+def test_decibels_are_librosas_where_the_reference_is_the_clips_own(librosa, waveform):
+    power = _librosa_mel(librosa, waveform)
     expected = librosa.power_to_db(power, ref=np.max) / 80 + 1
     ours = decibel_image(mel_power(waveform, PAPER_MEL), None).numpy()
     assert ours.max() == pytest.approx(1.0)

@@ -84,7 +84,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def write_inputs(folder: Path) -> None:
-    make.write_video(folder / "in.mp4", [make.field()] * 12, fps=12)
+    make.write_video(folder / "in.mp4", [make.field()] * 4, fps=4)
     make.write_sound(folder / "x.wav", crackle(1.0).samples, 44_100)
 
 
@@ -115,7 +115,11 @@ def test_soundini_leaves_an_older_transformers_as_it_is(tmp_path: Path, wheel: P
 def test_soundini_installs_from_git(tmp_path: Path) -> None:
     environment = Environment(tmp_path / "git")
     environment.borrow_packages()
-    environment.install(f"git+{ROOT.as_uri()}")
+    # Like a public host, this one lets pip leave out the files of earlier commits.
+    host = tmp_path / "soundini.git"
+    clone = ["git", "clone", "--quiet", "--bare", "--shared", "-c", "uploadpack.allowFilter=true"]
+    subprocess.run([*clone, ROOT, host], check=True)
+    environment.install(f"git+{host.as_uri()}")
     assert "demo.mp4" in environment.run("soundini", "demo", "-o", "demo")
     assert (environment.folder / "demo" / "demo.mp4").stat().st_size > 10_000
 

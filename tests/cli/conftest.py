@@ -1,7 +1,9 @@
 import csv
 import os
+import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -24,10 +26,15 @@ shown: [two]
 QUICK = ("--models", "debug", "--set", "sampling.steps=3", "--set", "region.size=32")
 
 
+@pytest.fixture(scope="session")
+def first_video(tmp_path_factory):
+    return make.write_video(tmp_path_factory.mktemp("video") / "in.mp4", 6, audio=make.tone(0.25))
+
+
 @pytest.fixture
-def video(tmp_path):
+def video(first_video, tmp_path):
     """Six frames of 96x64 at 24 frames a second, with a tone."""
-    return make.write_video(tmp_path / "in.mp4", 6, audio=make.tone(0.25))
+    return Path(shutil.copy(first_video, tmp_path))
 
 
 @pytest.fixture

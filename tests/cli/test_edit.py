@@ -14,6 +14,8 @@ from soundini.paper.sampling.footprint import Footprint
 
 from .conftest import QUICK, assert_refused
 
+ONE_STEP = ("--set", "sampling.steps=1")
+
 
 def frames_of(path):
     with Video(path) as reader:
@@ -48,10 +50,10 @@ def test_an_edit_that_only_draws_reports_no_sampling(run, video, sound, out):
 
 
 def test_a_sound_that_ends_early_is_told_of_before_and_after(edit, sound, tmp_path):
-    video = make.write_video(tmp_path / "long.mp4", 36)
+    video = make.write_video(tmp_path / "long.mp4", 12, fps=8)
     code, told, _ = edit(video=video)
     assert code == 0
-    begun, _, ended = told.partition("step 9/9")
+    begun, _, ended = told.partition("step 3/3")
     assert re.search("the sound is heard as .*, and ends after 0.5 s\n", begun)
     assert "warning     nothing is heard after 0.5 s of 1.5 s" in ended
     driver = make.write_sound(tmp_path / "driver.wav", make.tone(1.5))
@@ -89,7 +91,9 @@ def test_flags_presets_and_settings_meet_in_the_recipe(edit, out):
     assert recipe["region"] | {"track": True, "dilate": 2, "feather": 0.2} == recipe["region"]
 
 
-def test_recipe_makes_the_same_bytes_again(edit, run, out, tmp_path):
+def test_recipe_makes_the_same_bytes_again_and_gives_way_to_what_is_said_besides(
+    edit, run, out, tmp_path
+):
     assert edit("--seed", "3", "--audio", "mix")[0] == 0
     again = tmp_path / "again.mp4"
     code, told, _ = run("edit", "--recipe", out.with_suffix(".recipe.json"), "-o", again)
@@ -97,6 +101,14 @@ def test_recipe_makes_the_same_bytes_again(edit, run, out, tmp_path):
     np.testing.assert_array_equal(frames_of(again), frames_of(out))
     assert sha(again) == sha(out) == recipe_beside(out)["output"]["sha256"]
     assert "the same bytes as recorded" in told
+
+    other = tmp_path / "other.mp4"
+    recipe = out.with_suffix(".recipe.json")
+    code, told, _ = run("edit", "--recipe", recipe, "-o", other, "--seed", "4", "--end", "3")
+    assert code == 0
+    assert len(frames_of(other)) == 3
+    assert recipe_beside(other)["request"]["recipe"]["seed"] == 4
+    assert "as recorded" not in told
 
 
 def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_path, monkeypatch):
@@ -131,7 +143,9 @@ def test_memory_is_counted(edit):
     assert "6 frames in 1 window of" in told
 
 
-def test_recipe_is_understood_from_anywhere(run, tmp_path, monkeypatch):
+def test_recipe_is_understood_from_anywhere_and_names_an_input_that_has_changed(
+    run, tmp_path, monkeypatch
+):
     """Paths are kept as seen from the recipe: a folder that is moved whole still works."""
     home, moved = tmp_path / "home", tmp_path / "moved"
     (home / "out").mkdir(parents=True)
@@ -149,28 +163,9 @@ def test_recipe_is_understood_from_anywhere(run, tmp_path, monkeypatch):
     assert "the same bytes as recorded" in told
     assert "another file" not in told
     make.write_sound(moved / "tone.wav", make.tone(0.5, 200))
-    _, told, _ = run("edit", "--recipe", "moved/out/out.recipe.json", "-o", "again.mp4")
+    code, told, _ = run("edit", "--recipe", "moved/out/out.recipe.json", "-o", "again.mp4")
+    assert code == 0
     assert "warning     tone.wav is another file than the recipe was made with" in told
-
-
-def test_recipe_gives_way_to_what_is_said_besides(edit, run, out, tmp_path):
-    assert edit("--seed", "3")[0] == 0
-    other = tmp_path / "other.mp4"
-    recipe = out.with_suffix(".recipe.json")
-    code, told, _ = run("edit", "--recipe", recipe, "-o", other, "--seed", "4", "--end", "3")
-    assert code == 0
-    assert len(frames_of(other)) == 3
-    assert recipe_beside(other)["request"]["recipe"]["seed"] == 4
-    assert "as recorded" not in told
-
-
-def test_recipe_whose_input_has_changed_says_so(edit, run, out, sound, tmp_path):
-    assert edit()[0] == 0
-    make.write_sound(sound, make.tone(0.5, 200))
-    recipe = out.with_suffix(".recipe.json")
-    code, told, _ = run("edit", "--recipe", recipe, "-o", tmp_path / "other.mp4")
-    assert code == 0
-    assert "warning     noise.wav is another file than the recipe was made with" in told
 
 
 def test_plain_recipe_file_needs_the_rest_of_the_command(edit, out, tmp_path):
@@ -188,7 +183,7 @@ def test_recipe_that_is_none(edit, tmp_path):
 
 @pytest.mark.parametrize("mode", ["guide", "source", "mix", "none"])
 def test_audio(edit, out, mode):
-    assert edit("--audio", mode)[0] == 0
+    assert edit("--audio", mode, *ONE_STEP)[0] == 0
     assert Video(out).info.has_audio == (mode != "none")
     if mode != "none":
         assert load_sound(out).duration == pytest.approx(0.25, abs=0.05)
@@ -218,7 +213,7 @@ def test_sound_of_the_video_itself(edit, out):
     ],
 )
 def test_part(edit, video, out, part, kept):
-    assert edit(*part, "--set", "output.crf=0")[0] == 0
+    assert edit(*part, *ONE_STEP, "--set", "output.crf=0")[0] == 0
     before, after = frames_of(video)[kept], frames_of(out)
     assert after.shape == before.shape
     outside = np.abs(after[:, :, 80:].astype(int) - before[:, :, 80:])
@@ -247,7 +242,7 @@ def test_masks(edit, out, tmp_path, kind):
         for i in range(6):
             make.write_image(folder / f"{i}.png", disc)
         ways[kind] = ("--mask", folder)
-    assert edit(mask=ways[kind])[0] == 0
+    assert edit(*ONE_STEP, mask=ways[kind])[0] == 0
     assert out.exists()
 
 
@@ -386,8 +381,9 @@ def test_a_curve_from_a_file_is_the_same_by_each_option(edit, out, tmp_path, opt
     curve = tmp_path / "fäde.csv"
     curve.write_text("time,value\n0,0.5\n1,0.5\n")
     name = str(curve) if option == "--envelope" else f"sound.envelope={curve}"
-    assert edit(option, name, "--dry-run")[0] == 0
-    assert "0.0000s:0.5000" in edit(option, name, "--dry-run")[1]
+    code, told, _ = edit(option, name, "--dry-run")
+    assert code == 0
+    assert "0.0000s:0.5000" in told
 
 
 def test_several_sounds_each_in_its_place(edit, run, sound, out, tmp_path):

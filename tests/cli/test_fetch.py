@@ -5,6 +5,7 @@ import json
 import socket
 import sys
 from dataclasses import replace
+from functools import cache
 
 import pytest
 import torch
@@ -33,6 +34,11 @@ def published(tmp_path_factory):
     return folder
 
 
+@cache
+def sha256_of(file):
+    return hashlib.sha256(file.read_bytes()).hexdigest()
+
+
 @pytest.fixture
 def dead():
     """An address where nobody answers."""
@@ -56,7 +62,7 @@ def mirror(published, dead, monkeypatch):
                 if file.is_file():
                     data = file.read_bytes()
                     urls.append(server.put(f"/{source.file}", data))
-                    known = {"sha256": hashlib.sha256(data).hexdigest(), "bytes": len(data)}
+                    known = {"sha256": sha256_of(file), "bytes": len(data)}
                 yield Source(source.file, tuple(urls), licence=source.licence, **known)
 
         entries = tuple(replace(e, sources=tuple(sources(e)), numbers=1) for e in store.entries())

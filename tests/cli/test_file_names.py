@@ -71,7 +71,7 @@ def test_any_name_is_a_name(run, called, tmp_path):
 def test_an_edit_and_its_recipe_under_a_name(run, called, tmp_path, name):
     video, sound, mask = called(name)
     out = f"{name} out.mp4"
-    asked = ("--sound", sound, "--mask", mask, "-o", out, *QUICK)
+    asked = ("--sound", sound, "--mask", mask, "-o", out, *QUICK, "--set", "sampling.steps=1")
     code, _, err = run("edit", *asked, "--", video)
     assert code == 0, err
     first = (tmp_path / out).read_bytes()

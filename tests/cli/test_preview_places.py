@@ -13,26 +13,33 @@ from soundini.events import FrameDone
 from soundini.request.edit import EditRequest, preset_for
 
 
+@pytest.fixture(scope="module")
+def pan(tmp_path_factory, shared_home):
+    """A long pan, a sound that comes late, and the frames of their edit."""
+    folder = tmp_path_factory.mktemp("pan")
+    frames = [np.roll(make.field(), number, 1) for number in range(40)]
+    video = make.write_video(folder / "pan.mp4", frames, fps=4)
+    samples = make.tone(10.0)
+    samples[:, : 8 * make.RATE] = 0
+    sound = make.write_sound(folder / "late.wav", samples)
+    recipe = preset_for("embedded", "fast").replace(method="drawn", sound__heard_as="fire")
+    request = EditRequest(video=video, sound=str(sound), output=folder / "out.mp4", recipe=recipe)
+    with closing(prepare_edit(request)) as edit:
+        events = edit.run(frame.rgb for frame in edit.sources())
+        edited = [event.rgb for event in events if isinstance(event, FrameDone)]
+    return video, sound, edited
+
+
 @pytest.mark.parametrize(
     ("quick_frames", "flags", "same"), [(900, [], True), (10, ["--exact"], True), (10, [], False)]
 )
-def test_a_fire_late_in_a_long_pan(run, tmp_path, monkeypatch, quick_frames, flags, same):
+def test_a_fire_late_in_a_long_pan(run, pan, tmp_path, monkeypatch, quick_frames, flags, same):
     monkeypatch.setattr("soundini.request.part.QUICK_FRAMES", quick_frames)
-    frames = [np.roll(make.field(), number, 1) for number in range(40)]
-    video = make.write_video(tmp_path / "pan.mp4", frames, fps=4)
-    samples = make.tone(10.0)
-    samples[:, : 8 * make.RATE] = 0
-    sound = make.write_sound(tmp_path / "late.wav", samples)
+    video, sound, edited = pan
     strip = tmp_path / "strip.png"
     code, out, err = run("preview", video, "-s", sound, "--heard-as", "fire", "-o", strip, *flags)
     assert code == 0, err
     assert ("--exact" in out + err) != same
-
-    recipe = preset_for("embedded", "fast").replace(method="drawn", sound__heard_as="fire")
-    request = EditRequest(video=video, sound=str(sound), output=tmp_path / "out.mp4", recipe=recipe)
-    with closing(prepare_edit(request)) as edit:
-        events = edit.run(frame.rgb for frame in edit.sources())
-        edited = [event.rgb for event in events if isinstance(event, FrameDone)]
     expected = edited[int(re.search(r"frame (\d+)", out)[1])].astype(int)
     shown = np.asarray(Image.open(strip))[-len(expected) :]
     assert (np.abs(shown - expected).mean() < 1) == same

@@ -17,11 +17,17 @@ for words in " ".join(sys.argv[1:]).split(" then "):
 print("imported", *(name for name in {SLOW!r} if name in sys.modules))
 sys.exit(code)
 """
+AS_ON_WINDOWS = """
+import os, sys
+import psutil  # its part for Linux needs both
+del os.sysconf
+sys.modules["resource"] = None
+"""
 
 
-def imported(*arguments):
+def imported(*arguments, before=""):
     """The slow libraries that a command, or one ``then`` another, has imported when it is done."""
-    command = [sys.executable, "-c", SCRIPT, *map(str, arguments)]
+    command = [sys.executable, "-c", before + SCRIPT, *map(str, arguments)]
     done = subprocess.run(command, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return set(done.stdout.splitlines()[-1].split()[1:])
@@ -36,6 +42,8 @@ def test_hearing_and_masks_need_no_prior(sound, video, tmp_path):
     assert not imported("hear", sound, "then", *preview) & (NEVER | {"diffusers"})
 
 
-def test_an_edit_imports_only_what_it_uses(video, sound, out):
-    seen = imported("edit", video, "--sound", sound, "--box", BOX, "-o", out, *QUICK)
+def test_an_edit_imports_only_what_it_uses_and_nothing_that_windows_lacks(video, sound, out):
+    asked = "edit", video, "--sound", sound, "--box", BOX, "-o", out, *QUICK
+    seen = imported(*asked, before=AS_ON_WINDOWS)
+    assert out.stat().st_size > 0
     assert seen == {"torch", "diffusers", "cv2", "av", "numpy"}

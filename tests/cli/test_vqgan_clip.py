@@ -41,7 +41,7 @@ def test_a_crackle_turns_a_clip_into_fire(run, out, tmp_path):
 @pytest.mark.parametrize("init", ["previous", "source"])
 def test_the_same_command_writes_the_same_file(edit, out, tmp_path, init):
     again = tmp_path / "again.mp4"
-    flags = (*FEW, "--set", f"vqgan.init={init}")
+    flags = (*FEW, "--set", f"vqgan.init={init}", "--end", "2")
     for path in (out, again):
         code, told, err = edit(*flags, output=path)
         assert (code, err) == (0, "")

@@ -199,8 +199,7 @@ def test_the_pack_edits_and_leaves_a_record(edit, full_home, out):
 def test_an_edit_without_a_required_part_says_how_to_get_it(
     edit, imported, home, out, monkeypatch, part
 ):
-    shutil.copytree(imported, home)
-    shutil.rmtree(home / "models" / part)
+    shutil.copytree(imported, home, ignore=shutil.ignore_patterns(part), copy_function=os.link)
     assert_refused(edit("--models", "paper-256"), f"{part} is missing", "soundini weights import")
     assert not out.exists()
 

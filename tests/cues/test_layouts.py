@@ -14,6 +14,7 @@ from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
 from soundini.kit.scene import Moment, Scene
+from soundini.scene.camera import CameraPath
 from soundini.scene.layers import PARTS, Layers
 from soundini.scene.mattes import ParsedMattes
 
@@ -117,12 +118,14 @@ def test_a_river_stays_on_the_ground_that_passes_faster_than_the_background(grou
     assert shift == pytest.approx(18, abs=3)
 
 
-@pytest.mark.parametrize("way", [range(120), [*range(120), *range(120, 0, -1)]])
 @pytest.mark.parametrize("speed", [-5, 5])
-def test_a_river_stays_in_sight_on_a_long_way(ground_below, way, speed):
+def test_a_river_stays_in_sight_on_a_long_way_and_back(ground_below, speed):
     picture = make.texture(*SIZE, 1)
-    path = path_of(np.roll(picture, speed * i, 1) for i in way)
-    assert (np.abs(river_at(path, 119, ground_below)[HEIGHT // 2 :]) > 0.02).mean() > 0.2
+    path = CameraPath()
+    for way in (range(120), range(120, 0, -1)):
+        for i in way:
+            path.add(np.roll(picture, speed * i, 1))
+        assert (np.abs(river_at(path, 119, ground_below)[HEIGHT // 2 :]) > 0.02).mean() > 0.2
 
 
 def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):

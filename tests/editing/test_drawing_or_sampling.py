@@ -163,7 +163,7 @@ sys.exit(main(["edit", *asked, "--method", "soundini", "-o", "sampled.mp4"]))
 @pytest.fixture
 def video(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    return make.write_video(tmp_path / "in.mp4", 6, audio=make.tone(1.0))
+    return make.write_video(tmp_path / "in.mp4", 2, fps=8, audio=make.tone(1.0))
 
 
 def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):

@@ -69,7 +69,9 @@ def test_only_the_frames_before_the_damage(ask, tmp_path, suffix, sound):
     for end in (frame, frame - 1):
         assert len(parted(ask(end=str(end), **fields)).frames) == end
     for _ in run_edit(
-        prepare_edit(ask("output.audio=source", start="8", end=str(frame), **fields))
+        prepare_edit(
+            ask("output.audio=source", "window.frames=16", start="8", end=str(frame), **fields)
+        )
     ):
         pass
     assert Video(tmp_path / "out.mp4").info.frame_count == frame - 8

@@ -1,12 +1,13 @@
 """Several sounds in one edit, each in its place."""
 
 import json
+import shutil
 
 import numpy as np
 import pytest
 
 import media_factory as make
-from soundini import edit_file
+from soundini import edit_file, load_preset
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
@@ -21,20 +22,24 @@ LEFT, RIGHT = "0.05,0.2,0.3,0.6", "0.65,0.2,0.3,0.6"
 QUICK = {"region__size": 32, "sampling__steps": 2, "window__frames": 4, "window__overlap": 1}
 
 
-@pytest.fixture
-def both(tmp_path):
-    """The fields of an edit of two boxes, by a low tone and a high one, and its recipe beside it."""
-    from soundini import load_preset
-
-    video = make.write_video(tmp_path / "in.mp4", 9)
-    low = make.write_sound(tmp_path / "low.wav", make.tone(0.4, 300, level=0.3))
-    high = make.write_sound(tmp_path / "high.ogg", make.tone(0.4, 3000, channels=2, level=0.3))
+@pytest.fixture(scope="module")
+def edited(tmp_path_factory, shared_home):
+    """The folder of an edit of two boxes, by a low tone and a high one, and its recipe beside it."""
+    folder = tmp_path_factory.mktemp("both")
+    video = make.write_video(folder / "in.mp4", 9)
+    low = make.write_sound(folder / "low.wav", make.tone(0.4, 300, level=0.3))
+    high = make.write_sound(folder / "high.ogg", make.tone(0.4, 3000, channels=2, level=0.3))
     recipe = load_preset("fast").replace(**QUICK, window__stride=1, output__crf=0)
     also = [{"sound": high, "box": RIGHT, "strength": 0.01}]
-    written = edit_file(
-        video, low, tmp_path / "both.mp4", box=LEFT, recipe=recipe, models="debug", also=also
-    )
-    return tmp_path, Record.read(written)
+    edit_file(video, low, folder / "both.mp4", box=LEFT, recipe=recipe, models="debug", also=also)
+    return folder
+
+
+@pytest.fixture
+def both(edited, tmp_path):
+    """A copy of that folder, and its record."""
+    shutil.copytree(edited, tmp_path, dirs_exist_ok=True)
+    return tmp_path, Record.read(tmp_path / "both.recipe.json")
 
 
 def pictures(path):

@@ -105,15 +105,20 @@ def test_the_editor_takes_a_time_in_the_film(clip):
     assert (edited != clip).any((1, 2, 3)).tolist() == [0, 0, 1, 1, 1, 1, 0, 0]
 
 
+@pytest.fixture(scope="module")
+def shower(tmp_path_factory):
+    path = tmp_path_factory.mktemp("shower") / "a.wav"
+    sounds.write_wav(path, sounds.shower(4.0))
+    return str(path)
+
+
 @pytest.mark.parametrize("name", ["night", "birds", "fireworks", "applause", "siren"])
 @pytest.mark.parametrize(
     "settings",
     [{"sound__envelope": "loudness*0s:1,1s:1,1.2s:0"}, {"sound__during": "0-1.2"}],
 )
-def test_what_the_user_sets_outranks_lingering(wav, name, settings):
-    strength, *_ = planned(
-        wav("a.wav", sounds.shower(4.0)), end="4s", effect__name=name, **settings
-    )
+def test_what_the_user_sets_outranks_lingering(shower, name, settings):
+    strength, *_ = planned(shower, end="4s", effect__name=name, **settings)
     assert strength(0.6) > 0.7
     assert strength(np.arange(1.3, 4, 0.1)).max() < 0.05
 
@@ -205,9 +210,10 @@ def test_a_recipe_keeps_the_time_in_the_film(tmp_path):
     [("--during 1s-2s", 1), ("--sound-at 1s", 1), ("--offset 1 --audio guide", 0)],
 )
 def test_the_film_is_heard_wherever_no_added_sound_plays(tmp_path, wav, options, kept):
-    make.write_video(tmp_path / "talk.mp4", 15, fps=5, audio=make.tone(3))
+    make.write_video(tmp_path / "talk.mp4", 3, fps=1, audio=make.tone(3))
     wav("hum.wav", Sound(make.tone(1, 1000), make.RATE))
     assert main(f"edit talk.mp4 --sound hum.wav --effect rain {options} -o out.mp4".split()) == 0
-    halves = [load_sound("out.mp4").samples[0, round(t * make.RATE) :] for t in (0.5, 1.2, 2)]
+    (heard, *_) = load_sound("out.mp4").samples
+    halves = [heard[round(t * make.RATE) :] for t in (0.5, 1.2, 2)]
     talk = [8 * abs(np.fft.rfft(half, make.RATE // 2)[220]) / make.RATE for half in halves]
     assert talk == pytest.approx([kept, 0, kept], abs=0.05)

@@ -93,7 +93,7 @@ def test_the_command_draws_the_example_and_its_recipe_needs_it(site, tmp_path):
         )
 
     install(site, "sandstorm", EXAMPLE["sandstorm.py"])
-    make.write_video(tmp_path / "in.mp4", [np.full((64, 96, 3), 100, np.uint8)] * 6)
+    make.write_video(tmp_path / "in.mp4", [np.full((64, 96, 3), 100, np.uint8)] * 2, fps=8)
     red = ("--set", "effect.settings.color=#ff0000")
     done = soundini(
         "edit", "in.mp4", "--effect", "sandstorm", *red, "-o", "out.mp4", paths=sys.path

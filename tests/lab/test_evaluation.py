@@ -58,8 +58,9 @@ def _judge(monkeypatch):
 
 
 @pytest.fixture
-def evaluate(data, tmp_path, capsys):
+def evaluate(data, tmp_path, capsys, monkeypatch):
     """The command on made-up media with the tiny random models: exit code, stderr."""
+    monkeypatch.setattr("soundini_lab.prior._COMPOSITES_PER_CLASS", 1)
 
     def call(*more, settings=SETTINGS):
         asked = ["evaluate", "embedded", str(data), "--run", str(tmp_path / "run")]

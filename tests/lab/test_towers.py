@@ -129,7 +129,9 @@ def learned(sounds, hearing):
     recordings = load_recordings(sounds, hearing.mel)
     steps = listen_to(hearing, recordings)
     examples = gather(hearing.sound_network, recordings, steps, (4, 0, 0, 0))
-    assert fit_sound_head(hearing.sound_head, examples) > 0
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("soundini_lab.sound_tower._STEPS", 70)
+        assert fit_sound_head(hearing.sound_head, examples) > 0
     return examples
 
 

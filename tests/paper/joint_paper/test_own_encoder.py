@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from paper_factory import import_tiny, write_published
+from paper_factory import PUBLISHED, import_tiny, write_published
 from soundini.base.files import HOME_VARIABLE
 from soundini.media.sound import resample
 from soundini.media.synthetic.sounds import bubbles, crackle, shower
@@ -16,7 +16,8 @@ SECONDS = 4.0
 def joint(tmp_path_factory):
     """The joint space of a pack without a published sound encoder."""
     folder = tmp_path_factory.mktemp("paper")
-    home = import_tiny(write_published(folder / "published", "resnet18_audio"), folder / "home")
+    others = set(PUBLISHED.values()) - {"guided_256_uncond", "clip_vit_b32"}
+    home = import_tiny(write_published(folder / "published", *others), folder / "home")
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(HOME_VARIABLE, str(home))
         encoders = load_encoders("paper-256")

@@ -2,19 +2,21 @@ import json
 
 import pytest
 import torch
-from diffusers import DDIMScheduler, DDPMScheduler, UNet2DModel
 
 from soundini import ModelError, SoundEditor
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.models.config import embedded_folder
+from soundini.paper.diffusion.adm import unet_class
 from soundini.paper.packs.loading import load_pack
 
 
 @pytest.fixture
 def diffusers_folder(tmp_path):
     """An unconditional pixel model as diffusers pipelines save it."""
-    unet = UNet2DModel(
+    from diffusers import DDPMScheduler
+
+    unet = unet_class()(
         sample_size=16,
         layers_per_block=1,
         block_out_channels=(8, 16),
@@ -39,7 +41,9 @@ def test_any_unconditional_diffusers_folder_edits(diffusers_folder, clip, hiss):
 
 
 def test_the_flat_layout_loads_too(tmp_path):
-    UNet2DModel(
+    from diffusers import DDIMScheduler
+
+    unet_class()(
         sample_size=16,
         layers_per_block=1,
         block_out_channels=(8,),

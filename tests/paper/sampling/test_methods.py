@@ -1,5 +1,6 @@
 """Methods behind one editor: what all of them must keep, and that the table holds every name a recipe knows."""
 
+from functools import cache
 from typing import get_args
 
 import numpy as np
@@ -44,11 +45,14 @@ def clip():
     return frames, mask, sound
 
 
+@cache
 def stream(method, *more):
+    """Return the events of an edit, which several tests look at."""
     frames, mask, sound = clip()
     editor = SoundEditor(debug_pack())
     recipe = recipe_of(method, *more)
-    return editor.stream(frames, sound, mask=mask, frame_rate=10, sample_rate=RATE, recipe=recipe)
+    rates = {"frame_rate": 10, "sample_rate": RATE}
+    return tuple(editor.stream(frames, sound, mask=mask, recipe=recipe, **rates))
 
 
 def test_every_method_that_a_recipe_knows_is_in_the_table():
@@ -57,23 +61,24 @@ def test_every_method_that_a_recipe_knows_is_in_the_table():
 
 @pytest.mark.parametrize("method", SAMPLED)
 def test_silent_frames_and_what_is_outside_the_mask_stay_to_the_bit(method):
-    frames, mask, sound = clip()
-    editor, recipe = SoundEditor(debug_pack()), recipe_of(method)
+    frames, _, sound = clip()
+    recipe = recipe_of(method)
     times = [(i + 0.5) / 10 for i in range(10)]
     track = track_of(Sound(sound[None], RATE), times, 1.0, recipe.sound)
     silent = np.asarray(track.strength == 0)
     assert 0 < silent.sum() < 8
-    result = editor(frames, sound, mask=mask, frame_rate=10, sample_rate=RATE, recipe=recipe)
-    assert np.array_equal(result.frames[silent], frames[silent])
-    assert np.array_equal(result.frames[:, :2], frames[:, :2])
-    assert np.abs(result.frames[1].astype(int) - frames[1])[15:35, 20:40].mean() > 1
+    events = stream(method, "vqgan.init=previous")
+    edited = np.stack([e.rgb for e in events if isinstance(e, FrameDone)])
+    assert np.array_equal(edited[silent], frames[silent])
+    assert np.array_equal(edited[:, :2], frames[:, :2])
+    assert np.abs(edited[1].astype(int) - frames[1])[15:35, 20:40].mean() > 1
 
 
 @pytest.mark.parametrize(
     ("method", "init"), [*((name, "previous") for name in SAMPLED), ("vqgan-clip", "source")]
 )
 def test_as_many_steps_are_told_as_were_promised(method, init):
-    events = list(stream(method, f"vqgan.init={init}"))
+    events = stream(method, f"vqgan.init={init}")
     promised = next(e.steps for e in events if isinstance(e, MasksReady))
     steps = [e.step for e in events if isinstance(e, StepDone)]
     assert steps == list(range(1, promised + 1))
@@ -84,7 +89,7 @@ def test_as_many_steps_are_told_as_were_promised(method, init):
 def test_every_method_samples_keyframes_alone_where_it_is_told_to(method):
     settings = ["window.stride=2", "sound.envelope=off", "atlases.steps=5", "atlases.points=50"]
     frames, _, _ = clip()
-    events = list(stream(method, *settings))
+    events = stream(method, *settings)
     edited = np.stack([e.rgb for e in events if isinstance(e, FrameDone)])
     assert edited.shape == frames.shape
     assert np.abs(edited.astype(int) - frames)[:, 15:35, 20:40].mean((1, 2, 3)).min() > 1

@@ -217,7 +217,8 @@ def test_a_later_shot_takes_the_same_material(pack):
     events = list(SoundEditor(pack).stream(source, NOISE, mask=MASK, recipe=RECIPE))
     assert events[0].windows == 2
     assert {event.window for event in events if isinstance(event, StepDone)} == {0}
-    assert difference(edit(pack, source), source)[4:, INSIDE].mean() > 10
+    edited = np.stack([event.rgb for event in events if isinstance(event, FrameDone)])
+    assert difference(edited, source)[4:, INSIDE].mean() > 10
 
 
 @pytest.mark.parametrize(("count", "cuts"), [(1, []), (2, [1]), (61, []), (200, [5, 6, 150])])
@@ -280,6 +281,8 @@ def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
 def test_without_a_region_one_is_chosen_and_the_request_stays_as_it_was(media, tmp_path, capsys):
     asked = ["edit", str(media[0]), "--sound", str(media[1]), "--models", "paper-cpu"]
     asked += [
+        "--end",
+        "3",
         "--set",
         "sampling.steps=1",
         "--set",
@@ -293,7 +296,7 @@ def test_without_a_region_one_is_chosen_and_the_request_stays_as_it_was(media, t
     record = json.loads((tmp_path / "out.recipe.json").read_text())
     assert record["request"]["mask"]["region"] is None
     assert record["losses"].keys() == {"sound", "directional", "flow", "background"}
-    assert len(list((tmp_path / "layer").glob("*.png"))) == 13
+    assert len(list((tmp_path / "layer").glob("*.png"))) == 3
 
 
 def test_python_takes_the_preset_of_the_pack(media, tmp_path, monkeypatch):

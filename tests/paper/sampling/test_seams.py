@@ -1,7 +1,6 @@
 import numpy as np
 import pytest
 import torch
-from scipy.stats import spearmanr
 
 from soundini import SoundEditor
 from soundini.config.presets import override
@@ -122,6 +121,8 @@ def test_windows_without_a_common_frame_give_way_as_well(monkeypatch, hiss):
 
 @pytest.mark.parametrize("seed", range(3))
 def test_rank_correlation_is_spearmans_with_ties(seed):
+    from scipy.stats import spearmanr
+
     rng = np.random.default_rng(seed)
     a, b = rng.integers(0, 6, 40), rng.normal(size=40)
     assert rank_correlation(a, a + b) == pytest.approx(spearmanr(a, a + b).statistic)

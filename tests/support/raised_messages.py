@@ -82,7 +82,6 @@ def raised(*modules):
             yield from _calls(name, "", syntax_of(path))
 
 
-@cache
 def visible():
     """The sentences that a visitor of the page can meet."""
     return {

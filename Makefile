@@ -66,9 +66,8 @@ types-elsewhere:
 	files=$$(grep -rlE '^ *(import|from) ($(SYSTEM_MODULES))( |$$)' src --include='*.py') \
 		&& $(PYRIGHT) Windows $$files && $(PYRIGHT) Darwin $$files
 
-# The ignored folders have only long tests, and slow imports.
 quick-tests:
-	$(PYTEST) -m "not long" --ignore tests/browser --ignore tests/cluster --ignore tests/lab
+	$(PYTEST) -m "not long"
 
 long-tests:
 	SOUNDINI_FUZZ_CASES=2000 $(PYTEST) -m "long or fuzz"

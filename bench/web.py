@@ -3,7 +3,7 @@
     python bench/web.py [--runs 1] [--patience 20] [--page docs/bench.md]
     python bench/web.py --masks FOLDER
 
-The first command replaces the table between the two marks in ``--page``, and takes less than three minutes on two cores. It needs
+The first command replaces the table between the two marks in ``--page``, and takes several minutes on two cores. It needs
 chromium and Playwright (extra [test]). Other programs make all figures worse: each visit waits for a quiet moment, up to
 ``--patience`` seconds. Processor times suffer least. Of several runs, the median counts.
 
@@ -30,7 +30,7 @@ import av
 import cv2
 import numpy as np
 import psutil
-from measuring import machine
+from measuring import machine, with_empty_store
 from PIL import Image
 from playwright.sync_api import Browser, Page, sync_playwright
 
@@ -106,11 +106,11 @@ FIGURES = {
 
 
 @contextmanager
-def server(folder: Path) -> Iterator[str]:
+def server(folder: Path, home: dict[str, str]) -> Iterator[str]:
     """Run ``soundini web`` in its own folder, and yield its address."""
     command = [sys.executable, "-m", "soundini", "web", "--no-browser", "--port", "0"]
     command += ["--folder", str(folder / "web")]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=home) as process:
         assert process.stdout is not None
         try:
             said = process.stdout.readline()
@@ -254,7 +254,8 @@ def measure(runs: int, patience: float) -> dict[str, list[dict[str, float]]]:
     visits: dict[str, list[dict[str, float]]] = {screen: [] for screen in SCREENS}
     with tempfile.TemporaryDirectory() as name, sync_playwright() as playwright:
         clip = Path(name) / "clip.mp4"
-        with server(Path(name)) as address:
+        home = with_empty_store(Path(name))
+        with server(Path(name), home) as address:
             browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
             page = browser.new_page()
             page.goto(address)  # the first visit draws the examples
@@ -264,6 +265,8 @@ def measure(runs: int, patience: float) -> dict[str, list[dict[str, float]]]:
             wait_for(page, f"{pictures}.every(picture => picture.naturalWidth)")
             page.close()
             for screen, options in list(SCREENS.items()) * runs:
+                clear = [sys.executable, "-m", "soundini", "mask", "clear"]
+                subprocess.run(clear, env=home, check=True)  # each visit reads the clip anew
                 wait_until_quiet(patience)
                 visits[screen].append(visit(browser, address, options, clip))
                 print(screen, visits[screen][-1], flush=True)

@@ -23,7 +23,7 @@ def strips(picture: np.ndarray) -> Iterator[slice]:
 
 
 def box_above(field: np.ndarray, least: float, margin: int = 0) -> tuple[slice, slice] | None:
-    """Return the rows and columns within a margin of the values above ``least``, or None if there are none."""
+    """Return slices for the bounding box of the values above ``least``, grown by a margin, or None if there are none."""
     left, top, wide, high = cv2.boundingRect((field > least).view(np.uint8))
     rows = slice(max(0, top - margin), min(top + high + margin, len(field)))
     columns = slice(max(0, left - margin), min(left + wide + margin, field.shape[1]))

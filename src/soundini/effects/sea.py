@@ -179,7 +179,7 @@ def _last_crest(scene: Scene, basin: Basin, fields: list[np.ndarray]) -> np.ndar
 
 
 def _throw_spray(scene: Scene[SeaSettings], picture: np.ndarray, cover: np.ndarray) -> None:
-    """Draw mist and drops above the last crest, in place, into the rows that ``cover`` has."""
+    """Draw mist and drops above the water, in place. ``picture`` and the water's alpha, ``cover``, are a frame's lowest rows."""
     count = len(cover)
     near = cv2.blur(cover, (9, round(MIST * scene.size[0]) + 1), anchor=(4, 0))
     near *= smoothstep(np.arange(count, dtype=np.float32)[:, None], 0, 0.15 * count)

@@ -37,7 +37,7 @@ def mirror_image(
     count = max(1, round(height * len(cover) / scene.size[0]))
     wet = np.pad(shrink(cover, (width, count)), ((height - count, 0), (0, 0)))
     figures = shrink(scene.layers.front, (width, height))
-    backdrop = without_figures(scene, small)
+    backdrop = _without_figures(scene, small)
 
     feet = _feet(scene, basin, wet, figures)
     rows, columns = np.indices((2 * height, width), np.float32)
@@ -63,7 +63,7 @@ def mirror_image(
     return cv2.blur(image, (1, round(roughness * BLUR * height) | 1))
 
 
-def without_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
+def _without_figures(scene: Scene, small: np.ndarray) -> np.ndarray:
     """Fill the places of people, animals and vehicles in a small picture with the colours beside them."""
     hidden = np.minimum(2 * cv2.dilate(scene.coarse_parts(*FOREGROUND), np.ones((3, 3))), 1)
     known = 1.001 - hidden

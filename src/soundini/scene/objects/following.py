@@ -128,7 +128,7 @@ class Followed:
         )
 
     def jumps(self) -> list[int]:
-        """Return the frames in which it may have changed to a look-alike."""
+        """Return the frames in which the matte may have jumped to a look-alike."""
         return sorted(int(file.stem) for file in self.folder.glob("[0-9]*.jump"))
 
     def stored(self) -> list[int]:

@@ -172,7 +172,7 @@ class NetworkSeeker:
 
 
 def _is_held(piece: Proposal, figure: Proposal) -> bool:
-    """Check whether the network's mask of a figure leaves out a piece that the parser counts to it: a cup, but no shirt."""
+    """Check whether a small piece lies outside the network's mask of a figure, as a held cup does and a shirt does not."""
     inside = figure.odds[piece.odds > 0] > 0
     is_apart = inside.sum() / _WORN < inside.size < _HELD * (figure.odds > 0).sum()
     return is_apart and min(piece.quality, figure.quality) > _CONVINCING

@@ -348,8 +348,9 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=2, ge=1, le=2)
-    """Version of the effects' look. Recipes and jobs of releases up to 0.4 have 1, which draws logs, stones and a beach."""
+    look: int = Field(default=2, ge=1, le=3)
+    """Version of the look. Recipes and jobs of releases up to 0.4 have 1, which draws logs, stones and a beach. ``paper-small``
+    has 3, which samples surfaces and fires apart from the frame; up to 0.10 it had 2."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
 from threading import Lock
@@ -15,9 +15,11 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.pointing import Point, parse_place
+from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
-from soundini.kit.layout import SceneMap, Shot, ShotLayout, View
+from soundini.kit.layout import SceneMap, Shot, ShotLayout, Spot, View
+from soundini.kit.scene import Scene
 from soundini.kit.water import HAS_GROUND, HAS_WATER
 from soundini.scene.footage import Footage
 from soundini.scene.layers import FOREGROUND, PARTS
@@ -50,6 +52,8 @@ NEARER = 4.0
 MOST_RISE = 0.15
 """How far a zoom moves the horizon at most, frame heights."""
 
+SpotFinder = Callable[[str, int, Scene], Spot | None]
+
 _SURVEYS: WeakKeyDictionary[ShotFootage, _Survey] = WeakKeyDictionary()
 """What was found in each shot, for as long as the shot is kept."""
 
@@ -77,6 +81,18 @@ def shot_layouts(
     nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
     everywhere = [(None, point) for point in points if point.moment is None]
     return _Layouts(footage, effects, [*everywhere, *nearest])
+
+
+def spot_finder(footage: Footage) -> SpotFinder:
+    """Return a function that finds where an effect would stand in the scene of a frame, without drawing it."""
+    layouts = cache(lambda effect: shot_layouts(footage, [effect]))
+
+    def find(name: str, frame: int, scene: Scene) -> Spot | None:
+        effect = all_effects()[name]
+        layout = layouts(effect)[frame - footage.frames[0]]
+        return effect.spot_in(replace(scene, shot_layout=layout, settings=effect.settings()))
+
+    return find
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:

@@ -15,6 +15,7 @@ from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import fades_along
+from soundini.cues.layouts import spot_finder
 from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
@@ -330,7 +331,11 @@ def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
 def _place_of(region: Region, footage: Footage, recipe: Recipe) -> PaintedRegion:
     spills = bool(region.chosen) or region.is_object or recipe.region.spread
     return PaintedRegion(
-        region.is_object, spills, lambda: islice(_glimpses(region, footage), GLIMPSES)
+        region.is_object,
+        spills,
+        lambda: islice(_glimpses(region, footage), GLIMPSES),
+        is_named=bool(region.named),
+        spot=spot_finder(footage) if region.chosen and not region.is_object else None,
     )
 
 

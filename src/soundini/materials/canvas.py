@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -14,7 +15,7 @@ from soundini.base.resize import shrink
 from soundini.materials.looks import Flowing
 from soundini.materials.patterns import sigmoid
 from soundini.materials.plane import TiledPlane
-from soundini.materials.texture import Texture, averaged, doubled
+from soundini.materials.texture import averaged, doubled
 
 COARSE_SIDE = 96
 """Longer side in pixels of the grid on which smooth fields are computed."""
@@ -58,8 +59,8 @@ class Tile:
     light: np.ndarray
 
     @classmethod
-    def of(cls, texture: Texture, grain: float) -> Tile:
-        colours = texture.colours(grain)
+    def of(cls, colours: np.ndarray) -> Tile:
+        """Make the tables of a picture that repeats without a seam, ``[3, side, side]`` in [0, 1]."""
         blurred = doubled(doubled(averaged(colours, 4)))
         brightness = blurred.mean(0)
         order = sigmoid(1.7 * (brightness - brightness.mean()) / (brightness.std() + 1e-4))
@@ -90,11 +91,7 @@ def tiled(
     """
     height, width = mask.shape
     facing = plane.orientation
-    step = max(1, max(height, width) // COARSE_SIDE)
-    grid = max(2, height // step), max(2, width // step)
-    fields = _fields(plane.homography, (height, width), grid, step, flowing)
-    down, across = _enlarging(grid[0], height), _enlarging(grid[1], width)
-    fields = fields @ across.T
+    step, grid = _coarse_grid(mask)
     small, weights = (shrink(each, (grid[1], grid[0])) for each in (source, mask))
     brightness = _brightness(source, mask, step)
     dimming = min(1.0, float(shrink(small, (16, 16)).mean(2).max()) / 255 / DARK)
@@ -107,15 +104,36 @@ def tiled(
         painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)
     else:
         painted = source.copy()
-    for box in patches(mask, 0):
-        rows, columns = box
-        colours, order = _texels(tile, *down[rows] @ fields[..., columns])
-        reach = mask[box] * (strength * (1 + SOFTNESS))
-        alpha = facing.cover * ((order + reach - 1) / SOFTNESS).clip(0, 1)
+    for box, colours, order in laid(tile, plane.homography, flowing, mask):
+        alpha = facing.cover * revealed(order, strength * mask[box])
         shade = shades.take(_summed(source[box]))
         mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
         cv2.convertScaleAbs(mixed, painted[box])
     return painted
+
+
+def laid(
+    tile: Tile, homography: np.ndarray, flowing: Flowing, mask: np.ndarray
+) -> Iterator[tuple[tuple[slice, slice], np.ndarray, np.ndarray]]:
+    """Yield boxes that cover a mask, each with the colours of the tiles there and the order in which they cover it."""
+    height, width = mask.shape
+    step, grid = _coarse_grid(mask)
+    down, across = _enlarging(grid[0], height), _enlarging(grid[1], width)
+    fields = _fields(homography, (height, width), grid, step, flowing) @ across.T
+    for rows, columns in patches(mask, 0):
+        yield (rows, columns), *_texels(tile, *down[rows] @ fields[..., columns])
+
+
+def revealed(order: np.ndarray, strength: np.ndarray | float) -> np.ndarray:
+    """Return the alpha of texels at a strength from 0 to 1. Those whose order is 1 come first."""
+    return ((order + strength * (1 + SOFTNESS) - 1) / SOFTNESS).clip(0, 1)
+
+
+def _coarse_grid(mask: np.ndarray) -> tuple[int, tuple[int, int]]:
+    """Return the pixels of a cell, and the rows and columns of cells."""
+    height, width = mask.shape
+    step = max(1, max(height, width) // COARSE_SIDE)
+    return step, (max(2, height // step), max(2, width // step))
 
 
 def _summed(picture: np.ndarray) -> np.ndarray:

@@ -64,16 +64,10 @@ class MaterialCourse:
             names: of the material that each frame calls for.
             speed: factor on all motion.
         """
-        strength = cues.strength
-        heard = np.flatnonzero(strength >= QUIET * strength.max())
-        before = heard[(np.searchsorted(heard, np.arange(len(cues)), "right") - 1).clip(0)]
-        config = driver.config
-        is_free = parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
-        if is_free:
-            strength = lingering(strength, cues.times, np.full(len(cues), LINGERS))
-            strength = np.minimum(strength, presence(driver.during, driver.times))
+        before = last_heard(cues.strength)
+        strength = held_strength(cues.strength, cues.times, driver)
         cover = np.minimum(strength / COVERED, 1)
-        if is_free:
+        if _is_free(driver):
             spread = (cues.times - cues.times[0]) / SPREADING
             cover = np.minimum(cover, np.minimum.accumulate(cover - spread) + spread + 1e-9)
         turns = turns_of([names[int(row)] for row in before], cover, cues.times)
@@ -96,6 +90,25 @@ class MaterialCourse:
         turns = self.turns[self.strength > 0]
         shown = ((old, new) if share < 1 else (new,) for old, new, share in turns)
         return list(dict.fromkeys(name for names in shown for name in names))
+
+
+def last_heard(strength: np.ndarray) -> np.ndarray:
+    """Return for each frame the last one that is loud enough to say what the sound is, or else the first such."""
+    heard = np.flatnonzero(strength >= QUIET * strength.max())
+    return heard[(np.searchsorted(heard, np.arange(len(strength)), "right") - 1).clip(0)]
+
+
+def held_strength(strength: np.ndarray, times: np.ndarray, driver: AlignedSound) -> np.ndarray:
+    """Hold a strength through pauses, unless the user drew it or tied it to the beat."""
+    if not _is_free(driver):
+        return strength
+    held = lingering(strength, times, np.full(len(times), LINGERS))
+    return np.minimum(held, presence(driver.during, driver.times))
+
+
+def _is_free(driver: AlignedSound) -> bool:
+    config = driver.config
+    return parse_envelope(config.envelope) == ("loudness", ()) and not config.envelope_points
 
 
 def turns_of(names: Sequence[str], cover: np.ndarray, times: np.ndarray) -> list[Turn]:

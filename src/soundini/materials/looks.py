@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from soundini.soundtrack.hearing import SoundTrack
 
 GROUND = ("ground",)
+WATER = ("ground", "water")
 SKY = ("sky",)
 
 LOOKS = {
@@ -25,10 +26,10 @@ LOOKS = {
         ("flames", "blazing orange flames", "a fireball"), ("vehicle", "ground"), MOTIONS["blaze"]
     ),
     "lava": Look(("lava", "glowing embers", "mud"), GROUND, MOTIONS["creep"]),
-    "waves": Look(("ocean waves", "the sea", "a flood"), GROUND, MOTIONS["surge"]),
-    "falls": Look(("a waterfall",), GROUND, MOTIONS["fall"]),
-    "stream": Look(("a river", "rapids", "a brook"), GROUND, MOTIONS["flow"]),
-    "pond": Look(("a pond", "rain falling on puddles", "a swamp"), GROUND, MOTIONS["ripple"]),
+    "waves": Look(("ocean waves", "the sea", "a flood"), WATER, MOTIONS["surge"]),
+    "falls": Look(("a waterfall",), WATER, MOTIONS["fall"]),
+    "stream": Look(("a river", "rapids", "a brook"), WATER, MOTIONS["flow"]),
+    "pond": Look(("a pond", "rain falling on puddles", "a swamp"), WATER, MOTIONS["ripple"]),
     "plants": Look(("a meadow", "flowers", "grass", "a field"), GROUND, MOTIONS["sway"]),
     "soil": Look(
         ("snow", "sand", "fallen leaves", "stones", "moss", "a carpet"), GROUND, MOTIONS["still"]

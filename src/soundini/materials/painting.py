@@ -11,9 +11,8 @@ from itertools import count, pairwise
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey
-from soundini.base.resize import shrink, size_within
 from soundini.base.threads import one_thread
+from soundini.cues.layouts import SpotFinder
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream
 from soundini.hearing.table import Look
@@ -22,16 +21,11 @@ from soundini.materials.canvas import Tile, tiled
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.course import MaterialCourse
 from soundini.materials.looks import SKY
-from soundini.materials.plane import FLOOR, VEIL, TiledPlane, region_size, survey
+from soundini.materials.plane import FLOOR, VEIL, Facing, PlaneFollower, region_size, survey
 from soundini.materials.shader import Material, shade
 from soundini.scene.layers import Layers
 from soundini.scene.stage import Stage
-from soundini.scene.tracking import dis_flow
 
-TRACKED_SIDE = 320
-"""Longer side in pixels at which a surface is followed. The flow is found at half of it."""
-LEAST_FLOW_SIDE = 32
-"""Pixels of a side below which the flow cannot be found."""
 BRIDGED = 9
 """Frames of a pause through which a region is still followed, so that a texture stays in place from beat to beat."""
 PARSED_STEP = 24
@@ -50,11 +44,15 @@ class PaintedRegion:
         is_thing: whether it is known to be a thing.
         spills: whether a material may reach beyond it, and light what is around it.
         glimpses: yields the shares of the parts in a few early frames, each with its mask.
+        is_named: whether it is given by the names of parts, so that it goes on below whoever stands on it.
+        spot: if the user gave no region, finds where an effect would stand, by its name and the number of the frame.
     """
 
     is_thing: bool
     spills: bool
     glimpses: Callable[[], Iterable[tuple[np.ndarray, np.ndarray]]]
+    is_named: bool = False
+    spot: SpotFinder | None = None
 
     def is_a(self, test: Callable[[np.ndarray, np.ndarray], bool]) -> bool:
         """Return whether it is a thing, or any glimpse passes a test. The parser loses a figure in some frames."""
@@ -102,7 +100,7 @@ class Painting:
             spent: called with the seconds that each frame takes.
         """
         is_followed, borders = self._is_followed(), set(self._borders(cues))
-        tiles = cache(lambda name, grain: Tile.of(self.materials[name].texture, grain))
+        tiles = cache(lambda name, grain: Tile.of(self.materials[name].texture.colours(grain)))
         brush = None
         rows = count()
         with one_thread():  # on small grids, OpenCV's threads cost more than they save
@@ -168,13 +166,13 @@ class _Tiler:
         self._painting = painting
         self._cues = cues
         self._tiles = tiles
-        self._before: tuple[TiledPlane, np.ndarray] | None = None
+        self._follower = PlaneFollower(self._facing)
         self._spared: tuple[str, ...] = ()
 
     def painted(self, frame: Frame, row: int) -> np.ndarray:
         painting, course = self._painting, self._painting.course
         stage = self._cues.stage(row)
-        plane = self._followed(frame, stage)
+        plane = self._follower(frame.seen, frame.mask, stage)
         strength = float(course.strength[row])
         if plane is None or not strength or not frame.mask.any():
             return frame.source
@@ -189,25 +187,10 @@ class _Tiler:
         flowing = course.flowing[row]
         return tiled(frame.source, mask, tile, plane, flowing, strength, spills=painting.spills)
 
-    def _followed(self, frame: Frame, stage: Stage) -> TiledPlane | None:
-        """Return the surface's plane in the next frame, or None until it has been seen."""
-        height, width = size_within(frame.mask.shape, TRACKED_SIDE)
-        mask, picture = (shrink(x, (width, height)) for x in (frame.mask, frame.seen.picture))
-        half = max(LEAST_FLOW_SIDE, width // 2), max(LEAST_FLOW_SIDE, height // 2)
-        small = shrink(picture, half)
-        if self._before is not None:
-            plane, earlier = self._before
-            flow = cv2.resize(dis_flow(small, earlier), (width, height))
-            plane = plane.followed(flow * (width / half[0], height / half[1]), grey(picture), mask)
-        elif frame.seen.mattes is not None and mask.any():
-            facing, self._spared = survey(frame.seen.mattes.parts, stage.inside(mask))
-            if facing is FLOOR and self._painting.look.parts[:1] == SKY:
-                facing = VEIL  # clouds do not lie on the ground
-            plane = TiledPlane.of(mask, facing)
-        else:
-            return None
-        self._before = plane, small
-        return plane
+    def _facing(self, parts: np.ndarray, mask: np.ndarray) -> Facing:
+        facing, self._spared = survey(parts, mask)
+        is_sky = self._painting.look.parts[:1] == SKY
+        return VEIL if facing is FLOOR and is_sky else facing  # clouds do not lie on the ground
 
 
 def _behind(frame: Frame, stage: Stage, figures: tuple[str, ...]) -> np.ndarray:

@@ -2,14 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
+from soundini.base.pixels import grey
+from soundini.base.resize import shrink, size_within
+from soundini.scene.footage import Seen
 from soundini.scene.layers import PARTS, bystanders
+from soundini.scene.stage import Stage
+from soundini.scene.tracking import dis_flow
 
+TRACKED_SIDE = 320
+"""Longer side in pixels at which a surface is followed. The flow is found at half of it."""
+LEAST_FLOW_SIDE = 32
+"""Pixels of a side below which the flow cannot be found."""
 MIN_POINTS = 24
 """Points of a region that are needed to measure its motion. With fewer, the whole frame's is taken."""
 POINT_STEP = 4
@@ -131,6 +140,35 @@ class TiledPlane:
         apart = np.abs(_project(ours, points) - wanted).mean() / (np.abs(wanted).mean() + 1e-6)
         blend = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
         return replace(self, homography=_shift(position) @ (ours + blend * (fresh - ours)))
+
+
+class PlaneFollower:
+    """Follows a surface through successive frames.
+
+    Args:
+        facing: tells how it faces the camera, by the shares of the parts and the mask where it is first seen.
+    """
+
+    def __init__(self, facing: Callable[[np.ndarray, np.ndarray], Facing]) -> None:
+        self._facing = facing
+        self._before: tuple[TiledPlane, np.ndarray] | None = None
+
+    def __call__(self, seen: Seen, mask: np.ndarray, stage: Stage) -> TiledPlane | None:
+        """Return the surface's plane in the next frame, or None until it has been seen."""
+        height, width = size_within(mask.shape, TRACKED_SIDE)
+        mask, picture = (shrink(x, (width, height)) for x in (mask, seen.picture))
+        half = max(LEAST_FLOW_SIDE, width // 2), max(LEAST_FLOW_SIDE, height // 2)
+        small = shrink(picture, half)
+        if self._before is not None:
+            plane, earlier = self._before
+            flow = cv2.resize(dis_flow(small, earlier), (width, height))
+            plane = plane.followed(flow * (width / half[0], height / half[1]), grey(picture), mask)
+        elif seen.mattes is not None and mask.any():
+            plane = TiledPlane.of(mask, self._facing(seen.mattes.parts, stage.inside(mask)))
+        else:
+            return None
+        self._before = plane, small
+        return plane
 
 
 def region_size(mask: np.ndarray) -> float:

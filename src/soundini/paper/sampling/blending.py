@@ -5,11 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.hearing.table import MOTIONS, Look
 from soundini.materials.canvas import DARK
+from soundini.paper.compositing.elements import GROWTH
+from soundini.paper.compositing.surface import ALIKE, DIMMEST, FADE
 from soundini.paper.geometry import blurred, pooled
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.guidance.terms import StructureGuidance
@@ -24,11 +27,8 @@ BACKDROP_GUIDANCE = 0.65
 PERSPECTIVE = 0.6
 SHADING = 0.6
 """Exponent of the old ground's brightness in that of the new."""
-DIMMEST = 0.25
-"""Added to the brightness of a scene, so that a surface can be seen at night."""
-ALIKE = 0.3
-FADE = 9.0
-"""Difference up to which a colour is taken for the old surface's, and the gain on their share around a pixel."""
+CALMEST = 0.25
+"""Share of its contrast that a surface keeps in silence."""
 STRUCTURE = 0.25
 """Weight of the loss that keeps the shapes of a subject."""
 TINT = 0.7
@@ -43,6 +43,10 @@ _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 def stands(look: Look) -> bool:
     """Return whether something has an outline of its own, as flames, smoke and falling rain do."""
     return look.motion in _STANDING
+
+
+def blazes(look: Look) -> bool:
+    return look.motion is MOTIONS["blaze"]
 
 
 def lies(look: Look) -> bool:
@@ -91,9 +95,36 @@ class Blend:
         """Fit all edited frames of a window to their scene."""
         return pictures
 
+    def quietened(self, pictures: Tensor, crops: Crops, level: Tensor) -> Tensor:
+        """Make frames as calm as their sound is quiet, given its level, ``[T, 1, 1, 1]``."""
+        smooth = _blurred(_spread(pictures, crops.mask), _BROAD)
+        return torch.lerp(smooth, pictures, CALMEST + (1 - CALMEST) * level)
 
+
+@dataclass(frozen=True)
 class Standing(Blend):
-    """Something with an outline of its own. It is cut out of the haze that the prior leaves all over a region."""
+    """Something with an outline of its own. It is cut out of the haze that the prior leaves all over a region.
+
+    Args:
+        blazes: whether it is a fire, which is small when it is quiet. Other things are thin then.
+        is_seeded: whether sampling starts with the colour of the target in the middle of the region.
+    """
+
+    blazes: bool = False
+    is_seeded: bool = False
+
+    def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
+        if not self.is_seeded or inputs.drafts is not None or inputs.focus is None:
+            return inputs
+        return replace(inputs, drafts=torch.lerp(inputs.source, colours, TINT * inputs.focus))
+
+    def quietened(self, pictures: Tensor, crops: Crops, level: Tensor) -> Tensor:
+        if not self.blazes:
+            return torch.lerp(crops.source, pictures, level.sqrt())
+        gain = self.gain(pictures, crops.source)
+        layers = torch.cat([pictures - gain * crops.source, 1 - gain], 1)
+        layers = _shrunk(layers, crops.mask, level**GROWTH)
+        return layers[:, :3] + (1 - layers[:, 3:]) * crops.source
 
     def keyframes(self, sampled: Tensor, source: Tensor) -> Tensor:
         change = sampled - source
@@ -178,6 +209,21 @@ class Overlay(Blend):
         least, most = KEPT_DETAIL
         return torch.lerp(pictures, crops.source + light, least + (most - least) * figures)
 
+    def quietened(self, pictures: Tensor, crops: Crops, level: Tensor) -> Tensor:
+        return torch.lerp(crops.source, pictures, level.sqrt())
+
+
+def _shrunk(layers: Tensor, mask: Tensor, sizes: Tensor) -> Tensor:
+    """Shrink layers towards the middle of the foot of their masks."""
+    height, width = mask.shape[-2:]
+    rows, columns = (torch.linspace(-1, 1, length).to(mask) for length in (height, width))
+    middle = (mask * columns).sum((1, 2, 3)) / mask.sum((1, 2, 3)).clamp_min(1e-6)
+    foot = torch.where(mask[:, 0].amax(2) > 0.5, rows, -1).amax(1)
+    fixed = torch.stack([middle, foot], 1)[:, None, None]
+    grid = torch.stack(torch.meshgrid(columns, rows, indexing="xy"), -1)
+    grid = fixed + (grid - fixed) / sizes.clamp_min(1e-3)
+    return F.grid_sample(layers * mask, grid, align_corners=True)
+
 
 def _remains(crops: Crops) -> Tensor:
     """Return how near each pixel is to remains of the old surface outside the mask, such as sky between twigs.
@@ -185,7 +231,7 @@ def _remains(crops: Crops) -> Tensor:
     A new sky fades out towards them like haze. Otherwise they would outline the skyline.
     """
     unlike = (crops.source - _spread(crops.source, crops.mask)).abs().amax(1, keepdim=True)
-    remains = (1 - crops.mask) * (1 - unlike / ALIKE).clamp(min=0)
+    remains = (1 - crops.mask) * (1 - unlike / (2 * ALIKE)).clamp(min=0)
     return 1 - (-FADE * _blurred(remains, _BROAD)).exp()
 
 

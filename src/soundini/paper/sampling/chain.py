@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Self
@@ -24,13 +24,23 @@ from soundini.events import EditEvent
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
 from soundini.kit.scene import brightness_of
+from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.paths import keyframe_pairs, path, region_motion
 from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import flow_between_boxes, mask_to_model, to_model
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.guidance.terms import EmberGuidance
-from soundini.paper.sampling.blending import Blend, Crops, Filling, Overlay, Standing, lies, stands
+from soundini.paper.sampling.blending import (
+    Blend,
+    Crops,
+    Filling,
+    Overlay,
+    Standing,
+    blazes,
+    lies,
+    stands,
+)
 from soundini.paper.sampling.coherence import warp_sums
 from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
@@ -46,12 +56,18 @@ from soundini.paper.sampling.window import OwnTerm, WindowInputs
 from soundini.scene.layers import FOREGROUND, total_share
 from soundini.scene.stock import Stock
 
-OPAQUE_FROM = 0.3
-"""Strength below which an edit fades out. Above it, only sampling makes more or less of it."""
+OPAQUE_FROM = (0.1, 0.3)
+"""Level below which an edit fades out: if its loudness is composited, and otherwise."""
+LOUD = 0.85
+"""Level from which a picture is shown as it was sampled."""
+LATENT_OVERLAY = 0.75
+"""Noise level from which Stable Diffusion edits a figure or a whole frame at most, so that their shapes stay."""
 RIM = 0.16
 """Width of the rim of a region, as a fraction of its size."""
 TIGHT_ASPECT = 5.0
 """Largest ratio of the sides of a box that is filled. What fills it needs no surroundings."""
+LATENT_ASPECT = 1.5
+"""The same for any box of Stable Diffusion, which repeats its motifs in a longer one."""
 FINER = 1.625
 """Factor on ``sampling.coarse`` for such a box. A surface has many small shapes, where a fire has one large one."""
 EMBERS = 60.0
@@ -94,6 +110,11 @@ class ChainSampler(Sampler):
     def is_warm(self) -> bool:
         return self.recipe.window.warm and self.recipe.method == "soundini"
 
+    @property
+    def is_composited(self) -> bool:
+        """Whether each frame is made as calm as its sound is quiet. Otherwise only guidance follows the loudness."""
+        return self.recipe.effect.look > 2
+
     def _fills(self, look: Look, recipe: Recipe) -> bool:
         fill = recipe.region.fill
         return not (self.is_thing or stands(look)) if fill == "auto" else fill
@@ -107,7 +128,9 @@ class ChainSampler(Sampler):
                 return Overlay(tints=not stands(look), spares_figures=bool(is_whole))
         if self._fills(look, self.recipe):
             return Filling(lies(look))
-        return Standing() if stands(look) else Blend()
+        if not stands(look):
+            return Blend()
+        return Standing(blazes(look), is_seeded=blazes(look) and self.pack.denoiser.is_latent)
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         if self._only_fills(recipe):
@@ -123,6 +146,7 @@ class ChainSampler(Sampler):
         hits = np.flatnonzero(self.dynamics.is_hit).tolist()
         spans = at_hits(self.cues.shot_borders, hits, self.recipe.window)
         spans = with_passages(spans, self.dynamics.level * [box is not None for box in bounds])
+        aspect = TIGHT_ASPECT if self._only_fills(self.recipe) else MAX_ASPECT
         return plan_windows(
             one_by_one(spans) if self.is_warm else spans,
             bounds,
@@ -130,7 +154,7 @@ class ChainSampler(Sampler):
             self.recipe.region.replace(spread=False),
             self.pack.denoiser.stride,
             by_area=True,
-            aspect=TIGHT_ASPECT if self._only_fills(self.recipe) else MAX_ASPECT,
+            aspect=LATENT_ASPECT if self.is_composited and self.pack.denoiser.is_latent else aspect,
         )
 
     def picked(self, frames: list[int]) -> Self:
@@ -141,7 +165,8 @@ class ChainSampler(Sampler):
 
     def at_full_strength(self) -> Self:
         loud = super().at_full_strength()
-        return replace(loud, dynamics=replace(self.dynamics, level=loud.cues.strength))
+        full = loud.cues.strength
+        return replace(loud, dynamics=replace(self.dynamics, level=full, held=full))
 
     def new_keyframes(self, window: Window) -> list[int]:
         inherits = window.index > 0 and self.windows[window.index - 1].stop > window.start
@@ -157,6 +182,29 @@ class ChainSampler(Sampler):
     def _renewals(self) -> list[float]:
         height = self.frame_size[0]
         return plan_renewals(self.windows, self.dynamics, self.bounds, self.cues.times, height)
+
+    def recipe_of(self, window: Window) -> Recipe:
+        recipe = self.recipe
+        if recipe.guidance.words:  # they are in the targets, so their weight is that of L_SG
+            recipe = recipe.replace(guidance__lambda_sound=recipe.guidance.lambda_text)
+        if self.renewal(window) < ANEW:  # or the same noise would burn itself in
+            frame = int(self.cues.frames[window.start])
+            recipe = recipe.replace(seed=stable_seed(recipe.seed, frame) % 2**63)
+        return recipe.replace(guidance__text="")
+
+    def embers(self, rows: list[int]) -> list[OwnTerm]:
+        """Return the loss against embers, if the keyframes of some frames need it. Only the embedded prior drifts to them."""
+        if self.pack.denoiser.is_latent or not (self.palette and self.palette.is_cold[rows].any()):
+            return []
+        palette, device = self.palette[rows], self.pack.device
+        colours, is_cold = palette.colours.to(device), palette.is_cold.to(device).float()
+        weight = EMBERS * self.recipe_of(self.windows[0]).guidance.lambda_sound
+        return [lambda inputs: WeightedTerm(weight, EmberGuidance(inputs.source, colours, is_cold))]
+
+    def sampling(
+        self, inputs: WindowInputs, recipe: Recipe
+    ) -> Callable[[SamplingState | None], Iterator[SamplingStep | FitStep]]:
+        return partial(edit_window, self.pack, inputs, recipe)
 
     def editor(self, steps: Steps) -> WindowEditor:
         return lambda batch: _ChainWindow(self, batch).edit(steps)
@@ -231,12 +279,18 @@ class _ChainWindow:
             x = torch.from_numpy(stored.result).to(self._source)
             edited = self._all_frames(x)
         else:
-            # An earlier release may have planned fewer keyframes.
+            # An earlier release may have planned fewer keyframes, or more steps.
             running = (
                 stored if isinstance(stored, RunningWindow) and len(stored.x) == len(new) else None
             )
+            if (
+                running
+                and sampler.pack.denoiser.is_latent
+                and running.index >= sampler.steps_of(window)
+            ):
+                running = None
             began = time.perf_counter() - (running.seconds if running else 0.0)
-            sample = partial(edit_window, sampler.pack, self._inputs(), self._recipe)
+            sample = sampler.sampling(self._inputs(), self._recipe)
             x, losses = yield from steps.take(window, sample, running, began)
             x = self._blend.keyframes(x.clamp(-1, 1), self._source[new])
             edited = self._all_frames(x)
@@ -246,6 +300,9 @@ class _ChainWindow:
             window, finished, is_new=finished is not stored, steps=sampler.steps_of(window)
         )
         edited = self._blend.fitted(edited, self._crops)
+        if sampler.is_composited:
+            level = torch.from_numpy(self._dynamics.level / LOUD).to(edited).clamp(max=1)
+            edited = self._blend.quietened(edited, self._crops, level.view(-1, 1, 1, 1))
         *frames, last = (self._pasted(i, picture) for i, picture in enumerate(edited))
         sampled = torch.cat([x[-1:], self._cover[-1:]], 1)
         origin = (
@@ -313,13 +370,11 @@ class _ChainWindow:
 
     @cached_property
     def _recipe(self) -> Recipe:
-        recipe = self._sampler.recipe
-        if recipe.guidance.words:  # they are in the targets, so their weight is that of L_SG
-            recipe = recipe.replace(guidance__lambda_sound=recipe.guidance.lambda_text)
-        if self._renewal < ANEW:  # or the same noise would burn itself in
-            frame = int(self._sampler.cues.frames[self._window.start])
-            recipe = recipe.replace(seed=stable_seed(recipe.seed, frame) % 2**63)
-        return self._blend.settings(recipe.replace(guidance__text=""))
+        recipe = self._blend.settings(self._sampler.recipe_of(self._window))
+        is_latent = self._sampler.pack.denoiser.is_latent
+        if is_latent and isinstance(self._blend, Overlay) and self._renewal >= ANEW:
+            return recipe.replace(sampling__start=min(recipe.sampling.start, LATENT_OVERLAY))
+        return recipe
 
     def _inputs(self) -> WindowInputs:
         sampler, window = self._sampler, self._window
@@ -336,7 +391,7 @@ class _ChainWindow:
             strength=torch.from_numpy(self._dynamics.level[keys]).to(cover),
             pairs=self._flow_pairs(),
             anchor=self._anchor[:, :3] if inherited else None,
-            own_terms=(*sampler.terms, *self._embers(rows)),
+            own_terms=(*sampler.terms, *sampler.embers(rows)),
             focus=cover if sampler.is_outlined else self._core[keys],
             drafts=self._draft(),
             renewal=self._renewal,
@@ -347,14 +402,6 @@ class _ChainWindow:
         return self._blend.inputs(
             inputs, colours.to(cover)[..., None, None], self._crops.figures[keys]
         )
-
-    def _embers(self, rows: list[int]) -> list[OwnTerm]:
-        if self._sampler.palette is None or not self._sampler.palette.is_cold[rows].any():
-            return []
-        palette = self._sampler.palette[rows]
-        colours, is_cold = palette.colours.to(self._mask), palette.is_cold.to(self._mask)
-        weight = EMBERS * self._recipe.guidance.lambda_sound
-        return [lambda inputs: WeightedTerm(weight, EmberGuidance(inputs.source, colours, is_cold))]
 
     def _layer(self, picture: Tensor, row: int) -> Tensor:
         """Split the picture of a frame as :func:`~soundini.paper.sampling.inbetween.inbetween` does, ``[1, 4, h, w]``."""
@@ -401,7 +448,8 @@ class _ChainWindow:
     def _pasted(self, i: int, picture: Tensor) -> Frame:
         """Put a picture into its native frame, with the light, the sharpness and the grain of the footage."""
         frame = self._frames[i]
-        weight = np.float32(min(self._dynamics.level[i] / OPAQUE_FROM, 1)) * frame.mask
+        opaque_from = OPAQUE_FROM[not self._sampler.is_composited]
+        weight = np.float32(min(self._dynamics.level[i] / opaque_from, 1)) * frame.mask
         if i < len(self._anchor) or not weight.any():
             return frame
         seen = self._source[i]
@@ -410,7 +458,9 @@ class _ChainWindow:
         if self._blend.is_opaque and self._sampler.is_outlined:
             pasted = paste_opaque(frame.source, picture, weight, frame.mask, self._box)
         else:
-            pasted = paste_change(frame.source, sharpened(picture, seen), seen, weight, self._box)
+            if not self._sampler.pack.denoiser.is_latent:
+                picture = sharpened(picture, seen)
+            pasted = paste_change(frame.source, picture, seen, weight, self._box)
         second = float(self._sampler.cues.times[self._window.start + i])
         filmed = Stock.of(frame.source).filmed(frame.source, pasted, second)
         return replace(frame, edited=cv2.copyTo(frame.source, (weight == 0).view(np.uint8), filmed))

@@ -1,12 +1,19 @@
 """Choose the sampler of a pass, by its models and its method."""
 
 from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from torch import Tensor
 
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
+from soundini.materials.course import last_heard
+from soundini.materials.looks import ShownLooks
 from soundini.materials.painting import PaintedRegion, Painting
 from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.sampling.canvases import CanvasSampler, is_overlaid, uses_canvases
 from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.frames import FrameSampler
@@ -69,19 +76,42 @@ def plan_sampling(
     if paints(pack):
         embeds = pack.looks.targets(embeds)
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
-    looks = pack.looks if pack.has_looks else None
-    dynamics = Dynamics.of(cues, driver, shown, recipe.sampling.drift.speed)
-    targets = embeds
-    if looks:
-        targets = looks.without_land(looks.targets(embeds), dynamics.look)
-        targets = looks.by_intensity(targets, dynamics.intensity)
-    chain = ChainSampler(
-        embeds=targets,
-        dynamics=dynamics,
-        heard="" if words else shown.main_look(cues.strength),
-        palette=Palette.of(looks, embeds) if looks else None,
-        is_outlined=place.spills or not recipe.region.feather,
-        is_thing=place.is_thing,
-        **common,
-    )
-    return chain.planned(recipe, bounds), None
+    return _chain(embeds, shown, place, driver, **common).planned(recipe, bounds), None
+
+
+def _chain(
+    embeds: Tensor,
+    shown: ShownLooks,
+    place: PaintedRegion,
+    driver: AlignedSound,
+    *,
+    pack: ModelPack,
+    recipe: Recipe,
+    cues: Cues,
+    **common: Any,
+) -> ChainSampler:
+    """Choose the targets of a chain, and where it is sampled."""
+    words = recipe.guidance.words
+    has_canvases = uses_canvases(pack, recipe)
+    if has_canvases:  # they outlast a pause, which is no other sound
+        heard = last_heard(cues.strength)
+        embeds, shown = embeds[heard], replace(shown, shares=shown.shares[heard])
+    dynamics = Dynamics.of(cues, driver, shown, recipe.sampling.drift.speed, words)
+    common |= {
+        "pack": pack,
+        "recipe": recipe,
+        "cues": cues,
+        "dynamics": dynamics,
+        "heard": "" if words else shown.main_look(cues.strength),
+        "palette": Palette.of(pack.looks, embeds) if pack.has_looks else None,
+        "is_outlined": place.spills or not recipe.region.feather,
+        "is_thing": place.is_thing,
+    }
+    if not pack.has_looks:
+        return ChainSampler(embeds=embeds, **common)
+    steady = pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
+    targets = pack.looks.by_intensity(steady, dynamics.intensity)
+    if not has_canvases:
+        return ChainSampler(embeds=targets, **common)
+    overlaid = place.is_a(is_overlaid)
+    return CanvasSampler(embeds=targets, steady=steady, place=place, is_overlaid=overlaid, **common)

@@ -2,22 +2,30 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, fields
 
 import numpy as np
 
+from soundini.base.pixels import smoothstep
 from soundini.cues.ripples import ripple_ages
 from soundini.cues.sheet import Cues
 from soundini.cues.strikes import FULL_AFTER
 from soundini.hearing.table import SAMPLED, Look, SoundClass
+from soundini.materials.course import held_strength
 from soundini.materials.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
+from soundini.soundtrack.names import synonyms
 
 FAINT = 0.05
 """Strength up to which a sound has not begun."""
 LEAST_RISE = 0.2
 RISE_TIME = 0.3
 """An onset is a hit if the strength rises so much in so many seconds. The crackles of a steady fire are none."""
+COOLING = (0.1, 1.1)
+"""Seconds after a hit between which an explosion turns to smoke, while the sound is at about half of its peak."""
+_EVENTS = {"flames": "explosion", "clouds": "thunderstorm"}
+"""What the look of a text is taken for, if the text has one of that effect's words."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -26,7 +34,12 @@ class Dynamics:
 
     Args:
         level: the strength, in [0, 1]. At a hit, and at the beginning, it takes no time to rise.
+        held: the same, held through pauses.
         is_hit: whether a hit falls into a frame.
+        age: seconds since the last hit, or since the sound began.
+        peak: the highest level since then.
+        smoke: how far an explosion has cooled, from 0 to 1. It takes less time if the sound dies quickly.
+        flowing: the :class:`~soundini.materials.looks.Flowing` of a surface.
         travel: how far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``.
         camera: how far the scene has moved, likewise, in heights of the frame.
         look: the :class:`~soundini.hearing.table.Look` that shows most.
@@ -34,14 +47,21 @@ class Dynamics:
     """
 
     level: np.ndarray
+    held: np.ndarray
     is_hit: np.ndarray
+    age: np.ndarray
+    peak: np.ndarray
+    smoke: np.ndarray
+    flowing: np.ndarray
     travel: np.ndarray
     camera: np.ndarray
     look: np.ndarray
     kind: np.ndarray
 
     @classmethod
-    def of(cls, cues: Cues, driver: AlignedSound, shown: ShownLooks, speed: float) -> Dynamics:
+    def of(
+        cls, cues: Cues, driver: AlignedSound, shown: ShownLooks, speed: float, words: str = ""
+    ) -> Dynamics:
         starts = cues.times - cues.times[0]
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
         peaks = np.array([cues.strength[i:end].max() for i, end in enumerate(ends)])
@@ -54,11 +74,18 @@ class Dynamics:
         for row in (0, *np.flatnonzero(is_hit)):
             attack = slice(row, ends[row])
             level[attack] = np.where(level[attack] > FAINT, peaks[attack], level[attack])
-        travel = np.array([each.travel for each in shown.flowing(starts, speed)])
+        held = held_strength(level, cues.times, driver)
+        flowing = np.fromiter(shown.flowing(starts, speed), object)
+        travel = np.array([each.travel for each in flowing])
         most = shown.shares.argmax(1)
         looks = np.array(list(shown.looks.values()), object)
-        kinds = np.array([_kind_of(name, look) for name, look in shown.looks.items()])
-        return cls(level, is_hit, travel, cues.camera, looks[most], kinds[most])
+        kinds = np.array([_kind_of(name, look, words) for name, look in shown.looks.items()])
+        begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT))
+        runs = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
+        course = np.concatenate([_since_hit(*run) for run in runs], 1)
+        return cls(
+            level, held, is_hit, *course, flowing, travel, cues.camera, looks[most], kinds[most]
+        )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
         return Dynamics(*(getattr(self, field.name)[rows] for field in fields(self)))
@@ -69,5 +96,15 @@ class Dynamics:
         return self.level * (1 + self.is_hit) - 1
 
 
-def _kind_of(name: str, look: Look) -> str:
+def _since_hit(times: np.ndarray, level: np.ndarray) -> np.ndarray:
+    """Return the age, the peak and the smoke of the frames from one hit to the next."""
+    peak = np.maximum.accumulate(level)
+    cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
+    return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
+
+
+def _kind_of(name: str, look: Look, words: str) -> str:
+    said = set(re.findall("[a-z]+", words.lower()))
+    if (event := _EVENTS.get(name)) and said & {event, *synonyms(event)}:
+        return event
     return look.effect if isinstance(look, SoundClass) and look.effect != SAMPLED else name

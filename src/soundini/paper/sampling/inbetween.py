@@ -11,9 +11,12 @@ from soundini.paper.flow.paths import paths, smooth_flow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import blurred
+from soundini.paper.sampling.renewal import bands_of, contrast_of
 
 _UNCOVERED = 1e-3
 """Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""
+_RESTORED = 1.5
+"""Largest gain on the detail of a mix. That of two unrelated pictures needs the root of 2."""
 _HANDOVER = 0.02
 """Width over which one keyframe takes over where the other ends, as a fraction of the longer side."""
 
@@ -52,6 +55,7 @@ def inbetween(
     beneath = source[list(keys.rows)]
     # Channels 0 to 2 are the colour, 3 is the gain, and 4 the cover.
     layers = torch.cat([keys.pictures - keys.gain * beneath, keys.gain, keys.cover], 1).split(1)
+    contrasts = torch.stack([contrast_of(band) for band in bands_of(torch.cat(layers)[:, :3])[:2]])
     edited = source.clone()
     edited[list(keys.rows)] = keys.pictures
     for k, (start, end) in enumerate(zip(keys.rows, [*keys.rows[1:], len(source)], strict=True)):
@@ -63,7 +67,7 @@ def inbetween(
         for i in range(start + 1, end):
             back = backs[i]
             if morph is None:
-                layer = warp(layers[k], back)
+                layer = _warped(layers[k], back)
             else:
                 share = (i - start) / (end - start)
                 earlier, was_there = _carried(layers[k], back + share * morph)
@@ -71,6 +75,9 @@ def inbetween(
                 later, is_there = _carried(layers[k + 1], ahead)
                 weight = share * is_there / (share * is_there + (1 - share) * was_there)
                 layer = torch.lerp(earlier, later, weight)
+                layer[:, :3] = _restored(
+                    layer[:, :3], contrasts[:, k].lerp(contrasts[:, k + 1], share)
+                )
             edited[i] = layer[0, :3] + layer[0, 3:4] * source[i]
     return edited
 
@@ -82,8 +89,21 @@ def _morph(earlier: Tensor, later: Tensor, back: Tensor, flow: FlowEstimator) ->
     return residual * torch.minimum(earlier[:, 4:].max(), later[:, 4:].max())
 
 
+def _restored(colours: Tensor, contrasts: Tensor) -> Tensor:
+    """Give the finer bands of a mix the contrast of its keyframes. What differs between these would cancel out."""
+    for band, wanted in zip(bands_of(colours), contrasts, strict=False):
+        colours = colours + band * ((wanted / contrast_of(band)).clamp(1, _RESTORED) - 1)
+    return colours
+
+
+def _warped(layer: Tensor, flow: Tensor) -> Tensor:
+    moved = warp(layer, flow, "bicubic")
+    moved[:, 3:].clamp_(0, 1)
+    return moved
+
+
 def _carried(layer: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:
     """Warp a layer, and return it with a weight that falls softly to nothing where it ends."""
-    moved = warp(layer, flow)
+    moved = _warped(layer, flow)
     cover = moved[:, 4:] * inside(flow)
     return moved, cover * blurred(cover, _HANDOVER * max(flow.shape[-2:])) ** 4 + _UNCOVERED

@@ -35,9 +35,9 @@ COLOURS = {
 """RGB in [0, 1]. The table was written by a language model."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over them."""
-FIRE = ("fire", "orange flames", "glowing embers")
-FIERY = 0.23
-"""Cosine with these from which a target may glow. Lava has 0.25, and steam 0.21."""
+COLD = ("ocean waves", "a river", "water", "rain", "storm clouds", "snow", "fog")
+IS_COLD = 0.42
+"""Cosine with the nearest of these from which embers are known to be wrong."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,7 +46,7 @@ class Palette:
 
     Args:
         colours: in [-1, 1], ``[T, 3]``.
-        is_cold: whether it has nothing to do with fire, ``[T]``.
+        is_cold: whether it is water or weather, in which nothing glows, ``[T]``.
     """
 
     colours: Tensor
@@ -56,7 +56,7 @@ class Palette:
     def of(cls, looks: Looks, embeds: Tensor) -> Palette:
         shares = torch.softmax(SHARPNESS * looks.likeness(embeds, COLOURS), 1)
         colours = 2 * shares @ torch.tensor(list(COLOURS.values())) - 1
-        return cls(colours, looks.likeness(embeds, FIRE).mean(1) < FIERY)
+        return cls(colours, looks.likeness(embeds, COLD).amax(1) > IS_COLD)
 
     def __getitem__(self, rows: list[int]) -> Palette:
         return Palette(self.colours[rows], self.is_cold[rows])

@@ -96,15 +96,25 @@ def carried(layer: Tensor, flow: Tensor, known: Tensor) -> Tensor:
 
 def held(layer: Tensor, origin: Tensor) -> Tensor:
     """Pull a layer towards the broad colours of an earlier one, and give it that one's contrast. Both drift with each renewal."""
-    both = torch.cat([layer, origin])
+    *details, broad = bands_of(torch.cat([layer, origin]))
+    contrasts = (contrast_of(band) for band in details)
+    gains = ((contrast[1:] / contrast[:1]).clamp(0.5, 2) for contrast in contrasts)
+    detail = sum(gain * band[:1] for gain, band in zip(gains, details, strict=True))
+    return torch.lerp(broad[:1], broad[1:], HOLD) + detail
+
+
+def bands_of(layers: Tensor) -> list[Tensor]:
+    """Split layers into bands that add up to them: the finest detail first, and their broad colours last."""
     bands = []
     for width in _BANDS:
-        smooth = blurred(both, width * max(layer.shape[-2:]))
-        band = both - smooth
-        contrast = band.std((2, 3), keepdim=True) + 1e-3
-        bands.append(band[:1] * (contrast[1:] / contrast[:1]).clamp(0.5, 2))
-        both = smooth
-    return torch.lerp(both[:1], both[1:], HOLD) + sum(bands)
+        smooth = blurred(layers, width * max(layers.shape[-2:]))
+        bands.append(layers - smooth)
+        layers = smooth
+    return [*bands, layers]
+
+
+def contrast_of(band: Tensor) -> Tensor:
+    return band.std((2, 3), keepdim=True) + 1e-3
 
 
 def outline(layer: Tensor) -> Tensor:

@@ -1,0 +1,253 @@
+"""Stand a plate in the scene: flames, an explosion or a bolt that was sampled on black. It lights what is near."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import astuple, dataclass, replace
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import add_scaled, blur, box_above, grey, scale, screen, smoothstep, tint
+from soundini.base.seeds import Draws
+from soundini.kit.exposure import bloom, lit_by
+from soundini.kit.layout import Spot
+from soundini.kit.scene import Scene, lattice, read_lattice
+from soundini.materials.painting import PaintedRegion
+from soundini.paper.compositing.backdrop import Backdrop
+from soundini.scene.layers import FOREGROUND, LIVING
+
+GROWTH = 0.7
+"""Exponent of the level in the height of flames."""
+KINDLING = 0.08
+"""Seconds in which flames grow to two thirds of a new height, and an explosion to two thirds of its first size."""
+LICKING = 1.7
+"""Speed of the eddies in flames, in their heights a second."""
+SWELLING = 0.2
+RISING = 0.16
+"""How much a cloud grows in its first second, and how far it rises, in its heights."""
+ELSEWHERE = 0.3
+"""Leap of a fire's place, in frame heights, from which it is another fire."""
+OUTLASTS = 0.8
+"""Seconds in which a fire or a cloud fades once there is a new one."""
+SHINE = 9.0
+BLOOM = 0.75
+"""Light on what is near, in multiples of its own, and the brightness of the halo."""
+BOLT = 0.07
+"""Seconds in which a bolt falls to a third."""
+FLASH = np.array([0.8, 0.85, 1.0], np.float32)
+
+
+@dataclass
+class _Site:
+    """A fire or a cloud, and where it is. Lengths are frame heights.
+
+    Args:
+        camera: the shift of the scene when ``spot`` was found.
+        hidden_by: the kinds of figure that can stand in front of it.
+        size: relative to that of the spot.
+    """
+
+    spot: Spot
+    camera: np.ndarray
+    hidden_by: tuple[str, ...]
+    picture: np.ndarray
+    age: float
+    size: float
+    opacity: float = 1.0
+
+
+class Blaze:
+    """Keeps flames or explosions in their places through successive frames."""
+
+    def __init__(self, place: PaintedRegion, *, bursts: bool) -> None:
+        self._place = place
+        self._bursts = bursts
+        self._sites: list[_Site] = []
+
+    def shown(self, at: Backdrop, plate: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
+        """Return the scene of the next frame with a plate in it, and where that may have changed it."""
+        scene = at.scene
+        self._advance(at, plate)
+        picture = scene.picture
+        for site in self._sites:
+            right, down = (at.cue.camera[0] - site.camera).tolist()
+            spot = replace(site.spot, row=site.spot.row + down, column=site.spot.column + right)
+            layer = (_cloud if self._bursts else _flames)(at, site, spot)
+            row = min(spot.row * scene.size[0], scene.subject_foot if self._bursts else math.inf)
+            hidden = scene.layers.hiding(row * (spot.row < 1), site.hidden_by)
+            picture = _with_layer(scene, picture, site.opacity * layer, hidden)
+        if self._place.spills:
+            return picture, None
+        return add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte), scene.matte
+
+    def _advance(self, at: Backdrop, plate: np.ndarray) -> None:
+        seconds = float(at.cue.durations[0])
+        for site in self._sites:
+            site.age += seconds
+        for site in self._sites[:-1]:
+            site.opacity -= seconds / OUTLASTS
+        self._sites = [site for site in self._sites[:-1] if site.opacity > 0] + self._sites[-1:]
+        last = self._sites[-1] if self._sites else None
+        is_over = last is None or (self._bursts and at.age < last.age - 2 * seconds)
+        spot = self._spot(at) if is_over or not self._bursts else None
+        size = at.peak**0.5 if self._bursts else at.level**GROWTH
+        if spot and (is_over or not last or abs(spot.column - last.spot.column) > ELSEWHERE):
+            first = 0 if last and not self._bursts else size
+            hidden_by = self._hidden_by(at.scene, spot)
+            last = _Site(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
+            self._sites.append(last)
+        elif spot and last:
+            old, new = (np.array(astuple(each)[:4]) for each in (last.spot, spot))
+            last.spot = Spot(*(old + (0.7, 0.7, 0.2, 0.2) * (new - old)).tolist())
+            last.camera = at.cue.camera[0]
+        if last:
+            last.picture = plate
+            last.size += (size - last.size) * -math.expm1(-seconds / KINDLING)
+            if self._bursts:
+                last.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+
+    def _spot(self, at: Backdrop) -> Spot | None:
+        """Find the place of the drawn effect, or else fill the user's region."""
+        scene = at.scene
+        if self._place.spot:
+            whole = replace(scene, matte=np.ones_like(scene.matte))
+            name = "explosion" if self._bursts else "fire"
+            return self._place.spot(name, int(at.cue.frames[0]), whole)
+        if (box := box_above(scene.matte, 0.25 * float(scene.matte.max()))) is None:
+            return None
+        top, foot, left, right = np.ravel([(s.start, s.stop) for s in box]) / scene.size[0]
+        return Spot(foot, (left + right) / 2, foot - top, right - left)
+
+    def _hidden_by(self, scene: Scene, spot: Spot) -> tuple[str, ...]:
+        """Name the figures that can stand in front. What burns does not."""
+        if not self._place.spot:
+            return scene.bystanders
+        rows, columns = (each / scene.size[0] for each in scene.coarse_grid)
+        near = np.hypot(rows - spot.row, columns - spot.column) < 0.05
+        burns = not self._bursts and (scene.coarse_parts("vehicle")[near] > 0.5).any()
+        return LIVING if burns else FOREGROUND
+
+
+def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
+    """Return a row of flames as premultiplied RGBA. Eddies rise through them."""
+    layer = np.zeros((*at.scene.size, 4), np.float32)
+    plate = _keyed(site.picture, 0.012, 0.75)
+    count = 1 + min(round(2.2 * spot.width / spot.height), 8)
+    for number, along in enumerate(np.linspace(-1, 1, count + 2)[1:-1].tolist()):
+        height = 1.15 * spot.height * site.size * (1 - 0.6 * along**2) * (1 - 0.2 * (number % 2))
+        column = spot.column + along * spot.width / 2 * site.size**0.5
+        width = min(height, 1.3 * spot.width * site.size) * (-1) ** number
+        placed = Spot(spot.row + 0.04 * height, column, height, width)
+        _over(layer, plate, placed, _Eddies(at.seed + number, LICKING * at.seconds, 0.2))
+    return layer
+
+
+def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
+    """Return an explosion as premultiplied RGBA. It bursts, swells and rises."""
+    layer = np.zeros((*at.scene.size, 4), np.float32)
+    age = site.age + float(at.cue.durations[0]) / 2
+    grown = -math.expm1(-age / KINDLING) * (0.72 + SWELLING * math.sqrt(age))
+    height = min(spot.height, 1.3 * spot.width) * site.size * grown
+    row = spot.row + height * (0.1 - RISING * age**1.2)
+    plate = _keyed(site.picture, 0.02, 0.3)
+    plate[..., :3] *= 1 + 1.5 * math.exp(-age / 0.12)
+    # Thin smoke goes first.
+    plate *= smoothstep(blur(grey(site.picture), 2) + 0.6 * site.opacity, 0.3, 0.6)[..., None]
+    eddies = _Eddies(at.seed, 0.5 * math.sqrt(age) + 0.1 * age, 0.09)
+    _over(layer, plate, Spot(row, spot.column, height, 1.1 * height), eddies)
+    return layer
+
+
+def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: bool) -> np.ndarray:
+    """Let a bolt flash in the region of a picture just after a hit, each time in another place."""
+    scene = at.scene
+    flash = at.peak**0.5 * math.exp(-max(at.age - BOLT, 0) / BOLT)
+    if flash < 0.03 or (box := box_above(scene.matte, 0.5)) is None:
+        return picture
+    draws = Draws(at.seed, "bolt", round(10 * (float(at.cue.times[0]) - at.age)))
+    room = np.cumsum(scene.matte[::4].sum(0) ** 2)
+    column = float(room.searchsorted(room[-1] * draws.rng.uniform(0.2, 0.8))) / scene.size[0]
+    height = 1.25 * (box[0].stop - box[0].start) / scene.size[0]
+    width = height * draws.rng.choice((-0.8, 0.8))
+    layer = np.zeros((*scene.size, 4), np.float32)
+    spot = Spot(box[0].stop / scene.size[0] + 0.05 * height, column, height, width)
+    _over(layer, _keyed(plate * plate * 1.8, 0, 1), spot, _Eddies(0, draws.rng.uniform(0, 99), 0.1))
+    glow = scene.coarse(grey(layer[..., :3]))
+    around = blur(glow, 0.2 * len(glow))
+    lights = scene.enlarged(0.25 + 0.9 * around / (around.max() + 1e-6))
+    lights = flash * lights * (0.3 + 0.7 * scene.matte if spills else scene.matte)
+    picture = picture + scale(picture * FLASH, lights) * (1 - picture)
+    bolt = layer[..., :3] + tint(scene.enlarged(2 * bloom(glow)), FLASH)
+    screen(picture, scale(bolt, flash * scene.matte))
+    return picture
+
+
+@dataclass(frozen=True)
+class _Eddies:
+    """Smooth noise that bends a plate, the more the higher up. Lengths are heights of the plate."""
+
+    seed: int
+    risen: float
+    reach: float
+
+    def at(self, rows: np.ndarray, columns: np.ndarray, axis: int) -> np.ndarray:
+        values = lattice(self.seed, "eddies", axis)
+        broad = read_lattice(values, 3 * (rows + self.risen), 4 * columns) - 0.5
+        fine = read_lattice(values, 7 * (rows + 1.3 * self.risen), 11 * columns + 50) - 0.5
+        return self.reach * (1.15 - rows).clip(0, 1) * (broad + 0.45 * fine)
+
+
+def _keyed(plate: np.ndarray, closing: float, solid: float) -> np.ndarray:
+    """Key out the black of a plate, and return it as premultiplied RGBA without an edge at its border.
+
+    Args:
+        closing: width of the dark gaps that are opaque, as a share of its side.
+        solid: brightness from which it is opaque.
+    """
+    light = plate.max(2)
+    around = np.maximum(blur(light, closing * len(plate)), light)
+    ramp = np.linspace(0, 1, len(plate), dtype=np.float32)
+    inside = np.minimum(ramp, 1 - ramp)
+    inside = np.minimum(inside, inside[:, None])
+    kept = smoothstep(around, 0.07, 0.25) * smoothstep(inside * (0.5 + 1.5 * around), 0.01, 0.12)
+    return np.dstack([1.15 * plate, np.minimum(around / solid, 1)]) * kept[..., None]
+
+
+def _over(layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: _Eddies) -> None:
+    """Lay a plate over a layer in place, with the middle of its foot at a spot. A negative width mirrors it."""
+    row, column, height, width = len(layer) * np.array(astuple(spot)[:4])
+    top, bottom = np.clip([row - 1.1 * height, row + 1], 0, len(layer)).astype(int)
+    left, right = np.clip(column + abs(width) * np.array([-0.6, 0.6]), 0, layer.shape[1]).astype(
+        int
+    )
+    if min(bottom - top, right - left) < 2:
+        return
+    rows, columns = np.mgrid[top:bottom, left:right].astype(np.float32)
+    rows, columns = (
+        1 + (rows - float(row)) / float(height),
+        0.5 + (columns - float(column)) / float(width),
+    )
+    rows, columns = rows + 1.3 * eddies.at(rows, columns, 0), columns + eddies.at(rows, columns, 1)
+    plate = blur(plate, 0.4 * (len(plate) / height - 1))
+    seen = cv2.remap(plate, len(plate) * columns, len(plate) * rows, cv2.INTER_CUBIC).clip(0, None)
+    below = layer[top:bottom, left:right]
+    # Light adds up where flames overlap.
+    below[..., :3] = seen[..., :3] + below[..., :3] * (1 - 0.8 * seen[..., :3].clip(0, 1))
+    below[..., 3] += np.minimum(seen[..., 3], 1) * (1 - below[..., 3])
+
+
+def _with_layer(
+    scene: Scene, picture: np.ndarray, layer: np.ndarray, hidden: np.ndarray
+) -> np.ndarray:
+    """Composite a layer behind figures. As far as it has a colour, it lights the scene and gets a halo."""
+    colours = cv2.cvtColor(layer, cv2.COLOR_RGBA2RGB)
+    small = scene.coarse(colours)
+    glow = small * np.ptp(small, axis=2, keepdims=True)
+    around = 0.5 * blur(glow, 0.05 * len(glow)) + 1.5 * blur(glow, 0.16 * len(glow))
+    light = SHINE * scale(around, 1 - scene.coarse_parts("sky").clip(0, 1))
+    picture = picture * scene.enlarged(lit_by(scene.coarse(picture), light))
+    picture = add_scaled(scale(colours, 1 - hidden), picture, 1 - layer[..., 3] * (1 - hidden))
+    picture = picture.clip(0, 1)
+    screen(picture, scene.enlarged(BLOOM * bloom(scale(glow, 1 - scene.coarse(hidden)))))
+    return picture

@@ -1,0 +1,394 @@
+"""Run the chain of keyframes apart from the frame: for a surface on a tile, and for a fire on a black plate.
+
+A canvas knows nothing of the camera and the loudness, so neither calls for a new keyframe. ``compositing/`` adds both.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Generator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Literal, Self
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.resize import shrink
+from soundini.config.recipe import Recipe
+from soundini.cues.sheet import MARK_STEP
+from soundini.drawing.stream import Frame
+from soundini.events import EditEvent
+from soundini.hearing.table import MOTIONS, Look
+from soundini.materials.painting import PaintedRegion
+from soundini.paper.compositing.backdrop import Backdrop
+from soundini.paper.compositing.elements import Blaze, with_bolt
+from soundini.paper.compositing.surface import Surface, is_water
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.flow.paths import keyframe_pairs, path
+from soundini.paper.flow.warp import inside, warp
+from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.blending import Blend, Filling, blazes, lies, stands
+from soundini.paper.sampling.chain import ChainSampler
+from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
+from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.renewal import held
+from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
+from soundini.paper.sampling.stages import ANEW, CALM, MOVED
+from soundini.paper.sampling.store import FinishedWindow, WarpSums
+from soundini.paper.sampling.window import WindowInputs
+from soundini.scene.layers import FOREGROUND, total_share
+
+Canvas = Literal["tile", "plate"]
+
+KEPT = 0.0
+"""Noise level of a window that samples nothing, and goes on with the last keyframe."""
+CALM_WATER = "calm water with small ripples"
+CLOUDS = "dark storm clouds"
+BOLT = "a bolt of lightning in the black night sky"
+FIREBALL = "a fiery explosion, a huge bright fireball"
+SMOKE = "a cloud of thick billowing grey smoke"
+COOLED = 0.1
+"""Share of smoke that an explosion gains, for which its shapes are renewed."""
+RETURN = 0.35
+"""Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
+GLOW = 0.55
+"""Share of the target's colour with which the middle of a plate starts."""
+_BLACK = -0.96
+_SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
+
+
+def uses_canvases(pack: ModelPack, recipe: Recipe) -> bool:
+    """Return whether an edit may sample apart from the frame. Baselines and the recipes of earlier releases do not."""
+    is_own = recipe.window.chained and recipe.method in ("auto", "soundini")
+    return is_own and pack.has_looks and recipe.effect.look > 2 and recipe.region.fill is not False
+
+
+def finds_its_place(pack: ModelPack, recipe: Recipe, look: Look) -> bool:
+    """Return whether a look is sampled on a plate, which needs no region. Stable Diffusion knows scenes, and samples in them."""
+    is_free = recipe.region.fill == "auto" and not pack.denoiser.is_latent
+    return is_free and blazes(look) and uses_canvases(pack, recipe)
+
+
+def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
+    """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
+    small = shrink(mask, (parts.shape[2], parts.shape[1]))
+    return bool(mask.min() > 0 or (total_share(parts, *FOREGROUND) * small).sum() > small.sum() / 2)
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class CanvasSampler(ChainSampler):
+    """A chain that samples in the frame only what no canvas suits.
+
+    The result of a window on a canvas is its new keyframes. That of the first also has a second picture, if the look needs one.
+
+    Args:
+        steady: the target of each frame, whatever its loudness.
+        is_overlaid: see :func:`is_overlaid`.
+    """
+
+    steady: Tensor
+    place: PaintedRegion
+    is_overlaid: bool
+
+    @property
+    def needs_mattes(self) -> bool:
+        return super().needs_mattes or any(map(self.canvas_of, self.windows))
+
+    def picked(self, frames: list[int]) -> Self:
+        return replace(super().picked(frames), steady=self.steady[frames])
+
+    def canvas_of(self, window: Window) -> Canvas | None:
+        look = self.dynamics.look[window.stop - 1]
+        if self.recipe.region.fill is True:
+            return "tile"
+        if finds_its_place(self.pack, self.recipe, look):
+            return "plate" if self.place.spot or not self.is_overlaid else None
+        return None if self.is_overlaid or stands(look) else "tile"
+
+    def second_phrase(self, window: Window) -> str:
+        """Describe the picture that is sampled beside the first keyframe of a tile, if any."""
+        look, kind = self.dynamics.look[window.stop - 1], self.dynamics.kind[window.stop - 1]
+        if self.canvas_of(window) != "tile" or self.goes_on(window):
+            return ""
+        if kind == "thunderstorm":
+            return BOLT
+        return CALM_WATER if is_water(look) and look.motion in _SURF else ""
+
+    def is_edited(self, window: Window) -> bool:
+        if not self.canvas_of(window):
+            return super().is_edited(window)
+        return window.box is not None and bool(self.dynamics.held[window.start : window.stop].any())
+
+    def goes_on(self, window: Window) -> bool:
+        """Return whether a window continues the canvas of the one before."""
+        before, kinds = self.windows[window.index - 1], self.dynamics.kind
+        return bool(
+            window.index
+            and before.stop > window.start
+            and before.box is not None
+            and self.dynamics.held[window.start]
+            and kinds[window.start] == kinds[window.stop - 1]
+            and self.canvas_of(before) == self.canvas_of(window)
+        )
+
+    def new_keyframes(self, window: Window) -> list[int]:
+        if not self.canvas_of(window):
+            return super().new_keyframes(window)
+        rows = [row for row in super().new_keyframes(window) if self.dynamics.held[row]]
+        if self.goes_on(window):
+            return rows if self._changes(window) else []
+        loudest = window.start + int(self.dynamics.held[window.start : window.stop].argmax())
+        return rows or [loudest]
+
+    def _changes(self, window: Window) -> bool:
+        """Return whether a look changes by itself. Stones and flowers would only shimmer."""
+        look: Look = self.dynamics.look[window.stop - 1]
+        is_fluid = is_water(look) or stands(look) or look.motion is MOTIONS["drift"]
+        return is_fluid or not self.is_warm
+
+    def sampled_frames(self, window: Window) -> int:
+        if not self.canvas_of(window):
+            return super().sampled_frames(window)
+        return len(self.new_keyframes(window))
+
+    @cached_property
+    def sampled_windows(self) -> Sequence[Window]:
+        return [w for w in self.windows if self.is_edited(w) and self.renewal(w) > KEPT]
+
+    def step_costs(self, window: Window) -> np.ndarray:
+        more = bool(self.second_phrase(window)) / max(1, self.sampled_frames(window))
+        return (1 + more) * super().step_costs(window)
+
+    def renewal(self, window: Window) -> float:
+        if not self.canvas_of(window):
+            return super().renewal(window)
+        if not self.new_keyframes(window):
+            return KEPT
+        if not (self.is_warm and self.goes_on(window)):
+            return ANEW
+        first, last = self.dynamics.smoke[[window.start, window.stop - 1]]
+        return MOVED if self.bursts(window) and abs(last - first) >= COOLED else CALM
+
+    def bursts(self, window: Window) -> bool:
+        is_explosion = self.dynamics.kind[window.stop - 1] == "explosion"
+        return is_explosion and self.canvas_of(window) == "plate"
+
+    def editor(self, steps: Steps) -> WindowEditor:
+        in_frame = super().editor(steps)
+        chain: _Chain | None = None
+
+        def edit(batch: WindowFrames) -> Generator[EditEvent, None, list[Frame]]:
+            nonlocal chain
+            before, window = chain, batch.window
+            if not self.canvas_of(window):
+                chain = None
+                return (yield from in_frame(batch))
+            if chain is None or not self.goes_on(window):
+                chain = _Chain(self, window)
+            pictures = yield from chain.pictures(window, steps)
+            frames = list(batch.frames)
+            for i in range(batch.shared, len(frames)):
+                edited = chain.shown(frames[i], window.start + i, pictures[i])
+                if (
+                    before
+                    and before is not chain
+                    and batch.shared
+                    and self.dynamics.held[window.start]
+                ):
+                    old = before.shown(frames[i], window.start + i, before.last)
+                    share = i / (len(frames) - 1)
+                    edited = cv2.addWeighted(edited, share, old, 1 - share, 0)
+                frames[i] = replace(frames[i], edited=edited)
+            return frames
+
+        return edit
+
+
+class _Chain:
+    """The keyframes of one kind of sound in one shot. Pictures are ``[1, 3, side, side]`` in [-1, 1]."""
+
+    last: Tensor
+    _origin: Tensor
+    _compositor: Surface | Blaze
+
+    def __init__(self, sampler: CanvasSampler, first: Window) -> None:
+        self._sampler = sampler
+        self._first = first
+        self._look: Look = sampler.dynamics.look[first.stop - 1]
+        self._is_plate = sampler.canvas_of(first) == "plate"
+        self._bursts = sampler.bursts(first)
+        self._second = sampler.second_phrase(first)
+        self._bolt: np.ndarray | None = None
+        stride = sampler.pack.denoiser.stride
+        side = stride * max(1, round(sampler.recipe.region.size / stride))
+        self._everywhere = torch.ones(1, 1, side, side, device=sampler.pack.device)
+        self._core = self._everywhere
+        if self._is_plate:  # flames stand on the lower edge
+            self._core = (
+                self._ellipse(0.5, 0.52, 0.52) if self._bursts else self._ellipse(0.85, 0.85, 0.5)
+            )
+
+    def _ellipse(self, row: float, high: float, wide: float) -> Tensor:
+        places = torch.linspace(0, 1, self._everywhere.shape[-1]).to(self._everywhere)
+        away = torch.hypot((places[:, None] - row) / high, (places - 0.5) / wide)
+        return (1.6 * (1 - away)).clamp(0, 1)[None, None]
+
+    def pictures(
+        self, window: Window, steps: Steps
+    ) -> Generator[EditEvent, None, Sequence[Tensor]]:
+        """Sample the new keyframes of a window, and return the picture of each of its frames."""
+        sampler = self._sampler
+        rows = sampler.new_keyframes(window)
+        if not rows:
+            steps.finish(
+                window,
+                FinishedWindow(np.zeros(0), steps.losses, WarpSums(), 0),
+                is_new=True,
+                steps=0,
+            )
+            return [self.last] * len(window)
+        keys = [row - window.start for row in rows]
+        motion = self._motion(window)
+        finished = stored = steps.stored(window)
+        if not isinstance(finished, FinishedWindow):
+            began = time.perf_counter() - (finished.seconds if finished else 0.0)
+            sample = sampler.sampling(self._inputs(window, rows, motion), self._recipe(window))
+            x, losses = yield from steps.take(window, sample, finished, began)
+            result = x.clamp(-1, 1).cpu().numpy()
+            finished = FinishedWindow(result, losses, WarpSums(), time.perf_counter() - began)
+        steps.finish(
+            window, finished, is_new=finished is not stored, steps=sampler.steps_of(window)
+        )
+        sampled = torch.from_numpy(finished.result).to(self._everywhere)
+        if window is self._first:
+            self._begin(sampled)
+        sampled = sampled[: len(keys)]
+        if keys[0]:
+            keys, sampled = [0, *keys], torch.cat([self.last, sampled])
+        self.last = sampled[-1:]
+        hits = np.flatnonzero(sampler.dynamics.is_hit[window.start : window.stop] & self._bursts)
+        cover = torch.ones_like(sampled[:, :1])
+        # Black is 0 here, so that it stays black where detail is restored.
+        keyframes = SampledKeyframes(keys, sampled + 1, 0 * cover, cover, hits.tolist())
+        nothing = sampled.new_zeros(len(window), *sampled.shape[1:])
+        return (inbetween(keyframes, nothing, motion, sampler.pack.flow) - 1).split(1)
+
+    def _begin(self, sampled: Tensor) -> None:
+        self._origin = self.last = sampled[:1]
+        second = _array(sampled[-1:])
+        if self._is_plate:
+            self._compositor = Blaze(self._sampler.place, bursts=self._bursts)
+        else:
+            calm = second if self._second == CALM_WATER else None
+            self._compositor = Surface(self._look, self._sampler.place, calm)
+            self._bolt = second if self._second == BOLT else None
+
+    def shown(self, frame: Frame, row: int, picture: Tensor) -> np.ndarray:
+        """Return a frame with a picture composited into it."""
+        sampler, now = self._sampler, self._sampler.dynamics[[row]]
+        if not now.held[0]:
+            return frame.source
+        cue = sampler.cues[[row]]
+        seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
+        figures = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
+        at = Backdrop(frame, cue, sampler.recipe.seed, seconds, *figures, flowing=now.flowing[0])
+        edited, allowed = self._compositor.shown(at, _array(picture))
+        if self._bolt is not None:
+            edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
+            allowed = None if sampler.place.spills else allowed
+        return at.filmed(edited, allowed)
+
+    def _motion(self, window: Window) -> FlowPairs:
+        """Return the motion within the canvas. Flames rise there, and a tile is moved as a whole."""
+        travel = np.diff(self._sampler.dynamics.travel[window.start : window.stop], axis=0)
+        speed = self._core.shape[-1] * self._is_plate * (0.15 if self._bursts else 1)
+        drift = speed * torch.from_numpy(travel).to(self._core)[..., None, None] * self._core
+        return FlowPairs(drift, -drift, inside(drift), inside(-drift))
+
+    def _recipe(self, window: Window) -> Recipe:
+        blend = Blend() if self._is_plate else Filling(lies(self._look))
+        recipe = blend.settings(self._sampler.recipe_of(window))
+        # Memory was planned without the second picture.
+        return recipe.replace(compute__chunk=1) if self._sampler.second_phrase(window) else recipe
+
+    def _inputs(self, window: Window, rows: list[int], motion: FlowPairs) -> WindowInputs:
+        sampler, core = self._sampler, self._core
+        assert sampler.palette is not None
+        goes_on = window is not self._first
+        indices = sampler.cues.frames[rows].tolist()
+        embeds = self._targets([window.start, *rows])
+        source = sampler.palette.colours[rows].to(core)[..., None, None] * self._everywhere
+        focus = core.expand(len(rows), -1, -1, -1)
+        drafts = None
+        if self._is_plate:
+            black = torch.full_like(source, _BLACK)
+            source, drafts = black, torch.lerp(black, source, GLOW * core)
+        keys = [row - window.start for row in (window.start,) * goes_on + tuple(rows)]
+        pairs = keyframe_pairs(motion, keys)
+        if sampler.renewal(window) < ANEW:
+            drafts = self._draft(window, path(motion, keys[-1], 0))
+        if self._bursts:  # it has to change more than L_flow would allow
+            pairs = FlowPairs.still(0 * pairs.visible_fwd)
+        phrases = sampler.phrases
+        if self._second == BOLT:
+            phrases = {index: {CLOUDS: 1.0} for index in indices}
+        if second := sampler.second_phrase(window):
+            is_bolt = second == BOLT
+            indices.append(indices[-1] + MARK_STEP)
+            phrases = {**phrases, indices[-1]: {second: 1.0}}
+            embeds = torch.cat([embeds, self._target(second)])
+            source = torch.cat(
+                [source, torch.full_like(source[:1], _BLACK) if is_bolt else source[:1]]
+            )
+            focus = torch.cat([focus, self._ellipse(0.5, 0.7, 0.4) if is_bolt else core])
+            pairs = pairs.followed_by(FlowPairs.still(0 * core))
+        embeds = embeds.to(core)
+        return WindowInputs(
+            indices=tuple(indices),
+            source=source,
+            mask=(3 * focus).clamp(max=1),
+            sound_embeds=embeds[1:],
+            strength=core.new_ones(len(source)),
+            pairs=pairs,
+            anchor=self.last if goes_on else None,
+            own_terms=(*sampler.terms, *sampler.embers(rows + rows[-1:] * bool(second))),
+            focus=focus,
+            drafts=drafts,
+            renewal=sampler.renewal(window),
+            anchor_embed=embeds[:1] if goes_on else None,
+            phrases=phrases,
+        )
+
+    def _targets(self, rows: list[int]) -> Tensor:
+        """Return the targets of some frames. A sky is sampled without its bolts, and an explosion turns to smoke."""
+        sampler = self._sampler
+        if self._second == BOLT:
+            clouds = sampler.pack.looks.without_land(self._target(CLOUDS), [self._look])
+            return clouds.expand(len(rows), -1)
+        if not self._bursts:
+            return sampler.steady[rows]
+        smoke = torch.from_numpy(sampler.dynamics.smoke[rows]).float()[:, None]
+        fire = sampler.steady[rows] if sampler.recipe.guidance.words else self._target(FIREBALL)
+        return torch.nn.functional.normalize(torch.lerp(fire, self._target(SMOKE), smoke))
+
+    def _target(self, phrase: str) -> Tensor:
+        looks = self._sampler.pack.looks
+        return looks.targets(looks.embed_words(phrase)[None])
+
+    def _draft(self, window: Window, flow: Tensor) -> Tensor:
+        """Carry the last keyframe to the new one. A cloud loses the colour that it is about to lose."""
+        carried = warp(self.last, flow, "bicubic")
+        if not self._bursts:
+            return held(torch.lerp(carried, self._origin, RETURN), self._origin).clamp(-1, 1)
+        if self._sampler.dynamics.is_hit[window.stop - 1]:
+            return self._origin.flip(-1) if window.index % 2 else self._origin
+        before, now = self._sampler.dynamics.smoke[[window.start, window.stop - 1]].tolist()
+        lost = min(max((now - before) / (1.001 - before), 0), 1)
+        return torch.lerp(carried, carried.mean(1, keepdim=True), lost).clamp(-1, 1)
+
+
+def _array(picture: Tensor) -> np.ndarray:
+    return ((picture[0] + 1) / 2).clamp(0, 1).permute(1, 2, 0).float().contiguous().cpu().numpy()

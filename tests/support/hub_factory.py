@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import shutil
 import threading
 from contextlib import contextmanager
 from functools import cache
@@ -15,6 +16,11 @@ import torch
 import transformers
 from diffusers.pipelines.stable_diffusion.safety_checker import StableDiffusionSafetyChecker
 
+from soundini.models.hub import TINY_DECODER
+
+TURBO = "stabilityai/sd-turbo"
+INPAINTING = "stable-diffusion-v1-5/stable-diffusion-inpainting"
+CLAP = "laion/clap-htsat-unfused"
 SIDE = 32
 BETAS = {"beta_start": 0.00085, "beta_end": 0.012, "beta_schedule": "scaled_linear"}
 _DDIM = {**BETAS, "steps_offset": 1, "clip_sample": False}
@@ -49,11 +55,16 @@ def letter_tokenizer():
 
 
 @cache
-def pipeline(kind: str, refuses: bool | None = None):
-    """Make Stable Diffusion of one of the ``SCHEDULERS``; with a safety checker if it is said whether that ``refuses``."""
+def pipeline(kind: str, refuses: bool | None = None, cell: int = 2):
+    """Make Stable Diffusion of one of the ``SCHEDULERS``; with a safety checker if it is said whether that ``refuses``.
+
+    Args:
+        cell: pixels along the side of a latent; 8 in published models.
+    """
+    levels = cell.bit_length()
     with seeded():
         unet = diffusers.UNet2DConditionModel(
-            sample_size=SIDE // 2,
+            sample_size=SIDE // cell,
             in_channels=9 if kind == "inpainting" else 4,
             block_out_channels=(8, 16),
             layers_per_block=1,
@@ -67,9 +78,9 @@ def pipeline(kind: str, refuses: bool | None = None):
         for weight in unet.parameters():  # so that the variant fp16 is the same network
             weight.copy_(weight.half())
         vae = diffusers.AutoencoderKL(
-            block_out_channels=(4, 8),
-            down_block_types=("DownEncoderBlock2D",) * 2,
-            up_block_types=("UpDecoderBlock2D",) * 2,
+            block_out_channels=(4, 8, 8, 8)[:levels],
+            down_block_types=("DownEncoderBlock2D",) * levels,
+            up_block_types=("UpDecoderBlock2D",) * levels,
             norm_num_groups=2,
         )
         vae.quant_conv.bias[
@@ -125,11 +136,10 @@ def save_pixel(folder: Path, **scheduler) -> Path:
 
 
 def save_tiny_decoder(folder: Path) -> Path:
-    """Save an ``AutoencoderTiny`` for the latents of :func:`pipeline`."""
-    blocks = {"num_encoder_blocks": (1, 1), "num_decoder_blocks": (1, 1)}
+    blocks = {"num_encoder_blocks": (1,) * 4, "num_decoder_blocks": (1,) * 4}
     with seeded():
         tiny = diffusers.AutoencoderTiny(
-            encoder_block_out_channels=(4, 4), decoder_block_out_channels=(4, 4), **blocks
+            encoder_block_out_channels=(4,) * 4, decoder_block_out_channels=(4,) * 4, **blocks
         )
     tiny.save_pretrained(folder)
     return folder
@@ -159,6 +169,34 @@ def save_clap(folder: Path) -> Path:
     tokenizer = transformers.RobertaTokenizer(vocab=vocab, merges=[])
     transformers.ClapProcessor(extractor, tokenizer).save_pretrained(folder)
     return folder
+
+
+def publish(folder: Path) -> dict[str, dict[str, Path]]:
+    """Lay out the models that the manual names as their repositories are, for the ``models`` of :func:`serving_hub`."""
+    turbo, inpainting, pickled = (folder / name for name in ("turbo", "inpainting", "pickled"))
+    pipeline("turbo", None, 8).save_pretrained(turbo)
+    for place, refuses in ((turbo, None), (inpainting, False)):
+        made = pipeline(place.name, refuses, 8)
+        made.save_pretrained(place, variant="fp16")
+        (place / "tokenizer/tokenizer.json").unlink()
+        (place / "tokenizer/vocab.json").write_text(json.dumps(made.tokenizer.get_vocab()))
+        (place / "tokenizer/merges.txt").write_text("#version: 0.2\n")
+    shutil.copy(inpainting / "unet/config.json", inpainting)
+    clap, tiny = save_clap(folder / "clap"), save_tiny_decoder(folder / "tiny")
+    shutil.copytree(clap, pickled, ignore=shutil.ignore_patterns("*.safetensors"))
+    for unwanted in (
+        *(turbo / "sd_turbo.safetensors", turbo / "LICENSE.md", turbo / "unet/code.py"),
+        *(inpainting / "sd-v1-5-inpainting.ckpt", inpainting / "unet/diffusion_pytorch_model.bin"),
+        *(tiny / "taesd_decoder.safetensors", tiny / "diffusion_pytorch_model.bin"),
+        *(pickled / "pytorch_model.bin", clap / "pytorch_model.bin"),
+    ):
+        unwanted.write_text("unwanted")
+    return {
+        TURBO: {"main": turbo},
+        INPAINTING: {"main": inpainting},
+        CLAP: {"main": pickled, "refs/pr/3": clap},
+        TINY_DECODER: {"main": tiny},
+    }
 
 
 def commit_of(folder: Path) -> str:
@@ -202,6 +240,8 @@ class _Hub(BaseHTTPRequestHandler):
         hashes = {path: hashlib.sha1(content).hexdigest() for path, content in files.items()}
         if route == "resolve":
             path = "/".join(rest[1:-1])
+            if path in self.server.refused:
+                return self._send(b"{}", 403, {})
             self.server.sent += [f"{name}/{path}"] * (self.command == "GET")
             return self._send(
                 files[path], 200, {"X-Repo-Commit": commit_of(folder), "ETag": hashes[path]}
@@ -220,7 +260,7 @@ class _Hub(BaseHTTPRequestHandler):
             "id": name,
             "sha": commit_of(folder),
             "siblings": listed,
-            "cardData": {"license": "mit"},
+            "cardData": {} if "LICENSE.md" in files else {"license": "mit"},
         }
         return self._json(listed if route == "tree" else info)
 
@@ -242,12 +282,13 @@ class _Hub(BaseHTTPRequestHandler):
 def serving_hub(monkeypatch, cache_folder: Path):
     """Point the Hub's client at a server on this machine, and at an empty cache.
 
-    Put ``{revision: folder}`` or ``"gated"`` into its ``models``. ``sent`` lists the files that were downloaded.
+    Put ``{revision: folder}`` or ``"gated"`` into its ``models``. ``sent`` lists the files that were downloaded, and
+    those in ``refused`` cannot be.
     """
     from huggingface_hub import constants, hf_api
 
     with ThreadingHTTPServer(("127.0.0.1", 0), _Hub) as server:
-        server.models, server.sent = {}, []
+        server.models, server.sent, server.refused = {}, [], set()
         address = f"http://127.0.0.1:{server.server_port}"
         template = address + "/{repo_id}/resolve/{revision}/{filename}"
         monkeypatch.setattr(constants, "ENDPOINT", address)

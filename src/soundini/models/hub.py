@@ -251,6 +251,8 @@ def _needed(listed: Iterable[str], parts: Collection[str]) -> tuple[str, ...]:
     needed = []
     for part in (".", *parts):
         names = [path.name for path in paths if str(path.parent) == part]
+        if part == "." and PurePosixPath("unet/config.json") in paths:  # any other is a stray copy
+            names = [name for name in names if name not in ("config.json", *_weights(names))]
         if "config.json" in names and not _weights(names):
             return ()
         own = [name for name in names if name.endswith((".json", ".txt"))] + _weights(names)

@@ -22,9 +22,15 @@ def place(installed, tmp_path, monkeypatch):
     return tmp_path
 
 
+@pytest.fixture(scope="package")
+def published(tmp_path_factory):
+    return hub_factory.publish(tmp_path_factory.mktemp("published"))
+
+
 @pytest.fixture
-def server(tmp_path, monkeypatch):
+def server(published, tmp_path, monkeypatch):
     with hub_factory.serving_hub(monkeypatch, tmp_path / "hub") as serving:
+        serving.models |= published
         yield serving
 
 

@@ -18,7 +18,6 @@ from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
 from soundini.models.hub import TINY_DECODER
 from soundini.paper.diffusion.stable import StableDiffusionPrior
-from soundini.paper.packs import stable
 from soundini.paper.packs.loading import load_pack
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
@@ -28,13 +27,9 @@ EDIT = "edit street.mp4 --sound fire.wav --box 0.2,0.2,0.6,0.6 --no-job"
 PAGE = Path(soundini.__file__).parents[2] / "docs" / "research.md"
 
 
-@pytest.fixture(scope="module")
-def turbo(tmp_path_factory):
-    """A model in both precisions, beside a pickle and a single file that nobody needs."""
-    folder = hub.save_stable(hub.save_stable(tmp_path_factory.mktemp("turbo")), variant="fp16")
-    for name in ("unet/diffusion_pytorch_model.bin", "turbo.safetensors", "unet/code.py"):
-        (folder / name).write_text("unwanted")
-    return folder
+@pytest.fixture
+def turbo(published):
+    return published[hub.TURBO]["main"]
 
 
 def recipe_of(name):
@@ -42,11 +37,7 @@ def recipe_of(name):
 
 
 def test_a_model_is_offered_used_and_recorded(place, server, turbo, run, monkeypatch):
-    server.models = {
-        "some/turbo": {"main": turbo},
-        TINY_DECODER: {"main": hub.save_tiny_decoder(place / "tiny")},
-    }
-    monkeypatch.setitem(stable._STANDARD_LATENTS, "cell", 2)
+    server.models["some/turbo"] = {"main": turbo}
     command = f"{EDIT} --prior some/turbo -o a.mp4"
     code, _, error = run(command)
     assert (code, server.sent) == (2, [])
@@ -56,7 +47,7 @@ def test_a_model_is_offered_used_and_recorded(place, server, turbo, run, monkeyp
     monkeypatch.setattr("builtins.input", lambda _: "n")
     code, output, _ = run(command)
     assert code == 2
-    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: mit", output)
+    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: none stated", output)
     assert all(name.endswith(".json") for name in server.sent)
 
     read = []

@@ -87,7 +87,7 @@ class GradientScaler:
 
     def enter(self, x: Tensor) -> Tensor:
         """Undo the scaling of the gradient at the network's input."""
-        if x.requires_grad:
+        if x.requires_grad and torch.is_grad_enabled():
             x = x.clone()
             x.register_hook(lambda gradient: gradient * self._size)
         return x

@@ -1,0 +1,65 @@
+"""Every command of docs/own-models.md, as its first user types it. The models are tiny, and laid out as the published ones."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+import torch
+
+import media_factory as make
+import soundini
+from soundini.media.synthetic.sounds import crackle, thunder, write_wav
+from soundini.media.video import Video
+
+PAGE = (Path(soundini.__file__).parents[2] / "docs" / "own-models.md").read_text(encoding="utf-8")
+SHOWN = re.findall(r"^soundini (.+)", PAGE, re.MULTILINE)
+FETCHES = re.findall(r"`soundini (weights fetch .+?)`", PAGE)
+pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")
+
+
+@pytest.fixture(autouse=True)
+def first_user(place, server, monkeypatch):
+    """Sits at a terminal with an empty cache, and agrees to every download."""
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("builtins.input", lambda _: "y")
+
+
+def first_frame(name):
+    with Video(Path(name)) as video:
+        return next(iter(video.frames(0, 1))).rgb.astype(float)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("dtype", [None, torch.float16], ids=["float32", "float16"])
+@pytest.mark.parametrize("command", [line for line in SHOWN if "--prior" in line])
+def test_a_prior_samples(place, run, monkeypatch, command, dtype):
+    """On NVIDIA's GPUs, float16 is the default."""
+    monkeypatch.setattr("soundini.paper.arithmetic.pick_dtype", lambda *_: dtype)
+    make.write_video(place / "beach.mp4", [make.field()] * 2)
+    write_wav(place / "thunder.wav", thunder(1.0, hits=[0.0]))
+    code, output, error = run(command)
+    if command.startswith("doctor"):
+        verdict = ("right", "WRONG")[code]
+        assert re.search(rf"CLIP names it +(.+), of 11 phrases: {verdict}", output)
+        assert (place / "prior.png").stat().st_size
+        return
+    assert code == 0, error
+    source, edited = re.findall(r"\w+\.mp4", command)
+    record = json.loads(Path(edited).with_suffix(".recipe.json").read_text())
+    assert record["losses"]["sound"] > 0
+    assert any("taesd" in name for name in record["models"]["sha256"])
+    change = abs(first_frame(edited) - first_frame(source))
+    assert change[-4:].mean() < 3 < change[: len(change) // 3].mean()
+
+
+def test_the_other_commands_run(place, run):
+    write_wav(place / "take.wav", crackle(1.0))
+    (hear,) = (line for line in SHOWN if "--prior" not in line)
+    code, output, _ = run(hear)
+    assert code == 0
+    assert re.search(r"take\.wav: \w.* \d+ ?%", output)
+    assert FETCHES
+    for command in FETCHES:
+        code, output, _ = run(command)
+        assert (code, "ready" in output) == (0, True)

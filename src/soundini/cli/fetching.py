@@ -19,15 +19,17 @@ from rich.progress import (
 )
 
 from soundini.cli.options import agreed
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, ModelError
 from soundini.models.hub import (
     ARCHITECTURES,
     LISTENERS,
     PRIORS,
+    TINY_DECODER,
     HubDownload,
     NotDownloadedError,
     find_model,
     is_hub_name,
+    lacks_tiny_decoder,
     plan_downloads,
 )
 
@@ -79,7 +81,7 @@ def fetch(
 
 
 def offer_models(prior: str | None = None, listener: str | None = None) -> None:
-    """In a terminal, offer to download the models that a user names, and CLIP for a prior."""
+    """In a terminal, offer to download the models that a user names, and CLIP and the tiny decoder for a prior."""
     from soundini.models.store import SMALL_PACK, converted_file
 
     if not (sys.stdin and sys.stdin.isatty()):
@@ -91,9 +93,21 @@ def offer_models(prior: str | None = None, listener: str | None = None) -> None:
         except NotDownloadedError:
             if not _download(plan_downloads(str(name), architectures), yes=False):
                 raise
+        else:
+            if name and architectures is PRIORS and lacks_tiny_decoder(name):
+                _offer_tiny_decoder()
     if prior and not converted_file("clip_vit_b32").is_file():
         print("the losses need CLIP")
         fetch([SMALL_PACK])
+
+
+def _offer_tiny_decoder() -> None:
+    """Offer it for a prior that came by another way. The edit goes on without it."""
+    print("with the tiny decoder, this prior takes much less time and memory")
+    try:
+        _download(plan_downloads(TINY_DECODER), yes=False)
+    except ModelError as error:
+        print(f"warning: {error}", file=sys.stderr)
 
 
 def offer_clip() -> None:

@@ -34,7 +34,8 @@ _NETWORKS = ("unet", "vae", "text_encoder", "safety_checker")
 _PARTS = (*_NETWORKS, "scheduler", "tokenizer", "feature_extractor")
 _NAME = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@([\w./-]+))?", re.ASCII)
 _PINNED = re.compile(r"\w[\w.-]*/\w[\w.-]*@[0-9a-f]{40}", re.ASCII)
-_WEIGHTS = re.compile(r"(diffusion_pytorch_)?model(\.fp16)?(-\d+-of-\d+)?\.safetensors")
+_WEIGHTS = re.compile(r"(diffusion_pytorch_)?model(\.fp16)?(?:-\d+-of-(\d+))?\.safetensors")
+_LICENCE = re.compile(r"licen[cs]e[\w.-]*", re.IGNORECASE | re.ASCII)
 _CONVERTER = "SFconvertbot"
 """The Hub's own account that offers safetensors of a model in a pull request. transformers takes them from there too."""
 
@@ -118,9 +119,11 @@ def variant_in(folder: Path) -> str | None:
 
 
 def _weights(names: Iterable[str]) -> list[str]:
-    """Choose the safetensors among the files of a folder: those in half precision, if there are any."""
-    weights = sorted(filter(_WEIGHTS.fullmatch, names))
-    return [name for name in weights if ".fp16" in name] or weights
+    """Choose a complete set of safetensors among the files of a folder: that in half precision, if there is one."""
+    sets: dict[tuple[bool, int], list[str]] = {}
+    for match in filter(None, map(_WEIGHTS.fullmatch, sorted(names))):
+        sets.setdefault((not match[2], int(match[3] or 1)), []).append(match[0])
+    return next((files for (_, count), files in sorted(sets.items()) if len(files) >= count), [])
 
 
 def _missing_parts(folder: Path) -> list[str]:
@@ -178,7 +181,7 @@ def _check_architecture(name: str, found: str, architectures: Collection[str]) -
 
 @dataclass(frozen=True)
 class HubDownload:
-    """The files of a model that soundini needs.
+    """The files of a model that soundini needs, and that are not here yet.
 
     Args:
         size: of all files, in bytes.
@@ -191,27 +194,42 @@ class HubDownload:
     licence: str
 
     def run(self) -> None:
-        """Download the files into the Hub's cache, which other programs share."""
+        """Download the files into the Hub's cache, which other programs share.
+
+        The weights come last, because a model counts as complete once it has them.
+        """
         from huggingface_hub import snapshot_download
 
+        settings = [file for file in self.files if not file.endswith(".safetensors")]
         with _asking(self.model):
-            snapshot_download(self.model, revision=self.revision, allow_patterns=list(self.files))
+            for files in filter(None, (settings, [f for f in self.files if f not in settings])):
+                snapshot_download(self.model, revision=self.revision, allow_patterns=files)
 
 
 def plan_downloads(name: str, architectures: Collection[str] = ARCHITECTURES) -> list[HubDownload]:
     """Ask the Hub what a model still needs here, with the tiny decoder for Stable Diffusion. No weights are downloaded.
 
+    One that seems complete keeps its commit, and needs nothing if the Hub cannot be asked.
+
     Raises:
         ModelError: it is gated, missing, of another architecture or without safetensors, or the Hub cannot be reached.
     """
     try:
-        architecture = architecture_of(find_model(name, architectures))
-        downloads = []
+        architecture, download = architecture_of(find_model(name, architectures)), None
+        with suppress(ModelError), _asking(name):
+            _, download = _plan(pinned(name, architectures), architectures)
     except NotDownloadedError:
         with _asking(name):
             architecture, download = _plan(name, architectures)
-        downloads = [download]
+    downloads = [download] if download and download.files else []
     return downloads + (plan_downloads(TINY_DECODER) if architecture in STABLE_DIFFUSION else [])
+
+
+def lacks_tiny_decoder(prior: str) -> bool:
+    """Return whether a prior that is here would use the tiny decoder, if that were here too."""
+    with suppress(NotDownloadedError):
+        return not find_model(TINY_DECODER, DECODERS)
+    return architecture_of(find_model(prior, PRIORS)) in STABLE_DIFFUSION
 
 
 def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
@@ -228,34 +246,37 @@ def _plan(name: str, architectures: Collection[str]) -> tuple[str, HubDownload]:
     for revision in revisions():
         info = model_info(model, revision=revision, files_metadata=True)
         sizes = {file.rfilename: file.size or 0 for file in info.siblings or ()}
-        architecture, parts = "unknown", []
-        if described := next((file for file in _DESCRIPTIONS if file in sizes), None):
-            path = Path(hf_hub_download(model, described, revision=revision))
-            folder = path.parents[described.count("/")]
-            architecture, parts = architecture_of(folder), parts_of(folder)
-        _check_architecture(name, architecture, architectures)
-        if files := _needed(sizes, parts or _PARTS):
+        if not (described := next((file for file in _DESCRIPTIONS if file in sizes), "")):
+            _check_architecture(name, "unknown", architectures)
+        path = Path(hf_hub_download(model, described, revision=revision))
+        folder = path.parents[described.count("/")]
+        _check_architecture(name, architecture := architecture_of(folder), architectures)
+        if needed := _needed(sizes, folder):
+            files = tuple(file for file in needed if not (folder / file).is_file())
             card = info.card_data or {}
-            licence = card.get("license_name") or card.get("license") or "none stated"
+            terms = [card.get("license_name") or card.get("license")]
+            terms += [f"see {file}" for file in sizes if _LICENCE.fullmatch(file)]
+            licence = ", ".join(map(str, filter(None, terms))) or "none stated"
             size = sum(sizes[file] for file in files)
-            return architecture, HubDownload(model, revision, files, size, str(licence))
+            return architecture, HubDownload(model, revision, files, size, licence)
     raise ModelError(
         "{name} has no weights as safetensors, and soundini loads no others; name another model",
         name=name,
     )
 
 
-def _needed(listed: Iterable[str], parts: Collection[str]) -> tuple[str, ...]:
-    """Choose the settings and weights of some parts, or nothing if a network has no safetensors."""
+def _needed(listed: Iterable[str], folder: Path) -> tuple[str, ...]:
+    """Choose a model's settings and weights, those in its folder first; or nothing if a network has no safetensors."""
     paths = [PurePosixPath(name) for name in listed]
     needed = []
-    for part in (".", *parts):
+    for part in (".", *(parts_of(folder) or _PARTS)):
         names = [path.name for path in paths if str(path.parent) == part]
         if part == "." and PurePosixPath("unet/config.json") in paths:  # any other is a stray copy
             names = [name for name in names if name not in ("config.json", *_weights(names))]
         if "config.json" in names and not _weights(names):
             return ()
-        own = [name for name in names if name.endswith((".json", ".txt"))] + _weights(names)
+        own = [name for name in names if name.endswith((".json", ".txt"))]
+        own += [path.name for path in weights_in(folder / part)] or _weights(names)
         needed += [str(PurePosixPath(part, name)) for name in own]
     return tuple(needed)
 

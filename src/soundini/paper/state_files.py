@@ -122,6 +122,8 @@ def loading(what: str, folder: Path, remedy: str) -> Iterator[None]:
     try:
         yield
     except Exception as error:
+        if isinstance(error, ModelError) and error.message.values.get("folder") == folder:
+            raise  # from a part of it, and said already
         raise ModelError(
             "cannot load {what} from {folder}: {why}; {remedy}",
             what=what,

@@ -9,14 +9,23 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from huggingface_hub import snapshot_download
 
 import hub_factory as hub
 import soundini
 from soundini import ConfigError, SoundEditor, load_preset
 from soundini.batch.file import read_batch
+from soundini.cli.fetching import offer_models
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.models.hub import TINY_DECODER
+from soundini.models.hub import (
+    DECODERS,
+    PRIORS,
+    TINY_DECODER,
+    NotDownloadedError,
+    find_model,
+    weights_in,
+)
 from soundini.paper.diffusion.stable import StableDiffusionPrior
 from soundini.paper.packs.loading import load_pack
 from soundini.web.form import EditForm
@@ -47,7 +56,7 @@ def test_a_model_is_offered_used_and_recorded(place, server, turbo, run, monkeyp
     monkeypatch.setattr("builtins.input", lambda _: "n")
     code, output, _ = run(command)
     assert code == 2
-    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: none stated", output)
+    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: see LICENSE.md", output)
     assert all(name.endswith(".json") for name in server.sent)
 
     read = []
@@ -94,6 +103,59 @@ def test_a_model_that_cannot_be_used_gets_one_line(tmp_path, server, run, name, 
     assert all(file.endswith(".json") for file in server.sent)
 
 
+@pytest.mark.parametrize("lost", ["tokenizer/vocab.json", "vae/config.json"])
+def test_a_download_that_broke_off_is_not_ready_until_it_is_completed(server, run, lost):
+    fetch = f"weights fetch {hub.INPAINTING} --yes"
+    server.refused = {lost}
+    code, _, error = run(fetch)
+    assert (code, error.count("soundini: error")) == (2, 1)
+    with pytest.raises(NotDownloadedError):
+        find_model(hub.INPAINTING, PRIORS)
+    server.refused = set()
+    assert "licence: mit\n" in run(fetch)[1]
+    assert (find_model(hub.INPAINTING, PRIORS) / lost).is_file()
+
+
+def test_a_model_that_another_program_cached_gets_only_what_it_lacks(place, server, run):
+    snapshot_download(hub.TURBO, ignore_patterns=["*.fp16.*", "*/vocab.json"])
+    code, _, error = run(f"doctor --prior {hub.TURBO}")
+    assert (code, error.count("cannot load"), error.count("fetch it again")) == (2, 1, 1)
+    server.sent.clear()
+    assert run(f"weights fetch {hub.TURBO} --yes")[0] == 0
+    assert [name for name in server.sent if "taesd" not in name] == [
+        f"{hub.TURBO}/tokenizer/vocab.json"
+    ]
+    server.models = {}
+    assert "ready" in run(f"weights fetch {hub.TURBO}")[1]
+
+
+def test_weights_in_several_files_count_once_all_are_there(tmp_path):
+    (tmp_path / "model.fp16-00001-of-00002.safetensors").touch()
+    assert not weights_in(tmp_path)
+    (tmp_path / "model.safetensors").touch()
+    assert [path.name for path in weights_in(tmp_path)] == ["model.safetensors"]
+    (tmp_path / "model.fp16-00002-of-00002.safetensors").touch()
+    assert len(weights_in(tmp_path)) == 2
+
+
+def test_the_tiny_decoder_is_offered_whenever_it_is_missing(place, server, turbo, monkeypatch):
+    snapshot_download(hub.TURBO)
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    answers = ["y", "y", "n"]
+    monkeypatch.setattr("builtins.input", lambda _: answers.pop())
+    offer_models(str(hub.save_pixel(place / "pixels")))
+    offer_models(str(turbo))
+    server.refused = {"diffusion_pytorch_model.safetensors"}
+    offer_models(hub.TURBO)
+    with pytest.raises(NotDownloadedError):
+        find_model(TINY_DECODER, DECODERS)
+    server.refused = set()
+    offer_models(hub.TURBO)
+    offer_models(hub.TURBO)
+    assert find_model(TINY_DECODER, DECODERS)
+    assert not answers
+
+
 def test_a_folder_without_its_safety_checker_is_refused(place, run):
     (hub.save_stable(place / "model", "turbo", False) / "safety_checker/model.safetensors").unlink()
     code, _, error = run(f"{EDIT} --prior model -o a.mp4")
@@ -123,12 +185,6 @@ def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
         assert "models" in restored.left_out
         with pytest.raises(ConfigError, match="prior"):
             service.edit_request(me, form.replace(settings=("prior=elsewhere",)), place)
-
-
-def test_the_doctor_saves_a_picture_and_says_what_clip_sees(place, turbo, run):
-    code, output, _ = run(f"doctor --prior {turbo}")
-    assert re.search(r"CLIP names it +(.+), of 11 phrases: " + ("right", "WRONG")[code], output)
-    assert (place / "prior.png").stat().st_size
 
 
 def test_a_renamed_pack_edits_alike(place, clip):

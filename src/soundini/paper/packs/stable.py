@@ -36,7 +36,7 @@ _STANDARD_LATENTS = {"latent_channels": 4, "scaling_factor": 0.18215, "cell": 8}
 """Of Stable Diffusion 1 and 2, for which the tiny decoder was trained."""
 _WORKING = {"cpu": 3.0, "gpu": 1.0}
 """Least bytes that sampling takes for each weight, beside the weight itself."""
-_REMEDY = "it must be Stable Diffusion 1 or 2 in the folders of diffusers, with safetensors weights"
+_REMEDY = "fetch it again, or check that it is Stable Diffusion 1 or 2 in the folders of diffusers"
 
 
 def load_stable_diffusion(

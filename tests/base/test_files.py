@@ -7,6 +7,7 @@ import pytest
 from soundini.base.files import (
     PartialFile,
     check_target,
+    delete_own,
     file_hash,
     files_in,
     partial_path,
@@ -35,6 +36,15 @@ def test_files_of_systems_are_no_contents_of_a_folder(tmp_path):
         (tmp_path / name).touch()
     assert [path.name for path in files_in(tmp_path)] == ["000000.png"]
     assert file_hash(tmp_path) == before
+
+
+@pytest.mark.parametrize(("name", "stays"), [("._notes", True), ("@eaDir", False)])
+def test_a_folder_that_is_named_like_a_systems_file_is_not_deleted(tmp_path, name, stays):
+    (letter := tmp_path / "job" / name / "letter.txt").parent.mkdir(parents=True)
+    letter.write_text("dear")
+    (tmp_path / "job" / "._job.json").touch()
+    delete_own(tmp_path / "job", "job.json")
+    assert (letter.exists(), (tmp_path / "job").exists()) == (stays, stays)
 
 
 def test_link_that_lies_in_the_way_is_not_followed(tmp_path):

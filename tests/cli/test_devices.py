@@ -32,9 +32,13 @@ def test_the_server_gives_its_device_to_every_sound(tmp_path):
     assert [recipe.compute.device for recipe in recipes] == ["mps", "mps"]
 
 
-def test_mattes_of_one_device_are_not_taken_for_anothers(tmp_path):
+@pytest.mark.parametrize("found", ["cpu", "cuda"])
+def test_mattes_of_one_device_are_not_taken_for_anothers(tmp_path, monkeypatch, found):
+    monkeypatch.setattr("soundini.models.compute.pick_device", lambda: torch.device(found))
     (weights := tmp_path / "weights").write_bytes(b"")
-    assert len({ObjectNetwork(weights, name).fingerprint for name in ("auto", "cpu", "mps")}) == 3
+    names = {ObjectNetwork(weights, name).fingerprint: name for name in ("cpu", "cuda", "mps")}
+    assert len(names) == 3
+    assert names[ObjectNetwork(weights).fingerprint] == found
 
 
 @pytest.mark.parametrize(

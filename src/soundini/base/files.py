@@ -32,10 +32,10 @@ _MAX_WINDOWS_PATH_CHARS = 259
 _REPLACE_TIMEOUT = 2.0
 """Seconds to wait on Windows until a program, such as a virus scanner, closes the file."""
 _OF_SYSTEMS = re.compile(
-    r"\._.*|\.ds_store|\.localized|\.directory|\.thumbnails|\.nomedia|icon\r|(eh)?thumbs\.db|desktop\.ini|@eadir",
+    r"(\.thumbnails|@eadir)|\._.*|\.ds_store|\.localized|\.directory|\.nomedia|icon\r|(eh)?thumbs\.db|desktop\.ini",
     re.IGNORECASE,
 )
-"""Names of files that macOS, Windows, Linux, phones and network drives create in folders."""
+"""Names of files that macOS, Windows, Linux, phones and network drives create in folders. Only the first two may be folders."""
 
 
 def check_output(path: str | Path, inputs: Iterable[str | Path] = ()) -> Path:
@@ -309,7 +309,8 @@ def take_lock(path: Path, held: Message, patience: float = 0.0) -> FileLock:
 
 def is_of_system(path: Path) -> bool:
     """Return whether an operating system created a file, such as ``.DS_Store``."""
-    return _OF_SYSTEMS.fullmatch(path.name) is not None
+    match = _OF_SYSTEMS.fullmatch(path.name)
+    return match is not None and bool(match[1] or not path.is_dir())
 
 
 def files_in(folder: Path) -> list[Path]:

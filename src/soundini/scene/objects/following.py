@@ -77,7 +77,12 @@ class ObjectNetwork:
     @cached_property
     def fingerprint(self) -> str:
         """Name all that its mattes depend on. Devices round differently."""
-        return file_hash(self.weights) + ("" if self.device == "auto" else self.device)
+        device = self.device
+        if device == "auto":
+            from soundini.models.compute import pick_device
+
+            device = pick_device().type
+        return file_hash(self.weights) + ("" if device == "cpu" else device)
 
     @cached_property
     def sam(self) -> Sam:

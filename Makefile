@@ -137,12 +137,12 @@ $(VENV)/.installed-complete: $(VENV)/.installed-light
 
 $(VENV)/.installed-test: pyproject.toml constraints.txt | $(BIN)/python
 	@$(TORCH_FIRST)
-	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) --editable '.[demo,test]'
+	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) $(WHEELS) --editable '.[demo,test]' $(NO_WHEELS)
 	$(COMPILE)
 	@touch $(VENV)/.installed-light $(VENV)/.installed-complete $(VENV)/.installed-docs $@
 
 $(VENV)/.installed-docs: $(VENV)/.installed-light
-	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) mkdocs-material griffelib
+	$(BIN)/python -m pip install $(PIP_FLAGS) $(VERSIONS) $(WHEELS) mkdocs-material griffelib $(NO_WHEELS)
 	@touch $@
 
 $(PRETTIER_HOME)/.installed: | $(VENV)/.installed-test

@@ -67,6 +67,15 @@ def test_the_index_for_torch_is_tried_before_the_usual_one(tmp_path, target, ext
     assert steps.index(f"--index-url '{tmp_path.as_uri()}'") < steps.index(extras)
 
 
+@pytest.mark.parametrize("target", ["demo", "fuzz", "docs"])
+def test_no_dependency_is_compiled(tmp_path, target):
+    installs = [
+        line for line in steps_of(target, tmp_path / "venv").splitlines() if "pip install" in line
+    ]
+    assert installs
+    assert all("--only-binary :all:" in line or "--no-deps" in line for line in installs)
+
+
 def run_recipe(folder, recipe, *variables, path=os.defpath):
     """Run one line with the Makefile's variables, and without this machine's settings for pip or proxies."""
     (folder / "line.mk").write_text(f"line:\n\t@{recipe}\n")

@@ -25,6 +25,7 @@ import transformers
 from PIL import Image
 
 from soundini import Prior, load_preset
+from soundini.base.generators import finish
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.packs.loading import load_encoders, load_pack, with_own_prior
 from soundini.paper.sampling.footprint import footprint
@@ -70,6 +71,7 @@ def write_random(folder: Path) -> None:
 def cost(folder: Path) -> None:
     """Print the processor time of a keyframe, the part of it that its networks' passes take, and the memory."""
     recipe = preset_for("paper-small", "fast", str(folder))
+    recipe = recipe.replace(sampling__start=1.0, sampling__steps=4)  # as the doctor samples
     with patch("soundini.paper.packs.stable._tiny_decoder", lambda _: folder / "tiny"):
         pack = with_own_prior(load_encoders("paper-small"), str(folder), torch.device("cpu"), None)
     side = recipe.region.size
@@ -131,7 +133,9 @@ def flames(output: Path) -> None:
     pack = load_pack("paper-small")
     pack = replace(pack, denoiser=AsLatent(pack.denoiser))
     recipe = load_preset("paper-small").replace(region__size=128)
-    trials = [try_prior(pack, recipe.replace(guidance__lambda_sound=weight)) for weight in (1, 0)]
+    trials = [
+        finish(try_prior(pack, recipe.replace(guidance__lambda_sound=weight))) for weight in (1, 0)
+    ]
     print(f"CLIP names {trials[0].named!r} with L_SG, and {trials[1].named!r} without")
     Image.fromarray(np.hstack([trial.picture for trial in trials])).save(output)
 

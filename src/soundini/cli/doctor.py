@@ -73,8 +73,12 @@ class Doctor:
 
     def _try_prior(self, name: str) -> int:
         """Return 1 if CLIP takes the picture for something else."""
+        from rich.console import Console
+
+        from soundini.base.generators import finish
         from soundini.cli.fetching import offer_models
         from soundini.cli.files import check_picture, write_png
+        from soundini.cli.progress import EditProgress
         from soundini.request.edit import EditRequest
         from soundini.request.starting import starting_fields
 
@@ -91,20 +95,17 @@ class Doctor:
         )
         pack = with_prior(ModelCache().open(request))
         print(f"prior {pack.name}")
-        sampling = recipe.sampling
-        way = f"{sampling.steps} steps of {sampling.method}, cfg_scale {sampling.cfg_scale:g}"
+        way = f"{recipe.sampling.method}, cfg_scale {recipe.sampling.cfg_scale:g}"
         _print_row("sampling", f"{way}, {recipe.region.size} pixels, on {pack.device}")
         began = time.perf_counter()
-        trial = try_prior(pack, recipe)
+        with EditProgress(Console()) as progress:
+            trial = finish(try_prior(pack, recipe), progress.show)
         write_png(output, trial.picture)
         _print_row("picture", f"{output}, in {time.perf_counter() - began:.1f} s")
-        _print_row(
-            "asked for", f"{WANTED}, by {'the losses' if trial.is_guided else 'the prompt alone'}"
-        )
+        _print_row("asked for", WANTED)
         verdict = "right" if trial.named == WANTED else "WRONG"
         _print_row("CLIP names it", f"{trial.named}, of {1 + len(OTHERS)} phrases: {verdict}")
-        if trial.is_guided:
-            _print_row("", "the same CLIP led the sampling, so look at the picture too")
+        _print_row("", "the same CLIP guided the sampling, so look at the picture too")
         return int(trial.named != WANTED)
 
 

@@ -93,21 +93,15 @@ def offer_models(prior: str | None = None, listener: str | None = None) -> None:
         except NotDownloadedError:
             if not _download(plan_downloads(str(name), architectures), yes=False):
                 raise
-        else:
-            if name and architectures is PRIORS and lacks_tiny_decoder(name):
-                _offer_tiny_decoder()
+    if prior and lacks_tiny_decoder(prior):
+        print("with the tiny decoder, this prior takes much less time and memory")
+        try:
+            _download(plan_downloads(TINY_DECODER), yes=False)
+        except ModelError as error:  # the edit can do without it
+            print(f"warning: {error}", file=sys.stderr)
     if prior and not converted_file("clip_vit_b32").is_file():
         print("the losses need CLIP")
         fetch([SMALL_PACK])
-
-
-def _offer_tiny_decoder() -> None:
-    """Offer it for a prior that came by another way. The edit goes on without it."""
-    print("with the tiny decoder, this prior takes much less time and memory")
-    try:
-        _download(plan_downloads(TINY_DECODER), yes=False)
-    except ModelError as error:
-        print(f"warning: {error}", file=sys.stderr)
 
 
 def offer_clip() -> None:

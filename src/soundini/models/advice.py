@@ -1,5 +1,6 @@
 """The settings that suit somebody else's prior, read from its configuration and never from its name."""
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -9,13 +10,17 @@ from soundini.models.hub import PRIORS, STABLE_DIFFUSION, architecture_of, find_
 _PIPELINE_STEPS = 50
 _PIPELINE_CFG = 7.5
 """Defaults of diffusers' pipelines for Stable Diffusion and DDIM."""
-_DISTILLED_STEPS = 4
+DISTILLED_STEPS = 4
 """Turbo is published for one to four steps, and consistency models for four. With one, no loss could act."""
 _LCM_CFG = 8.5
+_FROM_PICTURE = 0.75
+"""Noise level at which a picture keeps its layout and its colours, and the prompt can still change what it shows."""
+SURROUNDINGS = {"region.pad": 0.25, "region.fill": False}
+"""Settings that show the scene around a region. Only an inpainting model can do without filling."""
 _GENTLE = {
     "guidance.strength": 0.1,
     "guidance.gradient": "fast",
-    "guidance.until": 0.27,  # the last of four steps removes the traces of the gradient
+    "guidance.until": 0.27,
     "guidance.augment.size": 0,
 }
 """Guidance of a prior that reads what to show. Not tuned: it has not run with real weights."""
@@ -34,24 +39,34 @@ def advice(prior: str) -> dict[str, Any]:
     scheduler = _settings(folder, "scheduler", "scheduler_config.json")
     sampler = str(scheduler.get("_class_name"))
     cell = 2 ** (len(_settings(folder, "vae", "config.json").get("block_out_channels", [0])) - 1)
+    inpaints = unet.get("in_channels") == INPAINTING_CHANNELS
+    start = 1.0 if inpaints else _FROM_PICTURE
+    is_quick = is_distilled(unet, scheduler)
     settings = {
         **common,
         **_GENTLE,
         "region.size": _side(unet, cell),
+        **(SURROUNDINGS if inpaints else SURROUNDINGS | {"region.fill": "auto"}),
+        "sampling.start": start,
+        "sampling.steps": int(start * (DISTILLED_STEPS if is_quick else _PIPELINE_STEPS)),
         "sampling.method": "ddim",  # which is Euler's method, and with eta 1 the ancestral one
         "sampling.eta": float(sampler == "EulerAncestralDiscreteScheduler"),
-        "sampling.cfg_scale": _PIPELINE_CFG,
-        "guidance.blend_background": unet.get("in_channels") != INPAINTING_CHANNELS,
+        "sampling.cfg_scale": 1.0 if is_quick else _PIPELINE_CFG,
+        "guidance.blend_background": not inpaints,
     }
-    distilled = {"sampling.steps": _DISTILLED_STEPS, "sampling.cfg_scale": 1.0}
     if unet.get("time_cond_proj_dim"):  # it takes the scale as an input
-        return settings | distilled | {"sampling.method": "lcm", "sampling.cfg_scale": _LCM_CFG}
-    if sampler == "LCMScheduler":
-        return settings | distilled | {"sampling.method": "lcm"}
+        return settings | {"sampling.method": "lcm", "sampling.cfg_scale": _LCM_CFG}
+    return settings | {"sampling.method": "lcm"} if sampler == "LCMScheduler" else settings
+
+
+def is_distilled(unet: Mapping[str, Any], scheduler: Mapping[str, Any]) -> bool:
+    """Return whether the configurations are those of Turbo or of a consistency model."""
+    sampler = str(scheduler.get("_class_name"))
     # Turbo has the networks of its teacher, and only its scheduler tells them apart.
     is_turbo = sampler.startswith("Euler") and scheduler.get("timestep_spacing") == "trailing"
     is_epsilon = scheduler.get("prediction_type", "epsilon") == "epsilon"
-    return settings | distilled if is_turbo and is_epsilon else settings
+    is_lcm = sampler == "LCMScheduler" or bool(unet.get("time_cond_proj_dim"))
+    return is_lcm or (is_turbo and is_epsilon)
 
 
 def _settings(folder: Path, part: str, file: str) -> dict[str, Any]:

@@ -12,6 +12,7 @@ from soundini.config.presets import (
 )
 from soundini.config.recipe import Recipe, is_of_sampling
 from soundini.config.section import with_values
+from soundini.models.advice import SURROUNDINGS
 from soundini.models.config import EMBEDDED
 from soundini.models.hub import LISTENERS, PRIORS, pinned
 from soundini.models.ready import READY_PACK
@@ -112,7 +113,8 @@ def carried_over(
     preset = preset or (name if name == "quality" and has_quality else preset_of(new))
     if changes.get("method") in OWN_METHODS:
         del changes["method"]
-    kept = {n: v for n, v in changes.items() if with_sampling or not is_tuning(n)}
+    own = {n: v for n, v in changes.items() if not (is_tuning(n) or (n, v) in SURROUNDINGS.items())}
+    kept = changes if with_sampling else own
     return with_values(preset_for(new, preset, prior), kept)
 
 

@@ -11,6 +11,7 @@ import media_factory as make
 import soundini
 from soundini.media.synthetic.sounds import crackle, thunder, write_wav
 from soundini.media.video import Video
+from soundini.paper.diffusion.stable import StableDiffusionPrior
 
 PAGE = (Path(soundini.__file__).parents[2] / "docs" / "own-models.md").read_text(encoding="utf-8")
 SHOWN = re.findall(r"^soundini (.+)", PAGE, re.MULTILINE)
@@ -38,10 +39,18 @@ def test_a_prior_samples(place, run, monkeypatch, command, dtype):
     monkeypatch.setattr("soundini.paper.arithmetic.pick_dtype", lambda *_: dtype)
     make.write_video(place / "beach.mp4", [make.field()] * 2)
     write_wav(place / "thunder.wav", thunder(1.0, hits=[0.0]))
+    passes, output_of = [], StableDiffusionPrior.output
+
+    def noted(prior, x, t, condition=None, seen=None):
+        passes.extend([(t, seen)] * (condition is not None))
+        return output_of(prior, x, t, condition, seen)
+
+    monkeypatch.setattr(StableDiffusionPrior, "output", noted)
     code, output, error = run(command)
     if command.startswith("doctor"):
         verdict = ("right", "WRONG")[code]
         assert re.search(rf"CLIP names it +(.+), of 11 phrases: {verdict}", output)
+        assert "step 4/4" in output
         assert (place / "prior.png").stat().st_size
         return
     assert code == 0, error
@@ -49,6 +58,10 @@ def test_a_prior_samples(place, run, monkeypatch, command, dtype):
     record = json.loads(Path(edited).with_suffix(".recipe.json").read_text())
     assert record["losses"]["sound"] > 0
     assert any("taesd" in name for name in record["models"]["sha256"])
+    if "inpainting" in command:
+        assert all(0.2 < seen[:, 0].mean() < 0.9 for _, seen in passes), "it sees around a hole"
+    else:
+        assert {t for t, _ in passes} == {749, 499, 249}
     change = abs(first_frame(edited) - first_frame(source))
     assert change[-4:].mean() < 3 < change[: len(change) // 3].mean()
 

@@ -28,6 +28,7 @@ from soundini.models.hub import (
 )
 from soundini.paper.diffusion.stable import StableDiffusionPrior
 from soundini.paper.packs.loading import load_pack
+from soundini.request.starting import starting_fields
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
@@ -163,12 +164,26 @@ def test_a_folder_without_its_safety_checker_is_refused(place, run):
     assert "lacks safety_checker" in error
 
 
+def test_the_way_to_show_the_scene_changes_with_the_prior(place, published, turbo):
+    def way(fields):
+        recipe = fields["recipe"]
+        return recipe.sampling.start, recipe.region.fill, recipe.region.pad
+
+    stored = starting_fields(prior=str(published[hub.INPAINTING]["main"])) | {"video": "a.mp4"}
+    assert way(stored) == way(starting_fields(stored=stored)) == (1, False, 0.25)
+    assert way(starting_fields(prior=str(turbo), stored=stored)) == (0.75, "auto", 0.25)
+    assert (
+        starting_fields("paper-small", stored=stored)["recipe"]
+        == starting_fields("paper-small")["recipe"]
+    )
+
+
 def test_a_batch_takes_a_prior_beside_its_file(place):
     hub.save_stable(place / "model")
     (place / "jobs.yaml").write_text("video: street.mp4\nsound: fire.wav\nprior: model\n")
     (row,) = read_batch(place / "jobs.yaml").rows
     assert (row.edit.prior, row.edit.models) == (str(place / "model"), "paper-small")
-    assert (row.edit.recipe.sampling.steps, row.any_models) == (4, False)
+    assert (row.edit.recipe.sampling.steps, row.any_models) == (3, False)
 
 
 def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
@@ -177,7 +192,7 @@ def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
         video = service.uploads.keep(me, "video", (place / "street.mp4").read_bytes(), "a.mp4")
         form = EditForm(video=video, description="lava", generate=True)
         request = service.edit_request(me, form, place)
-        assert (request.prior, request.recipe.sampling.steps) == (str(turbo), 4)
+        assert (request.prior, request.recipe.sampling.steps) == (str(turbo), 3)
         assert not service.edit_request(me, EditForm(video=video, effect="fire"), place).prior
         other = request.model_copy(update={"prior": "elsewhere"})
         stored = json.dumps({"format": 3, "request": other.model_dump(mode="json")}).encode()

@@ -1,5 +1,6 @@
 """Stable Diffusion in the paper's loop, against the pipelines of diffusers. All weights are random."""
 
+from contextlib import nullcontext
 from dataclasses import replace
 
 import diffusers
@@ -10,7 +11,9 @@ import hub_factory as hub
 from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.packs.loading import load_denoiser, with_own_prior
+from soundini.paper.packs.loading import load_denoiser, load_encoders, with_own_prior
+from soundini.paper.sampling.stages import ANEW, CALM, LEAP, MOVED
+from soundini.paper.sampling.trial import try_prior
 from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
 from soundini.request.edit import preset_for
 
@@ -51,14 +54,15 @@ def window(pack, count=1, *, whole=False):
 
 @pytest.mark.parametrize(
     ("kind", "steps", "scale"),
-    [("plain", 50, 7.5), ("inpainting", 50, 7.5), ("v", 50, 7.5), ("turbo", 4, 1), ("lcm", 4, 8.5)],
+    [("plain", 37, 7.5), ("inpainting", 50, 7.5), ("v", 37, 7.5), ("turbo", 3, 1), ("lcm", 3, 8.5)],
 )
 def test_a_frame_equals_that_of_the_pipeline(load, monkeypatch, kind, steps, scale):
     pack, recipe = load(kind)
     sampling = recipe.sampling
     assert (sampling.steps, sampling.cfg_scale, recipe.region.size) == (steps, scale, SIDE)
     inputs = window(pack, whole=kind != "inpainting")
-    *_, last = sample_window(pack, inputs, recipe.replace(sampling__steps=4, **NO_LOSSES))
+    recipe = recipe.replace(sampling__steps=4, sampling__start=1.0, **NO_LOSSES)
+    *_, last = sample_window(pack, inputs, recipe)
     noise = gaussian(0, 0, 0, LATENT)[None]
     options = {}
     if kind == "inpainting":
@@ -87,13 +91,13 @@ def test_a_draft_goes_on_as_in_the_pipeline_from_picture_to_picture(turbo):
     pack, recipe = turbo
     inputs = window(pack, whole=True)
     drafts = inputs.source.flip(2)
-    recipe = recipe.replace(sampling__steps=2, sampling__start=0.5, **NO_LOSSES)
+    recipe = recipe.replace(**NO_LOSSES)
     *_, last = sample_window(pack, replace(inputs, drafts=drafts), recipe)
     pipeline = diffusers.StableDiffusionImg2ImgPipeline(**hub.pipeline("turbo", None).components)
     with pytest.MonkeyPatch.context() as patch, torch.random.fork_rng(devices=[]):
         noise = gaussian(0, 0, 0, LATENT)[None]
         patch.setattr(f"{type(pipeline).__module__}.randn_tensor", lambda *_, **__: noise)
-        options = {"strength": 0.5, "num_inference_steps": 4, "guidance_scale": 0}
+        options = {"strength": 0.75, "num_inference_steps": 4, "guidance_scale": 0}
         theirs = pipeline("a photo of fire", (drafts + 1) / 2, output_type="pt", **options).images
     torch.testing.assert_close(last.x.clamp(-1, 1), 2 * theirs - 1, atol=2e-4, rtol=0)
 
@@ -120,11 +124,45 @@ def test_phrases_are_mixed_by_their_shares(turbo):
 
 
 def test_the_safety_checker_stays_on(load):
-    pack, recipe = load("turbo", False)
-    assert list(sample_window(pack, window(pack), recipe.replace(**NO_LOSSES)))
     pack, recipe = load("turbo", True)
     with pytest.raises(ModelError, match="safety checker"):
         list(sample_window(pack, window(pack), recipe.replace(**NO_LOSSES)))
+
+
+@pytest.mark.parametrize("refusals", [1, 2, 3])
+def test_a_refused_keyframe_is_sampled_again_twice_at_most(turbo, monkeypatch, refusals):
+    pack, recipe = turbo
+    checked, steps = [], []
+
+    def is_unsafe(frames):
+        checked.append(frames)
+        return len(checked) <= refusals
+
+    monkeypatch.setattr(pack.denoiser, "_is_unsafe", is_unsafe)
+    with pytest.raises(ModelError, match="safety checker") if refusals > 2 else nullcontext():
+        for step in sample_window(pack, window(pack, whole=True), recipe.replace(**NO_LOSSES)):
+            steps.append(step)
+    assert len({frames.sum().item() for frames in checked}) == len(checked) == min(refusals + 1, 3)
+    assert [step.index for step in steps] == [0, 1, 2][: 2 if refusals > 2 else 3]
+    assert refusals > 2 or torch.equal(steps[-1].x, checked[-1])
+
+
+@pytest.mark.parametrize(("kind", "own"), [("turbo", [749, 499, 249]), ("lcm", [759, 499, 259])])
+def test_a_distilled_model_keeps_to_its_timesteps_and_ends_unguided(load, kind, own):
+    pack, recipe = load(kind)
+    inputs = window(pack)
+    for renewal, count in ((ANEW, 3), (LEAP, 3), (MOVED, 2), (CALM, 1)):
+        steps = list(sample_window(pack, replace(inputs, renewal=renewal), recipe))
+        assert [step.t for step in steps] == own[-count:]
+        assert [bool(step.diagnostics) for step in steps] == [True] * (count - 1) + [False]
+    assert count_steps(recipe.replace(sampling__steps=8), pack) == 8
+
+
+def test_the_doctor_samples_with_guidance_from_pure_noise(place, published):
+    folder = str(published[hub.TURBO]["main"])
+    pack = with_own_prior(load_encoders("paper-small"), folder, CPU, None)
+    steps = list(try_prior(pack, preset_for("paper-small", "fast", folder)))
+    assert ["sound" in step.losses for step in steps] == [True, True, True, False]
 
 
 def test_too_little_memory_is_said_before_loading(load, monkeypatch):

@@ -13,6 +13,7 @@ import torch
 from torch import Tensor, nn
 
 from soundini.config.recipe import Recipe
+from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.schedule import NoiseSchedule, respace
 
@@ -21,6 +22,10 @@ ClassLabel = int | Literal["random"]
 """Label for a class-conditional model: the same at every step, or a random one for each step."""
 Phrases = Mapping[str, float]
 """The share of each phrase in what a frame is to show."""
+
+
+class RefusedError(ModelError):
+    """A safety checker refused finished frames. Others, from new noise, may pass."""
 
 
 @dataclass(frozen=True)

@@ -12,10 +12,9 @@ from diffusers.models.embeddings import get_timestep_embedding
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.errors import ModelError
-from soundini.models.advice import INPAINTING_CHANNELS
+from soundini.models.advice import DISTILLED_STEPS, INPAINTING_CHANNELS, is_distilled
 from soundini.paper.diffusion.denoiser import GradientScaler
-from soundini.paper.diffusion.prior import Phrases, Prior
+from soundini.paper.diffusion.prior import Phrases, Prior, RefusedError
 
 PROMPT = "a photo of {}"
 _KEPT_PROMPTS = 256
@@ -70,11 +69,19 @@ class StableDiffusionPrior(Prior):
             self._is_compiled = True
 
     def timesteps(self, steps: int, start: int, last: int = 0) -> list[int]:
-        """Take the end of its scheduler's timesteps, as diffusers does to start from a picture."""
+        """Take the end of its scheduler's timesteps, as diffusers does to start from a picture.
+
+        In up to four steps, a distilled model visits only its own four, from the one nearest to ``start``.
+        """
         config = dict(self._scheduler)
         is_lcm = config.get("_class_name") == "LCMScheduler"
         scheduler: Any = (LCMScheduler if is_lcm else DDIMScheduler).from_config(config)
         whole = self.schedule.num_timesteps
+        if steps <= DISTILLED_STEPS and is_distilled(self.unet.config, config):
+            scheduler.set_timesteps(DISTILLED_STEPS)
+            own = scheduler.timesteps.tolist()[-max(1, round(DISTILLED_STEPS * start / whole)) :]
+            count = min(steps, len(own))
+            return sorted(own[round(i * len(own) / count)] for i in range(count))
         most = scheduler.config.original_inference_steps if is_lcm else whole - 1
         scheduler.set_timesteps(min(round(steps * whole / start), most))
         return sorted(scheduler.timesteps.tolist())[:steps]
@@ -143,8 +150,8 @@ class StableDiffusionPrior(Prior):
 
     def check(self, frames: Tensor) -> None:
         if self._is_unsafe is not None and self._is_unsafe(frames):
-            raise ModelError(
-                "the safety checker of the prior refused a picture; start a new edit with another seed, or other words"
+            raise RefusedError(
+                "the safety checker of the prior refused every attempt; start a new edit with another seed, or other words"
             )
 
 

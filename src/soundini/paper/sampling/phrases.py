@@ -1,18 +1,30 @@
 """What each frame is to show, in words, for a prior that reads text."""
 
+from soundini.base.resize import shrink
 from soundini.materials.looks import class_shares
+from soundini.materials.painting import PaintedRegion
 from soundini.paper.diffusion.prior import Phrases
 from soundini.paper.joint.phrases import SMALLEST_SHARE
+from soundini.paper.sampling.blending import stands
+from soundini.scene.layers import PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
+_SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"}
 
-def phrases_of(track: SoundTrack, frames: list[int], words: str) -> dict[int, Phrases]:
-    """Return the phrases of each frame by its index in the video: the user's words, or else those of what is heard."""
+
+def phrases_of(
+    track: SoundTrack, frames: list[int], words: str, place: PaintedRegion | None = None
+) -> dict[int, Phrases]:
+    """Return the phrases of each frame by its index in the video: the user's words, or else those of what is heard.
+
+    With a ``place``, those of a sound also name what it shows.
+    """
     if words:
         return {frame: {words: 1.0} for frame in frames}
     if not track.table:
         return {}
-    texts = [track.table[name].phrases[0] for name in track.shown.names]
+    wording = _wording(track, place) if place else "{}"
+    texts = [wording.format(track.table[name].phrases[0]) for name in track.shown.names]
     shares = class_shares(track)
     shares = shares * (shares >= SMALLEST_SHARE * shares.max(1, keepdims=True))
     phrases: dict[int, Phrases] = {}
@@ -22,3 +34,18 @@ def phrases_of(track: SoundTrack, frames: list[int], words: str) -> dict[int, Ph
             mixed[texts[column]] = mixed.get(texts[column], 0.0) + float(row[column])
         phrases[frame] = mixed
     return phrases
+
+
+def _wording(track: SoundTrack, place: PaintedRegion) -> str:
+    """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
+    if (glimpse := next(iter(place.glimpses()), None)) is None:
+        return "{}"
+    parts, mask = glimpse
+    weights = shrink(mask, (parts.shape[2], parts.shape[1]))
+    shares = dict(zip(PARTS, (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6), strict=True))
+    subject = max(_SUBJECTS, key=shares.__getitem__)
+    # A surface is sampled without the figures on it, and must not get copies of them.
+    least = 0.15 if track.main_class and stands(track.main_class) else 0.5
+    if shares[subject] > least:
+        return _SUBJECTS[subject] + " amid {}"
+    return "{}, sky only" if shares["sky"] > 0.7 else "{}"

@@ -1,11 +1,14 @@
 """Sample one picture with a prior, and let CLIP name it."""
 
+from collections.abc import Generator
 from dataclasses import dataclass
 
 import numpy as np
 import torch
 
 from soundini.config.recipe import Recipe
+from soundini.events import StepDone
+from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.geometry import resized
 from soundini.paper.packs.pack import ModelPack
@@ -26,19 +29,19 @@ class Trial:
     Args:
         picture: ``uint8 [H, W, 3]``.
         named: what CLIP takes it for.
-        is_guided: whether CLIP also led the sampling. Its verdict then proves little.
     """
 
     picture: np.ndarray
     named: str
-    is_guided: bool
 
 
-def try_prior(pack: ModelPack, recipe: Recipe) -> Trial:
-    """Sample a whole picture: from the prompt alone if the prior reads text, and otherwise by the losses."""
+def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
+    """Sample a whole picture as an edit samples a keyframe, with its losses. A prior that reads text starts from pure noise."""
     prior, space = pack.denoiser, pack.text_space
     phrases = {WANTED: 1.0}
-    is_guided = prior.read([phrases]) is None
+    if prior.read([phrases]) is not None:
+        steps = round(recipe.sampling.steps / recipe.sampling.start)
+        recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
     texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
     side = prior.stride * max(1, round(recipe.region.size / prior.stride))
     grey = torch.zeros(1, 3, side, side, device=pack.device)
@@ -51,10 +54,13 @@ def try_prior(pack: ModelPack, recipe: Recipe) -> Trial:
         pairs=estimate_pairs(grey, pack.flow),
         phrases={0: phrases},
     )
-    recipe = recipe if is_guided else recipe.replace(guidance__strength=0)
-    *_, last = check_steps(sample_window(pack, inputs, recipe))
-    frame = last.x.clamp(-1, 1)  # pyright: ignore[reportAttributeAccessIssue]
+    frame, picture = grey, np.empty(0)
+    for step in check_steps(sample_window(pack, inputs, recipe)):
+        assert isinstance(step, SamplingStep)
+        frame = (step.x if step.index + 1 == step.total else step.pred_xstart).clamp(-1, 1)
+        picture = ((frame[0] + 1) * 127.5).round().byte().permute(1, 2, 0).cpu().numpy()
+        losses = {name: float(loss) for name, loss in step.diagnostics.items()}
+        yield StepDone(0, step.index + 1, step.total, losses, picture)
     with torch.no_grad():
         seen = space.embed_images(resized(frame, (space.image_size, space.image_size)))
-    picture = ((frame[0] + 1) * 127.5).round().byte().permute(1, 2, 0).cpu().numpy()
-    return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())], is_guided)
+    return Trial(picture, (WANTED, *OTHERS)[int((texts @ seen[0]).argmax())])

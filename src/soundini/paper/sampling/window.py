@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
 
 import torch
@@ -10,8 +12,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.noise import FrameNoise
-from soundini.paper.diffusion.prior import Prior
+from soundini.paper.diffusion.noise import FrameNoise, stable_seed
+from soundini.paper.diffusion.prior import Prior, RefusedError
 from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sample
 from soundini.paper.diffusion.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions
 from soundini.paper.diffusion.transfer import send
@@ -39,6 +41,8 @@ _LEAST_SIGNAL = 5e-4
 """abar below which the normalised rule does not guide."""
 _UNCHECKED_BLUR = 1 / 16
 """Blur of a preview that no safety checker has seen, as a fraction of its width."""
+_RETRIES = 2
+"""Times that frames which a safety checker refuses are sampled again."""
 
 
 @dataclass(frozen=True)
@@ -140,12 +144,23 @@ def sample_window(
     """Edit one window. The last step's ``x`` holds the edited frames; with a latent prior, the others' hold latents.
 
     The louder a frame's sound, the stronger its guidance. A silent frame is held at the noised source and costs no network
-    evaluation.
+    evaluation. Frames that a safety checker refuses are discarded, and sampled from other noise within the last step.
 
     Args:
         state: of the same window, to resume from.
     """
     set_up_models(pack, recipe)
+    for retry in range(_RETRIES + 1):
+        with suppress(RefusedError) if retry < _RETRIES else nullcontext():
+            steps = _sample_stages(pack, inputs, recipe, state)
+            yield from deque(steps, maxlen=1) if retry else steps
+            return
+        recipe, state = recipe.replace(seed=stable_seed(recipe.seed)), None
+
+
+def _sample_stages(
+    pack: ModelPack, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
+) -> Iterator[SamplingStep]:
     final = inputs.source.shape[-2], inputs.source.shape[-1]
     total = count_steps(recipe, pack, inputs.renewal)
     stop = 0
@@ -198,8 +213,11 @@ def _sample_stage(
     held = (
         coded if blends or not prior.is_latent else replace(coded, mask=torch.ones_like(coded.mask))
     )
+    denoise = _guided_denoiser(pack, inputs, coded, recipe, terms, calls)
+    if prior.is_latent:  # no step would remove the traces of a gradient in the last one
+        denoise.guide_until = max(denoise.guide_until, plan[-1].t + 1)
     steps = sample(
-        _guided_denoiser(pack, inputs, coded, recipe, terms, calls),
+        denoise,
         schedule,
         plan,
         state or start,

@@ -105,7 +105,7 @@ class Doctor:
         _print_row("asked for", WANTED)
         verdict = "right" if trial.named == WANTED else "WRONG"
         _print_row("CLIP names it", f"{trial.named}, of {1 + len(OTHERS)} phrases: {verdict}")
-        _print_row("", "the same CLIP guided the sampling, so look at the picture too")
+        _print_row("", "look at it too: without a prompt, the same CLIP leads the sampling")
         return int(trial.named != WANTED)
 
 

@@ -2,6 +2,7 @@
 
 from contextlib import nullcontext
 from dataclasses import replace
+from unittest.mock import Mock
 
 import diffusers
 import pytest
@@ -12,8 +13,8 @@ from soundini.errors import ModelError
 from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.packs.loading import load_denoiser, load_encoders, with_own_prior
+from soundini.paper.sampling import trial
 from soundini.paper.sampling.stages import ANEW, CALM, LEAP, MOVED
-from soundini.paper.sampling.trial import try_prior
 from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
 from soundini.request.edit import preset_for
 
@@ -158,11 +159,17 @@ def test_a_distilled_model_keeps_to_its_timesteps_and_ends_unguided(load, kind, 
     assert count_steps(recipe.replace(sampling__steps=8), pack) == 8
 
 
-def test_the_doctor_samples_with_guidance_from_pure_noise(place, published):
+def test_the_doctor_is_guided_but_not_towards_its_verdict(place, published, monkeypatch):
     folder = str(published[hub.TURBO]["main"])
     pack = with_own_prior(load_encoders("paper-small"), folder, CPU, None)
-    steps = list(try_prior(pack, preset_for("paper-small", "fast", folder)))
+    monkeypatch.setattr(trial, "sample_window", spy := Mock(wraps=sample_window))
+    steps = list(trial.try_prior(pack, preset_for("paper-small", "fast", folder)))
     assert ["sound" in step.losses for step in steps] == [True, True, True, False]
+    wanted = trial.WANTED
+    monkeypatch.setattr(trial, "WANTED", trial.OTHERS[0])
+    monkeypatch.setattr(trial, "OTHERS", (wanted, *trial.OTHERS[1:]))
+    next(trial.try_prior(pack, preset_for("paper-small", "fast", folder)))
+    torch.testing.assert_close(*(call.args[1].sound_embeds for call in spy.call_args_list))
 
 
 def test_too_little_memory_is_said_before_loading(load, monkeypatch):

@@ -15,10 +15,7 @@ _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"
 def phrases_of(
     track: SoundTrack, frames: list[int], words: str, place: PaintedRegion | None = None
 ) -> dict[int, Phrases]:
-    """Return the phrases of each frame by its index in the video: the user's words, or else those of what is heard.
-
-    With a ``place``, those of a sound also name what it shows.
-    """
+    """Return the phrases of each frame by its index in the video: the user's words, or what is heard and what ``place`` shows."""
     if words:
         return {frame: {words: 1.0} for frame in frames}
     if not track.table:
@@ -42,10 +39,10 @@ def _wording(track: SoundTrack, place: PaintedRegion) -> str:
         return "{}"
     parts, mask = glimpse
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))
-    shares = dict(zip(PARTS, (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6), strict=True))
-    subject = max(_SUBJECTS, key=shares.__getitem__)
+    shares = (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6)
+    subject = max(_SUBJECTS, key=lambda name: shares[PARTS.index(name)])
     # A surface is sampled without the figures on it, and must not get copies of them.
     least = 0.15 if track.main_class and stands(track.main_class) else 0.5
-    if shares[subject] > least:
+    if shares[PARTS.index(subject)] > least:
         return _SUBJECTS[subject] + " amid {}"
-    return "{}, sky only" if shares["sky"] > 0.7 else "{}"
+    return "{}, sky only" if shares[PARTS.index("sky")] > 0.7 else "{}"

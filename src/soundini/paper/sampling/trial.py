@@ -36,20 +36,21 @@ class Trial:
 
 
 def try_prior(pack: ModelPack, recipe: Recipe) -> Generator[StepDone, None, Trial]:
-    """Sample a whole picture as an edit samples a keyframe, with its losses. A prior that reads text starts from pure noise."""
+    """Sample a whole picture as an edit samples a keyframe. If the prior reads text, the losses favour none of the phrases."""
     prior, space = pack.denoiser, pack.text_space
-    phrases = {WANTED: 1.0}
-    if prior.read([phrases]) is not None:
+    texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
+    phrases, target = {WANTED: 1.0}, pack.looks.targets(texts[:1].cpu())
+    if prior.read([phrases]) is not None:  # or CLIP would approve of its own traces
         steps = round(recipe.sampling.steps / recipe.sampling.start)
         recipe = recipe.replace(sampling__start=1.0, sampling__steps=steps)
-    texts = space.embed_text([f"a photo of {text}" for text in (WANTED, *OTHERS)]).to(pack.device)
+        target = torch.nn.functional.normalize(texts.mean(0, keepdim=True))
     side = prior.stride * max(1, round(recipe.region.size / prior.stride))
     grey = torch.zeros(1, 3, side, side, device=pack.device)
     inputs = WindowInputs(
         indices=(0,),
         source=grey,
         mask=torch.ones_like(grey[:, :1]),
-        sound_embeds=pack.looks.targets(texts[:1].cpu()).to(grey),
+        sound_embeds=target.to(grey),
         strength=grey.new_ones(1),
         pairs=estimate_pairs(grey, pack.flow),
         phrases={0: phrases},

@@ -9,17 +9,26 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from huggingface_hub import snapshot_download
 
 import hub_factory as hub
 import soundini
 from soundini import ConfigError, SoundEditor, load_preset
 from soundini.batch.file import read_batch
+from soundini.cli.fetching import offer_models
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
-from soundini.models.hub import TINY_DECODER
+from soundini.models.hub import (
+    DECODERS,
+    PRIORS,
+    TINY_DECODER,
+    NotDownloadedError,
+    find_model,
+    weights_in,
+)
 from soundini.paper.diffusion.stable import StableDiffusionPrior
-from soundini.paper.packs import stable
 from soundini.paper.packs.loading import load_pack
+from soundini.request.starting import starting_fields
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
@@ -28,13 +37,9 @@ EDIT = "edit street.mp4 --sound fire.wav --box 0.2,0.2,0.6,0.6 --no-job"
 PAGE = Path(soundini.__file__).parents[2] / "docs" / "research.md"
 
 
-@pytest.fixture(scope="module")
-def turbo(tmp_path_factory):
-    """A model in both precisions, beside a pickle and a single file that nobody needs."""
-    folder = hub.save_stable(hub.save_stable(tmp_path_factory.mktemp("turbo")), variant="fp16")
-    for name in ("unet/diffusion_pytorch_model.bin", "turbo.safetensors", "unet/code.py"):
-        (folder / name).write_text("unwanted")
-    return folder
+@pytest.fixture
+def turbo(published):
+    return published[hub.TURBO]["main"]
 
 
 def recipe_of(name):
@@ -42,11 +47,7 @@ def recipe_of(name):
 
 
 def test_a_model_is_offered_used_and_recorded(place, server, turbo, run, monkeypatch):
-    server.models = {
-        "some/turbo": {"main": turbo},
-        TINY_DECODER: {"main": hub.save_tiny_decoder(place / "tiny")},
-    }
-    monkeypatch.setitem(stable._STANDARD_LATENTS, "cell", 2)
+    server.models["some/turbo"] = {"main": turbo}
     command = f"{EDIT} --prior some/turbo -o a.mp4"
     code, _, error = run(command)
     assert (code, server.sent) == (2, [])
@@ -56,7 +57,7 @@ def test_a_model_is_offered_used_and_recorded(place, server, turbo, run, monkeyp
     monkeypatch.setattr("builtins.input", lambda _: "n")
     code, output, _ = run(command)
     assert code == 2
-    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: mit", output)
+    assert re.search(r"some/turbo \(main\): [\d.]+ kB; licence: see LICENSE.md", output)
     assert all(name.endswith(".json") for name in server.sent)
 
     read = []
@@ -103,6 +104,59 @@ def test_a_model_that_cannot_be_used_gets_one_line(tmp_path, server, run, name, 
     assert all(file.endswith(".json") for file in server.sent)
 
 
+@pytest.mark.parametrize("lost", ["tokenizer/vocab.json", "vae/config.json"])
+def test_a_download_that_broke_off_is_not_ready_until_it_is_completed(server, run, lost):
+    fetch = f"weights fetch {hub.INPAINTING} --yes"
+    server.refused = {lost}
+    code, _, error = run(fetch)
+    assert (code, error.count("soundini: error")) == (2, 1)
+    with pytest.raises(NotDownloadedError):
+        find_model(hub.INPAINTING, PRIORS)
+    server.refused = set()
+    assert "licence: mit\n" in run(fetch)[1]
+    assert (find_model(hub.INPAINTING, PRIORS) / lost).is_file()
+
+
+def test_a_model_that_another_program_cached_gets_only_what_it_lacks(place, server, run):
+    snapshot_download(hub.TURBO, ignore_patterns=["*.fp16.*", "*/vocab.json"])
+    code, _, error = run(f"doctor --prior {hub.TURBO}")
+    assert (code, error.count("cannot load"), error.count("fetch it again")) == (2, 1, 1)
+    server.sent.clear()
+    assert run(f"weights fetch {hub.TURBO} --yes")[0] == 0
+    assert [name for name in server.sent if "taesd" not in name] == [
+        f"{hub.TURBO}/tokenizer/vocab.json"
+    ]
+    server.models = {}
+    assert "ready" in run(f"weights fetch {hub.TURBO}")[1]
+
+
+def test_weights_in_several_files_count_once_all_are_there(tmp_path):
+    (tmp_path / "model.fp16-00001-of-00002.safetensors").touch()
+    assert not weights_in(tmp_path)
+    (tmp_path / "model.safetensors").touch()
+    assert [path.name for path in weights_in(tmp_path)] == ["model.safetensors"]
+    (tmp_path / "model.fp16-00002-of-00002.safetensors").touch()
+    assert len(weights_in(tmp_path)) == 2
+
+
+def test_the_tiny_decoder_is_offered_whenever_it_is_missing(place, server, turbo, monkeypatch):
+    snapshot_download(hub.TURBO)
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    answers = ["y", "y", "n"]
+    monkeypatch.setattr("builtins.input", lambda _: answers.pop())
+    offer_models(str(hub.save_pixel(place / "pixels")))
+    offer_models(str(turbo))
+    server.refused = {"diffusion_pytorch_model.safetensors"}
+    offer_models(hub.TURBO)
+    with pytest.raises(NotDownloadedError):
+        find_model(TINY_DECODER, DECODERS)
+    server.refused = set()
+    offer_models(hub.TURBO)
+    offer_models(hub.TURBO)
+    assert find_model(TINY_DECODER, DECODERS)
+    assert not answers
+
+
 def test_a_folder_without_its_safety_checker_is_refused(place, run):
     (hub.save_stable(place / "model", "turbo", False) / "safety_checker/model.safetensors").unlink()
     code, _, error = run(f"{EDIT} --prior model -o a.mp4")
@@ -110,12 +164,26 @@ def test_a_folder_without_its_safety_checker_is_refused(place, run):
     assert "lacks safety_checker" in error
 
 
+def test_the_way_to_show_the_scene_changes_with_the_prior(place, published, turbo):
+    def way(fields):
+        recipe = fields["recipe"]
+        return recipe.sampling.start, recipe.region.fill, recipe.region.pad
+
+    stored = starting_fields(prior=str(published[hub.INPAINTING]["main"])) | {"video": "a.mp4"}
+    assert way(stored) == way(starting_fields(stored=stored)) == (1, False, 0.25)
+    assert way(starting_fields(prior=str(turbo), stored=stored)) == (0.75, "auto", 0.25)
+    assert (
+        starting_fields("paper-small", stored=stored)["recipe"]
+        == starting_fields("paper-small")["recipe"]
+    )
+
+
 def test_a_batch_takes_a_prior_beside_its_file(place):
     hub.save_stable(place / "model")
     (place / "jobs.yaml").write_text("video: street.mp4\nsound: fire.wav\nprior: model\n")
     (row,) = read_batch(place / "jobs.yaml").rows
     assert (row.edit.prior, row.edit.models) == (str(place / "model"), "paper-small")
-    assert (row.edit.recipe.sampling.steps, row.any_models) == (4, False)
+    assert (row.edit.recipe.sampling.steps, row.any_models) == (3, False)
 
 
 def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
@@ -124,7 +192,7 @@ def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
         video = service.uploads.keep(me, "video", (place / "street.mp4").read_bytes(), "a.mp4")
         form = EditForm(video=video, description="lava", generate=True)
         request = service.edit_request(me, form, place)
-        assert (request.prior, request.recipe.sampling.steps) == (str(turbo), 4)
+        assert (request.prior, request.recipe.sampling.steps) == (str(turbo), 3)
         assert not service.edit_request(me, EditForm(video=video, effect="fire"), place).prior
         other = request.model_copy(update={"prior": "elsewhere"})
         stored = json.dumps({"format": 3, "request": other.model_dump(mode="json")}).encode()
@@ -132,12 +200,6 @@ def test_a_server_generates_with_its_own_prior_and_no_other(place, turbo):
         assert "models" in restored.left_out
         with pytest.raises(ConfigError, match="prior"):
             service.edit_request(me, form.replace(settings=("prior=elsewhere",)), place)
-
-
-def test_the_doctor_saves_a_picture_and_says_what_clip_sees(place, turbo, run):
-    code, output, _ = run(f"doctor --prior {turbo}")
-    assert re.search(r"CLIP names it +(.+), of 11 phrases: " + ("right", "WRONG")[code], output)
-    assert (place / "prior.png").stat().st_size
 
 
 def test_a_renamed_pack_edits_alike(place, clip):

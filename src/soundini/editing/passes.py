@@ -153,7 +153,7 @@ class Pass:
         """Whether hits show in it: as those of an effect, as keyframes, or as ripples through a material on a thing."""
         if self.painting is not None:
             return self.follows_times or self.painting.is_shaded
-        return self.follows_times or (self.sampler is not None and self.recipe.window.chained)
+        return self.follows_times or (self.sampler is not None and self.sampler.shows_hits)
 
     @property
     def heard_until(self) -> float | None:

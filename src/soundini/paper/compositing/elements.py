@@ -8,7 +8,17 @@ from dataclasses import astuple, dataclass, replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import add_scaled, blur, box_above, grey, scale, screen, smoothstep, tint
+from soundini.base.pixels import (
+    add_scaled,
+    blend,
+    blur,
+    box_above,
+    grey,
+    scale,
+    screen,
+    smoothstep,
+    tint,
+)
 from soundini.base.seeds import Draws
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.layout import Spot
@@ -26,13 +36,19 @@ LICKING = 1.7
 SWELLING = 0.2
 RISING = 0.16
 """How much a cloud grows in its first second, and how far it rises, in its heights."""
+PUFFS = ((-0.2, 0.55, -0.8, 0), (0.24, 0.5, 0.7, 0.1), (0, 0.7, -0.6, 0.3), (0, 1, 1.15, 1))
+"""Copies of the plate in a cloud: how far aside, height, width, and how fast each rises."""
+SMOKE = np.array([0.66, 0.62, 0.58], np.float32)
+"""Factor on the grey of a plate. Smoke was sampled light, to be seen against black."""
 ELSEWHERE = 0.3
 """Leap of a fire's place, in frame heights, from which it is another fire."""
 OUTLASTS = 0.8
 """Seconds in which a fire or a cloud fades once there is a new one."""
 SHINE = 9.0
-BLOOM = 0.75
+BLOOM = 0.5
 """Light on what is near, in multiples of its own, and the brightness of the halo."""
+SOOT = 0.5
+"""Share of its light that the scene loses behind flames. By day they would look pale without that."""
 BOLT = 0.07
 """Seconds in which a bolt falls to a third."""
 FLASH = np.array([0.8, 0.85, 1.0], np.float32)
@@ -76,7 +92,9 @@ class Blaze:
             layer = (_cloud if self._bursts else _flames)(at, site, spot)
             row = min(spot.row * scene.size[0], scene.subject_foot if self._bursts else math.inf)
             hidden = scene.layers.hiding(row * (spot.row < 1), site.hidden_by)
-            picture = _with_layer(scene, picture, site.opacity * layer, hidden)
+            picture = _with_layer(
+                scene, picture, layer if self._bursts else site.opacity * layer, hidden
+            )
         if self._place.spills:
             return picture, None
         return add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte), scene.matte
@@ -132,37 +150,62 @@ class Blaze:
 def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
     """Return a row of flames as premultiplied RGBA. Eddies rise through them."""
     layer = np.zeros((*at.scene.size, 4), np.float32)
-    plate = _keyed(site.picture, 0.012, 0.75)
-    count = 1 + min(round(2.2 * spot.width / spot.height), 8)
+    plate = _keyed(_hot(site.picture, 1.15))
+    count = 1 + min(round(1.8 * spot.width / spot.height), 8)
     for number, along in enumerate(np.linspace(-1, 1, count + 2)[1:-1].tolist()):
-        height = 1.15 * spot.height * site.size * (1 - 0.6 * along**2) * (1 - 0.2 * (number % 2))
+        height = 1.3 * spot.height * site.size * (1 - 0.6 * along**2) * (1 - 0.25 * (number % 2))
         column = spot.column + along * spot.width / 2 * site.size**0.5
-        width = min(height, 1.3 * spot.width * site.size) * (-1) ** number
-        placed = Spot(spot.row + 0.04 * height, column, height, width)
-        _over(layer, plate, placed, _Eddies(at.seed + number, LICKING * at.seconds, 0.2))
+        width = min(0.9 * height, 1.3 * spot.width * site.size) * (-1) ** number
+        placed = Spot(spot.row + 0.05 * height, column, height, width)
+        _over(layer, plate, placed, _Eddies(at.seed + number, LICKING * at.seconds, 0.18), 0.6)
     return layer
 
 
 def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
-    """Return an explosion as premultiplied RGBA. It bursts, swells and rises."""
+    """Return an explosion as premultiplied RGBA. It bursts and swells, and its head rises from its base."""
     layer = np.zeros((*at.scene.size, 4), np.float32)
     age = site.age + float(at.cue.durations[0]) / 2
-    grown = -math.expm1(-age / KINDLING) * (0.72 + SWELLING * math.sqrt(age))
-    height = min(spot.height, 1.3 * spot.width) * site.size * grown
-    row = spot.row + height * (0.1 - RISING * age**1.2)
-    plate = _keyed(site.picture, 0.02, 0.3)
-    plate[..., :3] *= 1 + 1.5 * math.exp(-age / 0.12)
-    # Thin smoke goes first.
-    plate *= smoothstep(blur(grey(site.picture), 2) + 0.6 * site.opacity, 0.3, 0.6)[..., None]
-    eddies = _Eddies(at.seed, 0.5 * math.sqrt(age) + 0.1 * age, 0.09)
-    _over(layer, plate, Spot(row, spot.column, height, 1.1 * height), eddies)
+    grown = -math.expm1(-age / KINDLING) * (0.7 + SWELLING * math.sqrt(age))
+    size = min(spot.height, 1.1 * spot.width, spot.row + 0.25) * site.size * grown
+    plate = _billowing(site, at.scene.brightness, 1.15 + math.exp(-age / 0.15))
+    for number, (aside, high, wide, rises) in enumerate(PUFFS):
+        row = spot.row + size * (0.17 * high - rises * RISING * age)
+        puff = Spot(row, spot.column + aside * size * (1 + 0.15 * age), high * size, wide * size)
+        _over(
+            layer, plate, puff, _Eddies(at.seed + number, 0.5 * math.sqrt(age) + 0.1 * age, 0.05), 1
+        )
     return layer
+
+
+def _billowing(site: _Site, daylight: float, exposure: float) -> np.ndarray:
+    """Key out the black around a cloud, but not its shadows, and return it as premultiplied RGBA."""
+    picture, side = site.picture, len(site.picture)
+    light = picture.max(2)
+    radius = np.hypot(*(np.indices(light.shape, np.float32) / side - 0.5))
+    body = (0.45 * light + 0.55 * blur(light, 0.035 * side)) * smoothstep(radius, 0.52, 0.3)
+    # Thin smoke goes first.
+    alpha = site.opacity * smoothstep(body, 0.07, 0.42 / max(site.opacity, 0.05))
+    # Its edge takes the colours from within, or the black would outline it.
+    weight = light**2 + 1e-4
+    within = scale(blur(scale(picture, weight), 0.025 * side), 0.9 / blur(weight, 0.025 * side))
+    picture = blend(within, picture, smoothstep(body, 0.1, 0.5))
+    chroma = np.ptp(picture, axis=2)
+    heat = smoothstep(np.maximum(chroma, 1.5 * light * blur(chroma, 0.025 * side)), 0.1, 0.4)
+    colours = blend(tint(0.15 + grey(picture), SMOKE * daylight), _hot(picture, exposure), heat)
+    return np.dstack([scale(colours, alpha), alpha])
+
+
+def _hot(plate: np.ndarray, exposure: float) -> np.ndarray:
+    """Expose a plate as a camera would. What is brighter than its strongest channel can hold spills into the others."""
+    light = exposure * plate
+    over = (light.max(2, keepdims=True) - 1).clip(0, None)
+    return np.minimum(light + over * np.sqrt(plate), 1)
 
 
 def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: bool) -> np.ndarray:
     """Let a bolt flash in the region of a picture just after a hit, each time in another place."""
     scene = at.scene
-    flash = at.peak**0.5 * math.exp(-max(at.age - BOLT, 0) / BOLT)
+    flash = float(smoothstep(at.peak, 0.2, 0.8)) * math.exp(-max(at.age - BOLT, 0) / BOLT)
     if flash < 0.03 or (box := box_above(scene.matte, 0.5)) is None:
         return picture
     draws = Draws(at.seed, "bolt", round(10 * (float(at.cue.times[0]) - at.age)))
@@ -172,7 +215,12 @@ def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: b
     width = height * draws.rng.choice((-0.8, 0.8))
     layer = np.zeros((*scene.size, 4), np.float32)
     spot = Spot(box[0].stop / scene.size[0] + 0.05 * height, column, height, width)
-    _over(layer, _keyed(plate * plate * 1.8, 0, 1), spot, _Eddies(0, draws.rng.uniform(0, 99), 0.1))
+    _over(
+        layer,
+        _keyed(tint(1.4 * grey(plate) ** 2, FLASH)),
+        spot,
+        _Eddies(0, draws.rng.uniform(0, 99), 0.22),
+    )
     glow = scene.coarse(grey(layer[..., :3]))
     around = blur(glow, 0.2 * len(glow))
     lights = scene.enlarged(0.25 + 0.9 * around / (around.max() + 1e-6))
@@ -195,27 +243,27 @@ class _Eddies:
         values = lattice(self.seed, "eddies", axis)
         broad = read_lattice(values, 3 * (rows + self.risen), 4 * columns) - 0.5
         fine = read_lattice(values, 7 * (rows + 1.3 * self.risen), 11 * columns + 50) - 0.5
-        return self.reach * (1.15 - rows).clip(0, 1) * (broad + 0.45 * fine)
+        return self.reach * (1.15 - rows).clip(0, 1) * (broad + 0.35 * fine)
 
 
-def _keyed(plate: np.ndarray, closing: float, solid: float) -> np.ndarray:
-    """Key out the black of a plate, and return it as premultiplied RGBA without an edge at its border.
+def _keyed(plate: np.ndarray) -> np.ndarray:
+    """Key out the black of a plate of light, and return it as premultiplied RGBA."""
+    light = plate.max(2)
+    ramp = np.linspace(0, 1, len(light), dtype=np.float32)
+    inside = np.minimum(ramp, 1 - ramp)
+    # What is bright comes nearer to the border, so that no straight edge shows.
+    inside = smoothstep(np.minimum(inside, inside[:, None]) * (0.4 + light), 0.01, 0.14)
+    return np.dstack([plate, light]) * (smoothstep(light, 0.06, 0.3) * inside)[..., None]
+
+
+def _over(
+    layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: _Eddies, hides: float = 1.0
+) -> None:
+    """Lay a plate over a layer in place, with the middle of its foot at a spot. A negative width mirrors it.
 
     Args:
-        closing: width of the dark gaps that are opaque, as a share of its side.
-        solid: brightness from which it is opaque.
+        hides: how much of the light behind it is lost where it is opaque. The rest adds up.
     """
-    light = plate.max(2)
-    around = np.maximum(blur(light, closing * len(plate)), light)
-    ramp = np.linspace(0, 1, len(plate), dtype=np.float32)
-    inside = np.minimum(ramp, 1 - ramp)
-    inside = np.minimum(inside, inside[:, None])
-    kept = smoothstep(around, 0.07, 0.25) * smoothstep(inside * (0.5 + 1.5 * around), 0.01, 0.12)
-    return np.dstack([1.15 * plate, np.minimum(around / solid, 1)]) * kept[..., None]
-
-
-def _over(layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: _Eddies) -> None:
-    """Lay a plate over a layer in place, with the middle of its foot at a spot. A negative width mirrors it."""
     row, column, height, width = len(layer) * np.array(astuple(spot)[:4])
     top, bottom = np.clip([row - 1.1 * height, row + 1], 0, len(layer)).astype(int)
     left, right = np.clip(column + abs(width) * np.array([-0.6, 0.6]), 0, layer.shape[1]).astype(
@@ -232,9 +280,10 @@ def _over(layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: _Eddies) -> 
     plate = blur(plate, 0.4 * (len(plate) / height - 1))
     seen = cv2.remap(plate, len(plate) * columns, len(plate) * rows, cv2.INTER_CUBIC).clip(0, None)
     below = layer[top:bottom, left:right]
-    # Light adds up where flames overlap.
-    below[..., :3] = seen[..., :3] + below[..., :3] * (1 - 0.8 * seen[..., :3].clip(0, 1))
-    below[..., 3] += np.minimum(seen[..., 3], 1) * (1 - below[..., 3])
+    alpha = np.minimum(seen[..., 3:], 1)
+    below[..., :3] *= 1 - hides * alpha - (1 - hides) * np.minimum(seen[..., :3], 1)
+    below[..., 3:] *= 1 - alpha
+    below += seen
 
 
 def _with_layer(
@@ -246,7 +295,9 @@ def _with_layer(
     glow = small * np.ptp(small, axis=2, keepdims=True)
     around = 0.5 * blur(glow, 0.05 * len(glow)) + 1.5 * blur(glow, 0.16 * len(glow))
     light = SHINE * scale(around, 1 - scene.coarse_parts("sky").clip(0, 1))
-    picture = picture * scene.enlarged(lit_by(scene.coarse(picture), light))
+    soot = SOOT * smoothstep(blur(glow.max(2), 0.04 * len(glow)), 0.02, 0.25)
+    factors = scale(lit_by(scene.coarse(picture), light), 1 - soot * (1 - scene.coarse(hidden)))
+    picture = picture * scene.enlarged(factors)
     picture = add_scaled(scale(colours, 1 - hidden), picture, 1 - layer[..., 3] * (1 - hidden))
     picture = picture.clip(0, 1)
     screen(picture, scene.enlarged(BLOOM * bloom(scale(glow, 1 - scene.coarse(hidden)))))

@@ -7,7 +7,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, decontaminate, grey, lerp, scale, smoothstep
+from soundini.base.pixels import blend, blur, decontaminate, grey, lerp, scale, smoothstep, tint
 from soundini.hearing.table import Look
 from soundini.kit.mirror import mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
@@ -28,7 +28,7 @@ SHARPENING = 0.5
 SURF = (0.6, 0.85)
 RIPPLES = (1.3, 2.4)
 """Tiles of rough and of calm water, across and down, in one of the plane. Waves are wider than high."""
-CALM = (0.3, 0.85)
+CALM = (0.33, 0.88)
 """Levels between which rough water takes the place of calm water."""
 CALM_CONTRAST = 0.07
 """Largest deviation of the brightness of calm water."""
@@ -39,6 +39,9 @@ WADING = (0.03, 0.06)
 """Depth of calm and of rough water at the lowest row, in picture heights."""
 GLOSS = (0.42, 0.2)
 """How much of the scene they mirror."""
+GLOOM = (1.6, 0.85)
+AMBIENT = 0.7
+"""Brightness of a quiet and of a loud sky, and the share of its darkening that the land takes."""
 HAZE = 0.3
 """Opacity of the air at the far edge of the ground."""
 SHADING = 0.5
@@ -64,7 +67,7 @@ class Surface:
     def __init__(self, look: Look, place: PaintedRegion, calm: np.ndarray | None) -> None:
         self._look = look
         self._place = place
-        self._calm = calm
+        self._calm = None if calm is None else _ripples(calm)
         self._follower = PlaneFollower(self._facing)
 
     def _facing(self, parts: np.ndarray, mask: np.ndarray) -> Facing:
@@ -73,7 +76,7 @@ class Surface:
             return CEILING
         return FLOOR if self._look.parts[:1] in (("ground",), ("water",)) else facing
 
-    def shown(self, at: Backdrop, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    def shown(self, at: Backdrop, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the scene of the next frame with a picture on the surface, and where that may have changed it."""
         scene = at.scene
         plane = self._follower(at.frame.seen, at.frame.mask, at.stage)
@@ -97,10 +100,23 @@ class Surface:
         elif not self._place.is_named:
             alpha *= 1 - front
         if plane.orientation is CEILING:
-            alpha *= 1 - _remains(scene)
+            return self._overhead(scene, look * float(lerp(*GLOOM, at.level)), alpha, strength)
         behind = scene.picture.copy()
         decontaminate(behind, front if is_wet else np.maximum(front, 1 - scene.matte), alpha)
         return blend(behind, look, alpha), reach
+
+    def _overhead(
+        self, scene: Scene, sky: np.ndarray, alpha: np.ndarray, strength: float
+    ) -> tuple[np.ndarray, np.ndarray | None]:
+        """Composite a sky. If light may spill, the land gets as dark as the sky does."""
+        picture = scene.picture.copy()
+        if self._place.spills:
+            weights = scene.coarse(scene.matte) + 1e-9
+            new, old = (np.average(scene.coarse(x), (0, 1), weights) for x in (sky, picture))
+            picture *= lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * strength)
+        alpha = alpha * (1 - _remains(scene))
+        decontaminate(picture, 1 - scene.matte, alpha)
+        return blend(picture, sky, alpha), None if self._place.spills else scene.matte
 
     def _colours(
         self, at: Backdrop, plane: TiledPlane, picture: np.ndarray, reach: np.ndarray, rough: float
@@ -108,19 +124,30 @@ class Surface:
         """Return the colours of the surface in each pixel, and the order in which they appear."""
         if self._calm is None:
             flowing = replace(at.flowing, ripple=at.flowing.ripple * (0.4 + 0.9 * at.level))
-            return _laid(at, picture, plane, (1, 1), flowing, reach)
+            return _laid(at, _tile(picture), plane, (1, 1), flowing, reach)
         picture = lerp(grey(picture)[..., None], picture, WATER_SATURATION)
-        heaving = replace(at.flowing, ripple=2 * at.flowing.ripple)
-        surf, order = _laid(at, picture, plane, SURF, heaving, reach)
         deep = np.quantile(picture[::4, ::4], 0.4, (0, 1)).astype(np.float32)
-        waves = grey(self._calm) - grey(self._calm).mean()
-        waves *= min(1, CALM_CONTRAST / (float(waves.std()) + 1e-6))
+        heaving = replace(at.flowing, ripple=2 * at.flowing.ripple)
+        surf, order = _laid(at, _tile(picture), plane, SURF, heaving, reach)
         right, down = at.flowing.travel
         across = Flowing((1.3 * right - 0.5 * down, 0.6 * down), 0.012, at.flowing.phase)
-        calm, _ = _laid(at, deep + waves[..., None], plane, RIPPLES, across, reach)
+        ripples, _ = _laid(at, self._calm, plane, RIPPLES, across, reach)
         # Crests come first, and the ripples stay on all of them.
         crests = revealed(cv2.blur(order, (9, 3)), rough) * np.float32(rough**0.3)
-        return blend(calm, surf + 0.7 * (calm - deep), crests), order
+        ripples = scale(ripples - np.float32(0.5), 1 - 0.3 * crests)
+        return cv2.add(blend(surf, deep, 1 - crests), ripples), order
+
+
+def _ripples(calm: np.ndarray) -> Tile:
+    """Return the light and shade of calm water around a middle grey. Its colour comes from the rough water."""
+    waves = grey(calm) - grey(calm).mean()
+    return _tile(cv2.merge([0.5 + waves * min(1, CALM_CONTRAST / (float(waves.std()) + 1e-6))] * 3))
+
+
+def _tile(picture: np.ndarray) -> Tile:
+    light = grey(picture)
+    sharp = picture + SHARPENING * (light - cv2.blur(light, (3, 3)))[..., None]
+    return Tile.of(seamless(sharp).clip(0, 1).transpose(2, 0, 1))
 
 
 def seamless(picture: np.ndarray) -> np.ndarray:
@@ -141,22 +168,18 @@ def seamless(picture: np.ndarray) -> np.ndarray:
 
 def _laid(
     at: Backdrop,
-    picture: np.ndarray,
+    tile: Tile,
     plane: TiledPlane,
     tiles: tuple[float, float],
     flowing: Flowing,
     reach: np.ndarray,
 ) -> tuple[np.ndarray, np.ndarray]:
-    light = grey(picture)
-    sharp = picture + SHARPENING * (light - cv2.blur(light, (3, 3)))[..., None]
-    tile = Tile.of(seamless(sharp).clip(0, 1).transpose(2, 0, 1))
     mask = np.zeros_like(at.frame.mask)
     at.stage.inside(mask)[:] = reach
-    colours, order = np.empty((*mask.shape, 3), np.float32), np.zeros_like(mask)
-    colours[:] = picture.mean((0, 1))
+    colours, order = tint(np.ones_like(mask), tile.light), np.zeros_like(mask)
     for box, *found in laid(tile, np.diag([*tiles, 1]) @ plane.homography, flowing, mask):
         colours[box], order[box] = found
-    return at.stage.inside(colours), at.stage.inside(order)
+    return np.ascontiguousarray(at.stage.inside(colours)), at.stage.inside(order)
 
 
 def _nearness(plane: TiledPlane, at: Backdrop) -> np.ndarray:
@@ -190,15 +213,19 @@ def _mirroring(
     scene: Scene, water: np.ndarray, cover: np.ndarray, near: np.ndarray, rough: float
 ) -> np.ndarray:
     """Let water mirror the scene, broken up by its own waves. Foam mirrors nothing."""
-    image = mirror_image(
-        scene, Basin(0, near[:, 0]), cover, daylight(scene) ** 2, 0.2 + 0.5 * rough
-    )
-    light = grey(water)
+    sky = daylight(scene)
+    flooded = replace(
+        scene, picture=blend(scene.picture, sky, cover)
+    )  # or it would mirror the ground
+    image = mirror_image(flooded, Basin(0, near[:, 0]), cover, sky**2, 0.2 + 0.5 * rough)
+    first = int(cover.any(1).argmax())
+    light, near = grey(water[first:]), near[first:]
     waves = near * (light - cv2.blur(light, (1, round(20 * scene.unit) | 1)))
-    mirrored = cv2.sqrt(seen_in_waves(image, 0, 0.5 * waves, 0.25 * waves))
-    mean = float(np.average(light[::4, ::4], weights=cover[::4, ::4] + 1e-6))
+    mirrored = seen_in_waves(np.sqrt(image), first / len(cover), 0.5 * waves, 0.25 * waves)
+    mean = float(np.average(light[::4, ::4], weights=cover[first::4, ::4] + 1e-6))
     gloss = lerp(*GLOSS, rough) * (1.25 - 0.5 * near) * smoothstep(light - mean, 0.35, 0.1)
-    return blend(water, scale(mirrored, 0.5 + 0.5 * light / (mean + 0.01)), gloss)
+    water[first:] = blend(water[first:], scale(mirrored, 0.5 + 0.5 * light / (mean + 0.01)), gloss)
+    return water
 
 
 def _lit(scene: Scene, look: np.ndarray, near: np.ndarray, facing: Facing) -> np.ndarray:
@@ -210,10 +237,10 @@ def _lit(scene: Scene, look: np.ndarray, near: np.ndarray, facing: Facing) -> np
     own = scene.coarse(scene.matte) ** 4 * (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
     levels = np.log(grey(scene.coarse(scene.picture)) + 0.06)
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)
-    shade = scene.enlarged(np.exp(SHADING * blur(shadows, 0.8)).clip(0, 1.1))
-    look = scale(look, brightness * shade) * (light / (light.max() + 1e-6))
-    haze = HAZE * smoothstep(near, 0.8, 0.1) ** 2 * (facing is FLOOR)
-    return lerp(look, 0.8 * brightness * light, haze[..., None])
+    shade = brightness * np.exp(SHADING * blur(shadows, 0.8)).clip(0, 1.1)
+    haze = cv2.resize(HAZE * smoothstep(near, 0.8, 0.1) ** 2 * (facing is FLOOR), shade.shape[::-1])
+    kept = scene.enlarged(tint(shade * (1 - haze), light / (light.max() + 1e-6)))
+    return cv2.accumulateProduct(look, kept, scene.enlarged(tint(haze, 0.8 * brightness * light)))
 
 
 def _spread(values: np.ndarray, weight: np.ndarray) -> np.ndarray:

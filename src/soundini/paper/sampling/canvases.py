@@ -6,7 +6,7 @@ A canvas knows nothing of the camera and the loudness, so neither calls for a ne
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Literal, Self
@@ -27,13 +27,11 @@ from soundini.paper.compositing.backdrop import Backdrop
 from soundini.paper.compositing.elements import Blaze, with_bolt
 from soundini.paper.compositing.surface import Surface, is_water
 from soundini.paper.flow.pairs import FlowPairs
-from soundini.paper.flow.paths import keyframe_pairs, path
-from soundini.paper.flow.warp import inside, warp
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.blending import Blend, Filling, blazes, lies, stands
+from soundini.paper.sampling.blending import BACKDROP_GUIDANCE, Filling, blazes, lies, stands
 from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
-from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.plan import Span, Window, at_hits
 from soundini.paper.sampling.renewal import held
 from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
@@ -47,15 +45,17 @@ KEPT = 0.0
 """Noise level of a window that samples nothing, and goes on with the last keyframe."""
 CALM_WATER = "calm water with small ripples"
 CLOUDS = "dark storm clouds"
-BOLT = "a bolt of lightning in the black night sky"
-FIREBALL = "a fiery explosion, a huge bright fireball"
+BOLT = "forked lightning, a long thin jagged bolt"
+FIREBALL = "billowing orange flames and black smoke of a huge explosion"
 SMOKE = "a cloud of thick billowing grey smoke"
+TILE_STRIDE = 2
+"""Factor on ``window.stride`` if there are only tiles. Their keyframes have no motion to keep up with."""
 COOLED = 0.1
 """Share of smoke that an explosion gains, for which its shapes are renewed."""
 RETURN = 0.35
 """Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
-GLOW = 0.55
-"""Share of the target's colour with which the middle of a plate starts."""
+PLATE_START = 0.82
+"""Noise level from which a plate is sampled. It starts as a spot of the target's colour, or the fire would be a small one."""
 _BLACK = -0.96
 _SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
 
@@ -100,8 +100,27 @@ class CanvasSampler(ChainSampler):
     def picked(self, frames: list[int]) -> Self:
         return replace(super().picked(frames), steady=self.steady[frames])
 
+    @property
+    def shows_hits(self) -> bool:
+        has_bolts = (self.dynamics.kind == "thunderstorm").any()
+        return bool(has_bolts or any(map(self._is_keyed, range(len(self.cues)))))
+
+    def _is_keyed(self, row: int) -> bool:
+        """Return whether a hit in a frame needs a keyframe."""
+        canvas = self._canvas_for(self.dynamics.look[row])
+        return not canvas or (canvas == "plate" and self.dynamics.kind[row] == "explosion")
+
+    def _spans(self) -> Iterator[Span]:
+        hits = list(filter(self._is_keyed, np.flatnonzero(self.dynamics.is_hit).tolist()))
+        config = self.recipe.window
+        if self.is_warm and set(map(self._canvas_for, self.dynamics.look)) == {"tile"}:
+            config = config.model_copy(update={"stride": TILE_STRIDE * config.stride})
+        return at_hits(self.cues.shot_borders, hits, config)
+
     def canvas_of(self, window: Window) -> Canvas | None:
-        look = self.dynamics.look[window.stop - 1]
+        return self._canvas_for(self.dynamics.look[window.stop - 1])
+
+    def _canvas_for(self, look: Look) -> Canvas | None:
         if self.recipe.region.fill is True:
             return "tile"
         if finds_its_place(self.pack, self.recipe, look):
@@ -169,12 +188,13 @@ class CanvasSampler(ChainSampler):
             return KEPT
         if not (self.is_warm and self.goes_on(window)):
             return ANEW
-        first, last = self.dynamics.smoke[[window.start, window.stop - 1]]
-        return MOVED if self.bursts(window) and abs(last - first) >= COOLED else CALM
+        if self.bursts(window):
+            first, last = self.dynamics.smoke[[window.start, window.stop - 1]]
+            return MOVED if abs(last - first) >= COOLED else CALM
+        return MOVED if self.canvas_of(window) == "plate" else CALM
 
     def bursts(self, window: Window) -> bool:
-        is_explosion = self.dynamics.kind[window.stop - 1] == "explosion"
-        return is_explosion and self.canvas_of(window) == "plate"
+        return bool(self.canvas_of(window)) and self._is_keyed(window.stop - 1)
 
     def editor(self, steps: Steps) -> WindowEditor:
         in_frame = super().editor(steps)
@@ -228,7 +248,7 @@ class _Chain:
         self._core = self._everywhere
         if self._is_plate:  # flames stand on the lower edge
             self._core = (
-                self._ellipse(0.5, 0.52, 0.52) if self._bursts else self._ellipse(0.85, 0.85, 0.5)
+                self._ellipse(0.5, 0.56, 0.56) if self._bursts else self._ellipse(0.75, 0.78, 0.55)
             )
 
     def _ellipse(self, row: float, high: float, wide: float) -> Tensor:
@@ -251,11 +271,10 @@ class _Chain:
             )
             return [self.last] * len(window)
         keys = [row - window.start for row in rows]
-        motion = self._motion(window)
         finished = stored = steps.stored(window)
         if not isinstance(finished, FinishedWindow):
             began = time.perf_counter() - (finished.seconds if finished else 0.0)
-            sample = sampler.sampling(self._inputs(window, rows, motion), self._recipe(window))
+            sample = sampler.sampling(self._inputs(window, rows), self._recipe(window))
             x, losses = yield from steps.take(window, sample, finished, began)
             result = x.clamp(-1, 1).cpu().numpy()
             finished = FinishedWindow(result, losses, WarpSums(), time.perf_counter() - began)
@@ -274,7 +293,8 @@ class _Chain:
         # Black is 0 here, so that it stays black where detail is restored.
         keyframes = SampledKeyframes(keys, sampled + 1, 0 * cover, cover, hits.tolist())
         nothing = sampled.new_zeros(len(window), *sampled.shape[1:])
-        return (inbetween(keyframes, nothing, motion, sampler.pack.flow) - 1).split(1)
+        still = FlowPairs.still(self._everywhere.expand(len(window) - 1, -1, -1, -1))
+        return (inbetween(keyframes, nothing, still, sampler.pack.flow) - 1).split(1)
 
     def _begin(self, sampled: Tensor) -> None:
         self._origin = self.last = sampled[:1]
@@ -298,23 +318,18 @@ class _Chain:
         edited, allowed = self._compositor.shown(at, _array(picture))
         if self._bolt is not None:
             edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
-            allowed = None if sampler.place.spills else allowed
         return at.filmed(edited, allowed)
 
-    def _motion(self, window: Window) -> FlowPairs:
-        """Return the motion within the canvas. Flames rise there, and a tile is moved as a whole."""
-        travel = np.diff(self._sampler.dynamics.travel[window.start : window.stop], axis=0)
-        speed = self._core.shape[-1] * self._is_plate * (0.15 if self._bursts else 1)
-        drift = speed * torch.from_numpy(travel).to(self._core)[..., None, None] * self._core
-        return FlowPairs(drift, -drift, inside(drift), inside(-drift))
-
     def _recipe(self, window: Window) -> Recipe:
-        blend = Blend() if self._is_plate else Filling(lies(self._look))
-        recipe = blend.settings(self._sampler.recipe_of(window))
+        recipe = self._sampler.recipe_of(window)
+        if not self._is_plate:
+            recipe = Filling(lies(self._look)).settings(recipe)
+        if self._sampler.renewal(window) >= ANEW and (self._is_plate or self._second == BOLT):
+            recipe = recipe.replace(sampling__start=min(recipe.sampling.start, PLATE_START))
         # Memory was planned without the second picture.
         return recipe.replace(compute__chunk=1) if self._sampler.second_phrase(window) else recipe
 
-    def _inputs(self, window: Window, rows: list[int], motion: FlowPairs) -> WindowInputs:
+    def _inputs(self, window: Window, rows: list[int]) -> WindowInputs:
         sampler, core = self._sampler, self._core
         assert sampler.palette is not None
         goes_on = window is not self._first
@@ -325,33 +340,35 @@ class _Chain:
         drafts = None
         if self._is_plate:
             black = torch.full_like(source, _BLACK)
-            source, drafts = black, torch.lerp(black, source, GLOW * core)
-        keys = [row - window.start for row in (window.start,) * goes_on + tuple(rows)]
-        pairs = keyframe_pairs(motion, keys)
+            source, drafts = black, torch.lerp(black, source, (1.3 * core).clamp(max=1))
         if sampler.renewal(window) < ANEW:
-            drafts = self._draft(window, path(motion, keys[-1], 0))
-        if self._bursts:  # it has to change more than L_flow would allow
-            pairs = FlowPairs.still(0 * pairs.visible_fwd)
+            drafts = self._draft(window)
+        # Fire has to change more than L_flow would allow.
+        paired = self._everywhere * (not self._is_plate)
+        pairs = FlowPairs.still(paired.expand(len(rows) - 1 + goes_on, -1, -1, -1))
         phrases = sampler.phrases
         if self._second == BOLT:
             phrases = {index: {CLOUDS: 1.0} for index in indices}
+        strength = core.new_ones(len(rows))
         if second := sampler.second_phrase(window):
-            is_bolt = second == BOLT
             indices.append(indices[-1] + MARK_STEP)
             phrases = {**phrases, indices[-1]: {second: 1.0}}
             embeds = torch.cat([embeds, self._target(second)])
-            source = torch.cat(
-                [source, torch.full_like(source[:1], _BLACK) if is_bolt else source[:1]]
-            )
-            focus = torch.cat([focus, self._ellipse(0.5, 0.7, 0.4) if is_bolt else core])
             pairs = pairs.followed_by(FlowPairs.still(0 * core))
+            beside, own, weight = source[:1], core, 1.0
+            if second == BOLT:  # it starts as a faint line on a plate, with all the guidance
+                beside, own = torch.full_like(beside, _BLACK), self._ellipse(0.5, 0.8, 0.4)
+                drafts = torch.cat([source, beside + 2 * self._ellipse(0.5, 0.7, 0.02)])
+                weight = 1 / BACKDROP_GUIDANCE
+            source, focus = torch.cat([source, beside]), torch.cat([focus, own])
+            strength = torch.cat([strength, weight * strength[:1]])
         embeds = embeds.to(core)
         return WindowInputs(
             indices=tuple(indices),
             source=source,
             mask=(3 * focus).clamp(max=1),
             sound_embeds=embeds[1:],
-            strength=core.new_ones(len(source)),
+            strength=strength,
             pairs=pairs,
             anchor=self.last if goes_on else None,
             own_terms=(*sampler.terms, *sampler.embers(rows + rows[-1:] * bool(second))),
@@ -378,16 +395,15 @@ class _Chain:
         looks = self._sampler.pack.looks
         return looks.targets(looks.embed_words(phrase)[None])
 
-    def _draft(self, window: Window, flow: Tensor) -> Tensor:
-        """Carry the last keyframe to the new one. A cloud loses the colour that it is about to lose."""
-        carried = warp(self.last, flow, "bicubic")
+    def _draft(self, window: Window) -> Tensor:
+        """Return the picture that a window's keyframe starts from. A cloud loses the colour that it is about to lose."""
         if not self._bursts:
-            return held(torch.lerp(carried, self._origin, RETURN), self._origin).clamp(-1, 1)
+            return held(torch.lerp(self.last, self._origin, RETURN), self._origin).clamp(-1, 1)
         if self._sampler.dynamics.is_hit[window.stop - 1]:
             return self._origin.flip(-1) if window.index % 2 else self._origin
         before, now = self._sampler.dynamics.smoke[[window.start, window.stop - 1]].tolist()
         lost = min(max((now - before) / (1.001 - before), 0), 1)
-        return torch.lerp(carried, carried.mean(1, keepdim=True), lost).clamp(-1, 1)
+        return torch.lerp(self.last, self.last.mean(1, keepdim=True), lost)
 
 
 def _array(picture: Tensor) -> np.ndarray:

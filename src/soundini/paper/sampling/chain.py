@@ -47,7 +47,14 @@ from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.methods import edit_window
 from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.paste import paste_change, paste_opaque, sharpened
-from soundini.paper.sampling.plan import Window, at_hits, one_by_one, plan_windows, with_passages
+from soundini.paper.sampling.plan import (
+    Span,
+    Window,
+    at_hits,
+    one_by_one,
+    plan_windows,
+    with_passages,
+)
 from soundini.paper.sampling.renewal import carried, fed, held, outline, plan_renewals
 from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
 from soundini.paper.sampling.stages import ANEW, LEAP
@@ -107,6 +114,10 @@ class ChainSampler(Sampler):
         return self.is_outlined or any(window.box == whole for window in self.windows)
 
     @property
+    def shows_hits(self) -> bool:
+        return True
+
+    @property
     def is_warm(self) -> bool:
         return self.recipe.window.warm and self.recipe.method == "soundini"
 
@@ -142,9 +153,12 @@ class ChainSampler(Sampler):
     def _only_fills(self, recipe: Recipe) -> bool:
         return all(self._fills(look, recipe) for look in self.dynamics.look)
 
-    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+    def _spans(self) -> Iterator[Span]:
         hits = np.flatnonzero(self.dynamics.is_hit).tolist()
-        spans = at_hits(self.cues.shot_borders, hits, self.recipe.window)
+        return at_hits(self.cues.shot_borders, hits, self.recipe.window)
+
+    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+        spans = self._spans()
         spans = with_passages(spans, self.dynamics.level * [box is not None for box in bounds])
         aspect = TIGHT_ASPECT if self._only_fills(self.recipe) else MAX_ASPECT
         return plan_windows(

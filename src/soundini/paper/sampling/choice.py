@@ -59,7 +59,8 @@ def plan_sampling(
     }
     check_settings(pack, recipe)
     words = recipe.guidance.words
-    common["phrases"] = phrases_of(track, cues.frames.tolist(), words)
+    named = place if pack.denoiser.is_latent else None
+    common["phrases"] = phrases_of(track, cues.frames.tolist(), words, named)
     # In a chain, words take the place of the sound, so the encoder has to read them.
     is_chained = recipe.window.chained and (pack.reads_texts or not words)
     if not paints(pack) and not is_chained:

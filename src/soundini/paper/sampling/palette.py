@@ -35,9 +35,9 @@ COLOURS = {
 """RGB in [0, 1]. The table was written by a language model."""
 SHARPNESS = 25.0
 """Inverse temperature of the softmax over them."""
-COLD = ("ocean waves", "a river", "water", "rain", "storm clouds", "snow", "fog")
-IS_COLD = 0.42
-"""Cosine with the nearest of these from which embers are known to be wrong."""
+COLD = ("ocean waves", "a river", "a waterfall", "water", "rain", "storm clouds", "snow", "fog")
+IS_COLD = 0.22
+"""Cosine with the nearest of these from which embers are known to be wrong. A flood has 0.29, and poppies 0.03."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -87,6 +87,10 @@ class Sampler(ABC):
     def needs_mattes(self) -> bool:
         return False
 
+    @property
+    def shows_hits(self) -> bool:
+        return False
+
     @abstractmethod
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
         """Plan the windows, by what the mask covers in each frame."""

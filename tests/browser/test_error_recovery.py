@@ -64,6 +64,23 @@ def test_what_is_missing_is_said_and_goes_when_it_is_there(visit, media):
     )  # the browser tells of refusals
 
 
+def test_a_download_that_fails_says_why_and_is_not_tried_for_ever(visit, media):
+    visitor, asked = visit().bring(media), []
+    page = visitor.page
+
+    def refuse_posts(route):
+        if route.request.method != "POST":
+            return route.continue_()
+        asked.append(route.request)
+        return route.abort() if len(asked) == 1 else route.fulfill(body="null")
+
+    page.route("**/api/v1/jobs", refuse_posts)
+    for count, words in enumerate(("The server does not answer", "It did not work"), 1):
+        visitor.save("film")
+        page.locator(".download .problem").get_by_text(words).wait_for(timeout=20_000)
+        assert len(asked) == count
+
+
 def one_frame_is_seen_in_several_ways(visitor):
     """Side by side, in one card; a click on a picture takes its seed over."""
     visitor.click("variants")

@@ -1,10 +1,12 @@
 """A photograph gets a fire at the place, and lightning at the times, that one points at. And a description becomes a picture."""
 
+import numpy as np
 import pytest
 from PIL import Image
 
 import media_factory as make
 import paper_factory
+from soundini.media.video import Video
 from web_visitor import BEYOND, DRAFT, LONG, PLAYS, SCREENS, STROKE
 
 BRIEF = ("region.size=64", "guidance.augment.views=1")
@@ -182,4 +184,34 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     jobs = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
     assert [job["form"]["seed"] for job in jobs] == [1, 1, 0]
     assert {job["form"]["heard_as"] for job in jobs} == {"fire"}
+    assert visitor.trouble == []
+
+
+def test_a_film_that_was_generated_without_painting_is_downloaded(visit, server, media):
+    visitor = visit().bring(media)
+    page = visitor.page
+    if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
+        paper_factory.import_tiny_clip(server.folder)
+    visitor.click("The paper's method")
+    visitor.set(
+        "sampling.steps=2", *BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=11"
+    )
+    page.get_by_label("What should appear?").fill("lava")
+    visitor.click("Generate")
+    visitor.until(PLAYS)
+    visitor.click("Pause")
+
+    def downloaded():
+        with page.expect_download(timeout=30_000) as download:
+            visitor.save("film")
+        with Video(download.value.path()) as film:
+            return np.stack([frame.rgb for frame in film.frames()])
+
+    whole = downloaded()
+    with Video(media[0]) as source:
+        assert 10 < make.psnr(whole, np.stack([frame.rgb for frame in source.frames()])) < 35
+    assert page.locator(".job").count() == 1
+    visitor.part("To").fill("0.5")
+    visitor.part("To").blur()
+    assert make.psnr(downloaded(), whole[:6]) > 30
     assert visitor.trouble == []

@@ -128,10 +128,13 @@ const take = async (kind) => {
     awaited.set(id, kind);
     return show();
   } catch (error) {
+    if (!(error instanceof Problem)) return refuse(text("job.failed", { error: sentence(String(error)) }));
     if (error.status || error.field)
       return (error.field !== "description" && complain(error.field, error.message)) || refuse(error.message);
-    asked = kind;
-    return refresh(); // reports it until the server is back
+    await refresh(); // reports it until the server is back
+    if (away) asked = kind;
+    else refuse(error.message);
+    return undefined;
   }
 };
 

@@ -373,7 +373,8 @@ const rowFields = (form, first, known) => {
   }
   for (const name of form.region?.split(",") ?? [])
     shapes.push({ tool: "part", name: name.trim().toLowerCase(), frame: first });
-  const layers = form.masks.map(({ frame, file }) => ({ frame, base: file, items: shapes }));
+  // The page's own forms have masks only if something is painted.
+  const layers = (form.masks ?? []).map(({ frame, file }) => ({ frame, base: file, items: shapes }));
   if (!layers.length && shapes.length) layers.push({ frame: first, base: null, items: shapes });
   return {
     sound: form.sound || form.description ? { id: form.sound, label: "" } : null,

@@ -1,5 +1,5 @@
 // The visitor's edits, as the server lists them. A change in one tab refreshes all others.
-import { get, patch, post, remove, url } from "./api.js";
+import { get, patch, post, Problem, remove, url } from "./api.js";
 import { duration, text } from "./dom.js";
 import { soundName } from "./effects.js";
 
@@ -61,6 +61,7 @@ export const refresh = async () => {
     away = false;
     take(latest);
   } catch (problem) {
+    if (!(problem instanceof Problem)) throw problem; // a fault of the page is no reason to ask again
     away = !problem.status;
     notify();
     clearTimeout(timer);

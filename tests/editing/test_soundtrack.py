@@ -34,9 +34,9 @@ def talk(peak):
 def edit(tmp_path, capfd):
     """Edit a film with a tone of some peak; return the sound of the result, its last frame, and what was printed."""
 
-    def call(sound, *more, peak=0.1):
-        if not (film := tmp_path / f"film-{peak}.mp4").exists():
-            make.write_video(film, 48, audio=talk(peak))
+    def call(sound, *more, peak=0.1, fps=2):
+        if not (film := tmp_path / f"film-{peak}-{fps}.mp4").exists():
+            make.write_video(film, 2 * fps, fps=fps, audio=talk(peak))
         if not isinstance(sound, str):
             sound = make.write_sound(tmp_path / "sound.wav", sound)
         out = tmp_path / "out.mp4"
@@ -51,8 +51,8 @@ def edit(tmp_path, capfd):
 
 def test_a_recording_keeps_its_level_and_its_volume_leaves_the_picture_alone(edit):
     hit = ("--times", "0.5", "--audio", "mix")
-    plain, picture, told = edit(noise(-44), *hit, peak=0)
-    louder, same, _ = edit(noise(-44), *hit, "--volume", "4", peak=0)
+    plain, picture, told = edit(noise(-44), *hit, peak=0, fps=24)
+    louder, same, _ = edit(noise(-44), *hit, "--volume", "4", peak=0, fps=24)
     assert (level(plain), level(louder)) == pytest.approx((-44, -32), abs=0.5)
     assert np.array_equal(picture, same)
     assert "replaces" not in told
@@ -70,6 +70,52 @@ def test_the_film_is_heard_again_under_a_hiss_and_its_loss_is_told(edit, bang, h
     assert "replaces the video's own for 0.5 s of 2.0 s; to hear both, use --audio mix" in told
 
 
+def talk_levels(heard):
+    """The peak of the film's tone in each tenth of a second."""
+    tone = np.exp(1j * np.arange(heard.shape[1]) / 20)
+    tenths = (heard[0] * tone)[: 2 * RATE].reshape(20, -1)
+    return 2 * np.abs(tenths.mean(1))
+
+
+def crackles(times, bed=-100, seconds=2.0):
+    sound = noise(bed, seconds)
+    for time in times:
+        sound[:, round(time * RATE) :][:, :2400] = noise(-30, 0.05)
+    return sound
+
+
+@pytest.mark.parametrize(
+    ("sound", "more"),
+    [
+        (crackles([0.4, 0.9, 1.5]), ""),
+        (crackles([0, 1.2, 2.4], seconds=3), ""),
+        (crackles([0], seconds=0.7), "--set sound.loop=true"),
+        (crackles([0], bed=-50), "--volume 0.1"),
+    ],
+    ids=["gaps", "goes on after the film", "loop", "turned down"],
+)
+def test_the_film_stays_away_while_a_sound_goes_on(edit, sound, more):
+    assert talk_levels(edit(sound, *more.split())[0]).max() < 0.01
+
+
+@pytest.mark.parametrize("more", ["--during 0-0.5,1.3-2", "--volume 0"])
+def test_the_film_is_heard_where_the_user_takes_a_sound_away(edit, more):
+    assert talk_levels(edit(noise(-30), *more.split())[0])[6:12] == pytest.approx(0.1, abs=0.01)
+
+
+@pytest.mark.parametrize("more", ["--volume 0.2 --audio mix", "--gain 0.2"])
+def test_a_driver_keeps_its_level(edit, more):
+    heard = edit(noise(-20), "--driven-by", "self", *more.split())[0][:, : 2 * RATE]
+    assert level(heard - talk(0.1)) == pytest.approx(-34, abs=0.5)
+
+
+def test_a_driver_of_two_effects_is_heard_once(edit, tmp_path):
+    driven = ("--driven-by", make.write_sound(tmp_path / "song.wav", talk(0.2)), "--volume", "0.1")
+    more = ("--and", "-s", tmp_path / "sound.wav", "--effect", "impact", *driven)
+    heard, _, _ = edit(noise(-30, 3), *driven, *more, peak=0)
+    assert talk_levels(heard)[1:-1] == pytest.approx(0.2, abs=0.01)
+
+
 def test_a_silent_film_loses_nothing(edit):
     assert "replaces" not in edit(noise(-20), peak=0)[2]
 
@@ -77,6 +123,31 @@ def test_a_silent_film_loses_nothing(edit):
 def test_the_films_own_sound_has_a_volume_too(edit):
     assert level(edit("self", "--volume", "0.5")[0]) == pytest.approx(level(talk(0.05)), abs=0.5)
     assert level(edit("self", "--volume", "0")[0]) < -90
+
+
+@pytest.mark.parametrize("more", ["--audio mix", "--during 0.3-1"])
+def test_a_sound_keeps_what_the_films_sample_rate_cannot_hold(tmp_path, more):
+    film, out = tmp_path / "call.mov", tmp_path / "out.mp4"
+    with av.open(str(film), "w") as file:
+        pictures = file.add_stream("libx264", rate=2, width=96, height=64)
+        voice = file.add_stream("pcm_f32le", rate=8000, layout="mono")
+        frame = av.AudioFrame.from_ndarray(talk(0.1)[:, :8000], "flt", "mono")
+        frame.sample_rate = 8000
+        file.mux(voice.encode(frame))
+        for picture in (*map(av.VideoFrame.from_ndarray, make.moving_frames(2)), None):
+            file.mux(pictures.encode(picture))
+    high = make.write_sound(tmp_path / "high.wav", make.tone(1, 10_000))
+    words = ("edit", film, "-s", high, "--effect", "impact", "--no-job", "-o", out, *more.split())
+    assert main(list(map(str, words))) == 0
+    heard = load_sound(out)
+    assert np.abs(np.fft.rfft(heard.samples[0], heard.sample_rate)).argmax() == 10_000
+
+
+@pytest.mark.parametrize("hertz", [0, 100, 440], ids=["noise", "low", "square"])
+def test_a_clipped_sound_does_not_clip_once_it_is_encoded(edit, hertz):
+    random = np.random.default_rng(0).normal(size=(2, 2 * RATE))
+    clipped = np.sign(make.tone(2, hertz) if hertz else random).astype(np.float32)
+    assert 0.4 < np.abs(edit(clipped, peak=0)[0]).max() < 1
 
 
 def phone_film(path, rate, timecode):

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import struct
 
+import av
 import numpy as np
 import pytest
 import soundfile
@@ -132,6 +133,43 @@ def test_resampling_removes_aliases():
 def test_a_sound_has_one_form(bad):
     with pytest.raises(ValueError, match="samples must be"):
         Sound(bad, 48000)
+
+
+def bar_in(path, codec):
+    """Encode a sound that does not fill its last packet, and return its samples."""
+    samples = make.tone(0.5)
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream(codec, rate=make.RATE, layout="mono")
+        file.metadata["comment"] = "x" * 110
+        frame = av.AudioFrame.from_ndarray(samples, "fltp", "mono")
+        frame.sample_rate, frame.pts = make.RATE, 0
+        file.mux([*stream.encode(frame), *stream.encode(None)])
+    return samples
+
+
+@pytest.mark.parametrize(
+    ("name", "codec"), [("a.m4a", "aac"), ("a.mp4", "mp3"), ("a.mp4", "libopus"), ("a.m4a", "alac")]
+)
+def test_a_recording_ends_where_its_file_says(tmp_path, name, codec):
+    samples = bar_in(tmp_path / name, codec)
+    assert load_sound(tmp_path / name).samples.shape == samples.shape
+
+
+@pytest.mark.parametrize(("stated", "kept"), [(23_000, 23_000), (9_000, 24_576)])
+def test_apples_length_counts_unless_it_is_far_off(tmp_path, stated, kept):
+    path = tmp_path / "a.m4a"
+    bar_in(path, "aac")
+    file = path.read_bytes()
+    begin = file.index(b"\xa9cmt")
+    size = int.from_bytes(file[begin - 4 : begin]) - 4
+    lengths = f" 00000000 00000400 00000000 {stated:016X}".encode()
+    parts = (b"mean\0\0\0\0com.apple.iTunes", b"name\0\0\0\0iTunSMPB")
+    tag = b"----" + b"".join((len(part) + 4).to_bytes(4) + part for part in parts)
+    data = (b"data\0\0\0\1\0\0\0\0" + lengths).ljust(size - len(tag) - 4)
+    tag += (len(data) + 4).to_bytes(4) + data
+    assert len(tag) == size
+    path.write_bytes(file[:begin] + tag + file[begin + size :])
+    assert load_sound(path).samples.shape[1] == kept
 
 
 def test_the_limiter_keeps_soft_samples_and_never_clips():

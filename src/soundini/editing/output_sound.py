@@ -18,13 +18,15 @@ from soundini.media.loudness import full_level
 from soundini.media.output_sound import INAUDIBLE, AudioMode, mixed, pauses_of
 from soundini.media.sound import Sound
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
-from soundini.request.edit import SELF
+from soundini.request.edit import NO_SOUND, SELF
 from soundini.soundtrack.align import AlignedSound
 
 IN_STEP = 1e-3
 """Seconds by which a sound may be moved and still be in its place."""
 _MUTED = 1e-6
 """Least volume of the video's own sound. At 0 it would be a pause, which the source fills."""
+_PAUSE_RATE = 1000
+"""Moments a second at which it is decided whether any sound plays."""
 
 
 class WrittenSound(NamedTuple):
@@ -51,27 +53,34 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     asked = edit.request.recipe.output.audio
     audio = "guide" if asked in ("auto", "synthetic") else asked
     guides = []
+    added = []
+    others = []
     in_place = []
     track = 0
     has_own = False
-    for name, aligned in _sounds(edit):
+    for name, aligned, factor in _sounds(edit):
         heard, config = aligned.loudness[0], aligned.config
         if heard is None or aligned.sound is None:
             continue
-        volume = config.volume
+        volume = factor / config.gain
         if name == SELF:
             track = track or config.track
             if config.track == track and _is_in_place(aligned):
-                in_place.append(config.gain * volume)
-                if in_place[-1] == 1 or len(in_place) > 1:
+                in_place.append(factor)
+                if factor == 1 or len(in_place) > 1:
                     continue
             has_own = True
             volume = max(volume, _MUTED)
         level = np.float32(volume * full_level(aligned.sound).peak)
         guides.append(replace(heard, samples=heard.samples * level))
+        if name == SELF:
+            others.append(guides[-1])
+        elif guides[-1].peak >= INAUDIBLE:
+            added.append(aligned)
     if asked == "synthetic" and (made := [s for one in edit.passes if (s := _synthetic(one))]):
         audio = "mix" if edit.info.has_audio and not guides else audio
         guides += made
+        others += made
     if audio in ("guide", "mix") and in_place and in_place[0] != 1:
         audio = "guide"
     elif audio in ("guide", "mix") and not guides:
@@ -83,8 +92,13 @@ def written_sound(edit: FileEdit) -> WrittenSound:
     guide = mixed(guides) if guides else None
     if guide is None or audio != "guide" or asked == "guide" or not edit.info.has_audio:
         return WrittenSound(audio, guide, track)
-    # The source must not be heard a second time in the quiet moments of its own sound.
-    pauses = pauses_of(guide, exact=has_own)
+    times = (np.arange(round(guide.duration * _PAUSE_RATE)) + 0.5) / _PAUSE_RATE
+    playing = np.zeros(len(times), np.float32)
+    for aligned in added:
+        playing += aligned.is_playing(times)
+    for sound in others:  # the source must not be heard again in the quiet moments of its own sound
+        playing += np.searchsorted(pauses_of(sound, exact=has_own).ravel(), times) % 2 == 0
+    pauses = pauses_of(Sound(playing[None], _PAUSE_RATE), exact=True)
     warnings = () if has_own else tuple(_replaced(edit, pauses))
     return WrittenSound("fill" if len(pauses) else "guide", guide, track, pauses, warnings)
 
@@ -102,15 +116,24 @@ def _replaced(edit: FileEdit, pauses: np.ndarray) -> Iterator[Message]:
             )
 
 
-def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound]]:
-    """Yield each sound that the user gave, once. A driver that is a track of its sound is in that sound already."""
+def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
+    """Yield each sound that the user gave, once, with the factor on its level.
+
+    A driver is heard as recorded, unless its effect has no other sound. If it is a track of its sound, it is in that already.
+    """
     requests = edit.request.each
-    for request, one in zip(requests, edit.passes, strict=True):
-        if any(request.completes(other) for other in requests):
-            continue
-        yield request.sound, one.track.aligned
-        if request.driven_by not in (None, request.sound) and not are_one_recording(request):
-            yield request.driven_by or "", one.driver
+    pairs = zip(requests, edit.passes, strict=True)
+    given = [(each, one) for each, one in pairs if not any(map(each.completes, requests))]
+    sounds = [(each.sound, one.track.aligned, True) for each, one in given]
+    is_synthetic = edit.request.recipe.output.audio == "synthetic"
+    for each, one in given:
+        if each.driven_by not in (None, each.sound) and not are_one_recording(each):
+            plays = [(name, s.config.offset, s.during) for name, s, _ in sounds]
+            if (each.driven_by, one.driver.config.offset, one.driver.during) not in plays:
+                is_alone = each.sound == NO_SOUND and not is_synthetic
+                sounds.append((each.driven_by or "", one.driver, is_alone))
+    for name, sound, is_set in sounds:
+        yield name, sound, sound.config.gain * sound.config.volume if is_set else 1.0
 
 
 def _synthetic(one: Pass) -> Sound | None:

@@ -1,11 +1,12 @@
 """Decodes sound into blocks with exact times, through gaps, damage, changes of format and restarts of the clock."""
 
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from copy import copy
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import tee
+from itertools import islice, tee
 from pathlib import Path
 
 import av
@@ -54,6 +55,8 @@ _MAX_FAILED_PACKETS = 3
 """Packets in a row that may fail."""
 _MAX_SOUND_DELAY = Fraction(1)
 """Sound may be stored up to this many seconds after its pictures."""
+_MAX_PADDING = 4
+"""Frames that an encoder adds at most after a recording."""
 _SILENCE_BLOCK = 1024
 """Samples of a block of silence."""
 
@@ -293,6 +296,7 @@ def _timed_blocks(
     before: SoundBlock | None = None
     mixer = _Mixer()
     codec: str | None = None
+    stated = _stated_end(container, stream)
     (frames,) = tee(_frames(container, stream, path), 1)
     for frame, name in frames:
         if not 0 < frame.sample_rate <= MAX_SAMPLE_RATE:
@@ -303,6 +307,14 @@ def _timed_blocks(
                 most=MAX_SAMPLE_RATE,
             )
         samples = mixer.mix(frame, path)
+        if stated is not None and frame.pts is not None:
+            kept = round((stated - frame.pts * Fraction(frame.time_base or 1)) * frame.sample_rate)
+            is_beyond = frame.samples - kept > frame.sample_rate / 1000  # ends are stated in ms
+            # If much follows, the statement is wrong.
+            if is_beyond and next(islice(copy(frames), _MAX_PADDING, None), None) is None:
+                samples = samples[:, : max(0, kept)]
+            elif is_beyond:
+                stated = None
         begin = clock.start_of(frame, None if before is None else before.end, copy(frames))
         if before is not None and begin < before.end:
             samples = samples[:, round((before.end - begin) * frame.sample_rate) :]
@@ -314,6 +326,18 @@ def _timed_blocks(
         before = replace(block, follows=follows)
         codec = name
         yield before
+
+
+def _stated_end(container: InputContainer, stream: AudioStream) -> Fraction | None:
+    """Return the stream time at which MP4 or Matroska says that a track ends. FFmpeg decodes the padding after it too."""
+    if container.format.name.startswith("matroska") and container.duration:
+        return Fraction(container.duration, av.time_base)
+    if not container.format.name.startswith("mov") or not stream.duration:
+        return None
+    # Apple's tag lists 0, the samples before the recording, those after it, and its own.
+    gapless = re.match(r"(?: ?\w{8}){3} ([0-9A-F]{16})", container.metadata.get("iTunSMPB", ""))
+    ticks = (gapless and int(gapless[1], 16)) or stream.duration
+    return ((stream.start_time or 0) + ticks) * Fraction(stream.time_base or 1)
 
 
 def _continues(before: SoundBlock, block: SoundBlock) -> bool:

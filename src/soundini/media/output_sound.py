@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import io
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
-from itertools import chain, pairwise
+from itertools import chain, islice, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+import av
 import av.error
 import numpy as np
 from av.audio.frame import AudioFrame
+from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.errors import MediaError, Message
 from soundini.media.decoding import (
@@ -37,19 +40,24 @@ _MP4_AUDIO = {"aac", "mp3", "mp3float", "ac3", "eac3", "opus", "libopus", "flac"
 _BIT_RATE = 192_000
 _BLOCK = 1024
 _CEILING = 0.85
-"""Highest sample of a mix. AAC overshoots it."""
+"""Highest sample of a mix. It leaves room for what AAC adds to an ordinary sound."""
+_OVERSHOOT = 1.5
+"""Factor on what AAC adds to a peak in a trial, since that differs each time."""
+_TRIAL_BLOCKS = 128
 _RECOVERY = 20
 """Decibels a second by which the level of a mix returns after a peak."""
 INAUDIBLE = 10 ** (-60 / 20)
-"""Level (RMS) below which nothing is heard. The page's audios.js has this and the next too."""
+"""Level (RMS) below which nothing is heard. The page's audios.js has this and the next three too."""
 _FADED = 10 ** (-40 / 20)
 """Share of its highest level below which a sound is over."""
-_TRACK_TAGS = ("language", "handler_name")
-_MILLISECOND = Fraction(1, 1000)
 _SHORTEST_PAUSE = 0.25
 """Seconds for which a guide must pause before the source is heard."""
+LULL = 2.0
+"""The same for a pause after which the recording goes on, as between crackles."""
 _HANDOVER = 0.1
 """Seconds in which the source fades under the beginning and the end of a guide."""
+_TRACK_TAGS = ("language", "handler_name")
+_MILLISECOND = Fraction(1, 1000)
 
 
 class OutputSound:
@@ -138,7 +146,7 @@ class OutputSound:
                 {"file": path, "count": found.stored_channels},
             )
             self.warnings += (mixed_down,)
-        rate = _aac_rate(found.rate)
+        rate = _aac_rate(max(found.rate, 0 if guide is None else guide.sample_rate))
         channels = found.channels if guide is None else max(found.channels, len(guide.samples))
         source = decode(path, found.index + 1, self._start, self._end)
         blocks = join_blocks(source, self._start, self._end, rate, channels)
@@ -404,8 +412,10 @@ def _blocks_of(sound: Sound) -> Iterator[np.ndarray]:
 def pauses_of(guide: Sound, *, exact: bool = False) -> np.ndarray:
     """Return the seconds at which each time begins and ends in which nothing can be heard, ``[N, 2]``.
 
+    Gaps within a running sound do not count, and neither do those of up to twice their length, even at its ends.
+
     Args:
-        exact: whether only times without any signal count.
+        exact: whether only times without any signal count, and all of those.
     """
     is_silent = np.asarray(~guide.samples.any(0))
     if not exact and len(is_silent):
@@ -414,7 +424,9 @@ def pauses_of(guide: Sound, *, exact: bool = False) -> np.ndarray:
         levels = np.sqrt(np.add.reduceat(guide.samples**2, starts, 1).max(0) / lengths)
         is_silent |= np.repeat(levels < max(INAUDIBLE, _FADED * levels.max()), lengths)
     pauses = np.flatnonzero(np.diff(np.pad(is_silent, 1))).reshape(-1, 2) / guide.sample_rate
-    return pauses[pauses[:, 1] - pauses[:, 0] >= _SHORTEST_PAUSE]
+    seconds = pauses[:, 1] - pauses[:, 0]
+    is_gap = (pauses[:, 0] > 0) & (pauses[:, 1] < guide.duration) & (seconds < LULL) & (not exact)
+    return pauses[seconds >= max(_SHORTEST_PAUSE, 2 * seconds[is_gap].max(initial=0))]
 
 
 def _within(blocks: Iterator[np.ndarray], spans: np.ndarray, rate: int) -> Iterator[np.ndarray]:
@@ -451,14 +463,43 @@ def mixed(sounds: Sequence[Sound]) -> Sound:
 
 def limited(blocks: Iterator[np.ndarray], rate: int) -> Iterator[np.ndarray]:
     """Turn blocks down around their peaks, so that none clips. The level falls in the block before, and returns slowly."""
-    short = (part for block in blocks for part in _blocks_of(Sound(block, rate)))
-    allowed = ((part, _CEILING / max(_CEILING, float(np.abs(part).max()))) for part in short)
+    allowed = ((part, _CEILING / max(_CEILING, peak)) for part, peak in _with_peaks(blocks, rate))
     gain = 1.0
     for (block, most), (_, next_most) in pairwise(chain(allowed, [(np.empty(0), 1.0)])):
         count = block.shape[1]
         first = min(gain, most)
         gain = min(most, next_most, first * 10 ** (_RECOVERY / 20 * count / rate))
         yield block * np.linspace(first, gain, count, endpoint=False, dtype=np.float32)
+
+
+def _with_peaks(blocks: Iterator[np.ndarray], rate: int) -> Iterator[tuple[np.ndarray, float]]:
+    """Yield short blocks, each with its highest sample before or after encoding.
+
+    AAC keeps the spectrum and not the waveform, so a harsh, clipped sound comes back with up to three times its peak.
+    """
+    short = (part for block in blocks for part in _blocks_of(Sound(block, rate)))
+    while parts := list(islice(short, _TRIAL_BLOCKS)):
+        peaks = np.array([np.abs(part).max() for part in parts])
+        harshness = np.array([np.diff(part, prepend=part[:, :1]).std() for part in parts])
+        is_flat = np.array([part.std() for part in parts]) > 0.75 * peaks  # a sine has 0.71
+        # A trial takes a tenth of the sound's time, so ordinary sounds get none.
+        if ((peaks > 0.25) & (is_flat | (harshness > 0.4 * np.maximum(peaks, 0.6)))).any():
+            decoded = _through_aac(np.concatenate(parts, 1) / peaks.max(), rate) * peaks.max()
+            ends = np.cumsum([part.shape[1] for part in parts])
+            around = (decoded[:, max(0, end - 2 * _BLOCK) : end + _BLOCK] for end in ends)
+            after = np.array([np.abs(part).max(initial=0) for part in around])
+            before = np.max(sliding_window_view(np.pad(peaks, 1), 3), 1)
+            peaks *= 1 + _OVERSHOOT * (after / before.clip(INAUDIBLE) - 1).clip(0, 3)
+        yield from zip(parts, peaks.tolist(), strict=True)
+
+
+def _through_aac(samples: np.ndarray, rate: int) -> np.ndarray:
+    file = io.BytesIO()
+    with av.open(file, "w", "mp4") as output:
+        feed = _EncodeFeed(output, iter([samples]), rate, len(samples), {})
+        output.mux(list(feed.finish(Fraction(samples.shape[1], rate))))
+    with av.open(io.BytesIO(file.getvalue()), "r") as trial:
+        return np.hstack([samples[:, :0], *(frame.to_ndarray() for frame in trial.decode(audio=0))])
 
 
 def _aac_rate(rate: int) -> int:

@@ -23,6 +23,7 @@ from soundini.media.loudness import (
     hit_levels,
     onset_times,
 )
+from soundini.media.output_sound import LULL, pauses_of
 from soundini.media.sound import (
     Sound,
     Stretch,
@@ -196,6 +197,21 @@ class AlignedSound:
             times = np.arange(heard.samples.shape[1]) / heard.sample_rate
             heard = replace(heard, samples=heard.samples * presence(self.during, times, CUT))
         return heard, loudness
+
+    def is_playing(self, times: np.ndarray) -> np.ndarray:
+        """Return whether the recording goes on at some seconds, also in its short gaps. Turning it down changes nothing."""
+        assert self.sound is not None
+        config, offset = self.config, self._offset(self.sound)
+        begin, end = -2 * LULL, self.duration + 2 * LULL
+        if not config.loop:
+            begin, end = max(begin, offset), min(end, offset + self.sound.duration)
+        gain = max(1, config.gain * config.volume)
+        around = fit_sound(
+            self.sound.centred(), end - begin, offset_s=offset - begin, gain=gain, loop=config.loop
+        )
+        borders = [begin, *(begin + pauses_of(around).ravel()), end]
+        is_on = np.searchsorted(borders, times, "right") % 2 == 1
+        return is_on & (presence(self.during, times, CUT) > 0)
 
     def with_claps(self, loudness: np.ndarray) -> np.ndarray:
         """Raise a loudness at hits that are too short to count in it, such as claps between words."""

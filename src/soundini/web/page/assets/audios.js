@@ -2,6 +2,7 @@
 import { draft, isOwn, levelOf, MOST_ROWS, rows, soundAt, soundRows, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import { isMute } from "./effects.js";
+import { heardOf } from "./heard.js";
 import { load } from "./playable.js";
 import { complain } from "./problems.js";
 import { source } from "./stage.js";
@@ -11,7 +12,10 @@ export const audios = Array.from({ length: MOST_ROWS }, () => make("audio", { pr
 let refused = false;
 
 // As in media/output_sound.py: a sound pauses below this level, or below this share of its highest, for so many seconds.
-const [INAUDIBLE, FADED, PAUSE] = [0.001, 0.01, 0.25];
+// If it then goes on, the pause must last for a lull.
+const [INAUDIBLE, FADED, PAUSE, LULL] = [0.001, 0.01, 0.25, 2];
+const CREST = 4; // ratio of the peaks of a noise to its level
+const SOON = 0.1; // seconds after which the meter shows a sound
 let context = null;
 const faders = new Map(); // by element; its own volume ends at 1, and phones ignore it
 const faderOf = (element) => {
@@ -19,7 +23,7 @@ const faderOf = (element) => {
     context ??= new AudioContext();
     const [fader, meter] = [new GainNode(context), new AnalyserNode(context)];
     context.createMediaElementSource(element).connect(fader).connect(meter).connect(context.destination);
-    faders.set(element, { gain: fader.gain, meter, heardAt: 0 });
+    faders.set(element, { gain: fader.gain, meter, heardAt: -Infinity });
   }
   return faders.get(element);
 };
@@ -27,15 +31,27 @@ const setLevel = (element, level) => {
   if (level !== 1 || faders.has(element)) faderOf(element).gain.value = level;
 };
 let highest = 0;
-const pauses = (audio) => {
+// Return whether the waveform of a row's recording rises again within some seconds of one of its own.
+const goesOn = (row, from, seconds) => {
+  const { recording = [], recording_seconds: lasts } = heardOf(row) ?? {};
+  const least = Math.max(CREST * INAUDIBLE, FADED * Math.max(...recording));
+  return recording.some((peak, i) => {
+    const ahead = (i * lasts) / recording.length - from;
+    const due = ahead < 0 && row.loop ? ahead + lasts : ahead;
+    return peak >= least && due >= 0 && due < seconds;
+  });
+};
+const pauses = (audio, row) => {
   if (audio.paused) return true;
   const fader = faderOf(audio);
   const samples = new Float32Array(fader.meter.fftSize);
   fader.meter.getFloatTimeDomainData(samples);
   const level = Math.hypot(...samples) / Math.sqrt(samples.length);
   highest = Math.max(highest, level);
-  if (level >= Math.max(INAUDIBLE, FADED * highest)) fader.heardAt = context.currentTime;
-  return context.currentTime - fader.heardAt >= PAUSE;
+  const least = INAUDIBLE * (highest >= INAUDIBLE ? Math.min(1, fader.gain.value) : 1);
+  if (level >= Math.max(least, FADED * highest)) fader.heardAt = context.currentTime;
+  const quiet = context.currentTime - fader.heardAt;
+  return quiet >= PAUSE && !goesOn(row, audio.currentTime - SOON, LULL - quiet);
 };
 watch(["sound", "others", "volume"], () => (highest = 0));
 
@@ -73,7 +89,8 @@ export const sound = (time) => {
     if (isHeard) setLevel(audio, levelOf(each[i], each[i] === first));
     playAt(audio, isHeard ? soundAt(time, each[i], audio.duration) : null);
   });
-  const fillsPause = ["auto", "synthetic"].includes(draft.audio) && audios.map(pauses).every(Boolean);
+  const fillsPause =
+    ["auto", "synthetic"].includes(draft.audio) && audios.map((audio, i) => pauses(audio, each[i])).every(Boolean);
   const isReplaced = soundRows().some((row) => row.sound.id || !hasNew);
   source.muted = isReplaced && !hasOwn && !fillsPause;
 };

@@ -99,6 +99,8 @@ def test_a_short_clip_is_decided_by_the_recording_beyond_its_end(tmp_path, monke
         (SURF, "building", "sea"),
         ({"Thunder": 0.55, "Ocean": 0.45}, "water", "sea"),
         ({"Ocean": 0.9, "Thunder": 0.1}, "sky", "sea"),
+        ({"Ocean": 0.5, "Stream": 0.4, "Thunder": 0.06, "Wind": 0.04}, "sky", "thunderstorm"),
+        ({"Ocean": 0.55, "Stream": 0.44, "Thunder": 0.01}, "sky", "sea"),
         ({"Ocean": 0.5, "Speech": 0.3, "Aircraft": 0.2}, "sky", "sea"),
     ],
 )

@@ -19,6 +19,10 @@ PROMPT = "This is a sound of {}."
 WINDOW_SECONDS = 5.0
 """Length of the sound that is scored at once, as in ESC-50."""
 HOP_SECONDS = 1.0
+BEST_LOGIT = 1.0
+"""Logit of the likeliest class, about that of a sound which the tagger recognises."""
+SHARPNESS = 2.0
+"""Factor on the distance from it. A class then outweighs "no effect" from 0.3 of the best score on."""
 _LEAST = 1e-6
 
 
@@ -61,8 +65,9 @@ class ClapListener(Tagger):
         scores = np.stack([self.scores(waveform[start : start + length]) for start in starts])
         centres = (starts + length / 2) / self.sample_rate
         curves = np.stack([np.interp(tags.times, centres, each) for each in scores.T], 1)
-        curves = curves.clip(_LEAST, 1 - _LEAST)
-        return replace(tags, logits=np.log(curves / (1 - curves)).astype(np.float32))
+        # The scores share a total of 1 among many similar classes, so only their ratios say something.
+        ratios = (curves / curves.max(1, keepdims=True)).clip(_LEAST)
+        return replace(tags, logits=(BEST_LOGIT + SHARPNESS * np.log(ratios)).astype(np.float32))
 
 
 def _load(folder: Path, variant: str | None) -> tuple[Any, Any]:

@@ -18,6 +18,11 @@ from soundini.soundtrack.names import class_of, faded_shares, sayable, snowy_for
 
 CLOSE = 0.25
 """Fraction of the likeliest guess from which another is close to it."""
+UNSURE = 0.6
+"""Probability of the likeliest effect below which a passage is unclear: between 0.5 and 0.6, half of the recordings are of
+another."""
+CONCEIVABLE = 0.02
+"""Probability from which a guess that suits the region replaces an unsure one that does not."""
 
 Table = Mapping[str, SoundClass]
 
@@ -66,14 +71,15 @@ def decided(
 def _choose(
     shares: np.ndarray, kind: str, rows: Sequence[SoundClass], parts: Sequence[str]
 ) -> SoundClass:
-    """Return the likeliest class of a kind, or of a close guess if only that suits the region."""
+    """Return the likeliest class of a kind, or of the best guess that suits the region if it is close or the kind is unsure."""
     kinds = np.array([row.kind for row in rows])
     suits = np.array([_suits(row, parts) for row in rows])
     if kind != NO_EFFECT and not suits[kinds == kind].any():
         # An edit that only draws has no models for the others.
         barred = {NO_EFFECT, SAMPLED} if kind in all_effects() else {NO_EFFECT}
         rivals = [row.kind for row in rows if _suits(row, parts) and row.effect not in barred]
-        totals = {kind: CLOSE * shares[kinds == kind].sum()}
+        share = shares[kinds == kind].sum()
+        totals = {kind: CLOSE * share if share >= UNSURE else min(CLOSE * share, CONCEIVABLE)}
         totals |= {rival: shares[kinds == rival].sum() for rival in rivals}
         kind = max(totals, key=totals.__getitem__)
     return rows[int(np.where(kinds == kind, shares * np.where(suits, 1, CLOSE), -1).argmax())]

@@ -10,13 +10,10 @@ import numpy as np
 from soundini.errors import Message, Option
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED
-from soundini.soundtrack.deciding import runs_of
+from soundini.soundtrack.deciding import UNSURE, runs_of
 from soundini.soundtrack.hearing import SoundTrack
 from soundini.soundtrack.names import short_name, snowy_forms
 
-UNSURE = 0.6
-"""Probability of the likeliest effect below which a passage is unclear: between 0.5 and 0.6, half of the recordings are of
-another."""
 UNSURE_CLASS = 0.2
 """Probability of the likeliest class below which there is only a heap of guesses to sample."""
 RIVAL = 0.5

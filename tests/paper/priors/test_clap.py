@@ -9,6 +9,7 @@ import transformers
 import hub_factory as hub
 from soundini.hearing.clap import PROMPT, ClapListener
 from soundini.media.synthetic.sounds import crackle
+from soundini.soundtrack.deciding import UNSURE
 
 
 @pytest.fixture(scope="module")
@@ -26,6 +27,18 @@ def test_scores_are_those_of_transformers(folder):
     scores = listener.scores(waveform)
     np.testing.assert_allclose(scores, [by_name[name] for name in names], rtol=1e-3)
     assert scores.max() > 2 * scores.min()
+
+
+@pytest.mark.parametrize(
+    ("leading", "effect"),
+    [({"Rain": 30}, "rain"), ({"Speech": 30}, "none"), ({"Speech": 30, "Rain": 20}, "rain")],
+)
+def test_a_clear_lead_counts_however_low_its_score(folder, monkeypatch, leading, effect):
+    listener = ClapListener(folder)
+    scores = np.array([leading.get(name, 1) for name in listener.classes])
+    monkeypatch.setattr(listener, "scores", lambda _: scores / scores.sum())
+    (shares,) = listener(crackle(1.0, listener.sample_rate).samples[0], np.array([0.5]))
+    assert shares[np.array(listener.effects) == effect].sum() > UNSURE
 
 
 def test_what_it_hears_is_printed_and_drawn(place, folder, server, run, monkeypatch):

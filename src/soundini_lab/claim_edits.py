@@ -260,7 +260,9 @@ class Examiner:
 
 def _recipe(case: Case, variant: Variant) -> Recipe:
     """Return the settings. In the coarse ones, all methods get as many views, and only the losses make the edit."""
-    recipe = load_preset(SMALL_PACK).replace(seed=case.seed, window__stride=1)
+    # With this look, nothing is composited that a loss could be credited with.
+    recipe = load_preset(SMALL_PACK).replace(seed=case.seed, window__stride=1, effect__look=2)
+    recipe = recipe.replace(sound__release=0.9)
     if variant.is_shipped:
         return recipe.replace(**variant.settings)
     recipe = recipe.replace(

@@ -20,6 +20,7 @@ from soundini.media.video import Video
 from soundini.models.store import downloads_folder, find_entry, mismatch, models_folder
 from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.sampling.palette import Palette
 
 pytestmark = [
     pytest.mark.long,
@@ -176,6 +177,31 @@ def test_two_sounds_make_two_things_of_one_seed_and_neither_comes_without_l_sg(t
     for thing, sound in enumerate((crackle(3.0), surf(3.0))):
         assert seen(sound)[thing] > 0.8
         assert seen(sound, guidance__lambda_sound=0)[thing] < 0.1
+
+
+@pytest.mark.parametrize("heard_as", ["fire", "sea"])
+def test_a_plate_and_a_tile_have_no_texture_without_l_sg(towers, heard_as):
+    editor = SoundEditor.from_pretrained("paper-small")
+    frames = np.full((1, 128, 128, 3), 110, np.uint8)
+    mask = np.zeros((128, 128))
+    mask[16:] = 1
+    small = load_preset("paper-small").replace(
+        region__size=64, sampling__steps=12, sound__envelope="off", sound__heard_as=heard_as
+    )
+
+    def detail(weight):
+        recipe = small.replace(guidance__lambda_sound=weight)
+        edited = editor(frames, surf(1.0), mask=mask, recipe=recipe).frames[0, 64:116, 32:96]
+        return np.abs(np.diff(edited.mean(2), 2)).mean()
+
+    assert detail(0) < 0.5 * detail(1)
+
+
+def test_embers_are_suppressed_only_in_water_and_weather(towers):
+    looks = SoundEditor.from_pretrained("paper-small").pack.looks
+    words = ("ocean waves", "a flood", "a field of red poppies", "autumn leaves", "lava")
+    palette = Palette.of(looks, torch.stack([looks.embed_words(each) for each in words]))
+    assert palette.is_cold.tolist() == [True, True, False, False, False]
 
 
 @torch.no_grad()

@@ -300,6 +300,7 @@ class SoundEditor:
         where = yield from reading_region(
             frames, mask, asked, settings, reader, device, suited.by_frame
         )
+        where = replace(where, chosen=" or ".join(suited.names))
         planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
         for note in misses(planned):
             warnings.warn(str(note), stacklevel=2)

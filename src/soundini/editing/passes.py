@@ -334,7 +334,6 @@ def _place_of(region: Region, footage: Footage, recipe: Recipe) -> PaintedRegion
         region.is_object,
         spills,
         lambda: islice(_glimpses(region, footage), GLIMPSES),
-        is_named=bool(region.named),
         spot=spot_finder(footage) if region.chosen and not region.is_object else None,
     )
 

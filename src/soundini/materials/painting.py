@@ -44,14 +44,12 @@ class PaintedRegion:
         is_thing: whether it is known to be a thing.
         spills: whether a material may reach beyond it, and light what is around it.
         glimpses: yields the shares of the parts in a few early frames, each with its mask.
-        is_named: whether it is given by the names of parts, so that it goes on below whoever stands on it.
         spot: if the user gave no region, finds where an effect would stand, by its name and the number of the frame.
     """
 
     is_thing: bool
     spills: bool
     glimpses: Callable[[], Iterable[tuple[np.ndarray, np.ndarray]]]
-    is_named: bool = False
     spot: SpotFinder | None = None
 
     def is_a(self, test: Callable[[np.ndarray, np.ndarray], bool]) -> bool:

@@ -8,7 +8,6 @@ import pytest
 import torch
 
 import media_factory as make
-import paper_factory
 from soundini import SoundEditor, load_preset
 from soundini.base.boxes import Box
 from soundini.cli import main
@@ -20,7 +19,6 @@ from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import flow_between_boxes, to_model
-from soundini.paper.packs.loading import load_pack
 from soundini.paper.sampling.blending import Standing
 from soundini.paper.sampling.plan import at_hits
 from soundini.paper.sampling.renewal import fed, held
@@ -40,26 +38,12 @@ RECIPE = PRESET.replace(
     region__fill=False,
     window__stride=4,
 )
+pytestmark = pytest.mark.usefixtures("clip_home")
+IN_FRAME = {"region__fill": "auto", "effect__look": 2}
+"""As the jobs of release 0.10 fill a region."""
 COLD = {"window__warm": False}
 MASK = np.zeros((64, 96), np.float32)
 MASK[8:56, 24:72] = 1
-
-
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory):
-    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("small"))
-
-
-@pytest.fixture(autouse=True)
-def home(installed, monkeypatch):
-    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
-
-
-@pytest.fixture(scope="module")
-def pack(installed):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("SOUNDINI_HOME", str(installed))
-        return load_pack("paper-small")
 
 
 @pytest.fixture(scope="module")
@@ -139,14 +123,14 @@ def test_a_calm_shot_renews_the_keyframe_before_and_now_and_then_its_shapes(pack
 
 
 def test_a_pan_takes_more_steps_and_leaves_no_ground_bare(pack, fire, asked):
-    frames = steady(pack, panning(9, 3) // 4 + 100, fire, region__fill="auto")
+    frames = steady(pack, panning(9, 3) // 4 + 100, fire, **IN_FRAME)
     assert [inputs.renewal for inputs in asked] == [ANEW, MOVED, MOVED]
     assert asked[2].drafts.min() > 0.9
     assert frames[:, 8:56, 24:72].mean(3).min() > 190
 
 
 def test_a_cut_and_another_sound_start_from_noise(pack, fire, asked):
-    steady(pack, 13, fire, heard_as="0s:fire,0.6s:sea", region__fill="auto")
+    steady(pack, 13, fire, heard_as="0s:fire,0.6s:sea", **IN_FRAME)
     assert [inputs.renewal for inputs in asked] == [ANEW, CALM, ANEW, CALM]
     is_plain = [bool(inputs.source.std((2, 3)).max() == 0) for inputs in asked]
     assert is_plain == [False, False, True, True], (
@@ -186,7 +170,7 @@ def test_a_surface_is_cropped_tightly_and_takes_the_light_of_the_scene(pack, fir
     mask[56:] = 1
     day = np.full((1, 96, 192, 3), 170, np.uint8)
     day[:, 56:, :48] = 60
-    settings = {"mask": mask, "region__fill": "auto", "region__size": 64}
+    settings = {"mask": mask, "region__size": 64, **IN_FRAME}
     lit, dusk = (steady(pack, frames, fire, **settings)[0] for frames in (day, day // 6))
     height, width = asked[0].source.shape[-2:]
     assert width > 3 * height
@@ -276,6 +260,21 @@ def test_flames_rise_in_a_still_scene(pack, fire, asked):
     assert resting == pytest.approx(0, abs=0.1)
 
 
+@pytest.mark.parametrize("heard_as", ["fire", "sea"])
+def test_a_quiet_frame_is_calmer_whatever_the_prior_makes(pack, fire, monkeypatch, heard_as):
+    def paint(_pack, inputs, _recipe, _state):
+        x = (torch.arange(inputs.source.shape[-1]) // 2 % 2 * 0.8 + 0.2).expand_as(inputs.source)
+        yield SamplingStep(0, 1, 0, -1, x, x, {})
+
+    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    settings = {"sound__envelope": "0s:1,0.15s:1,0.25s:0.28,0.35s:1", "sampling__drift__speed": 0}
+    frames = edit(pack, 5, fire, sound__heard_as=heard_as, **settings)[:, 8:56, 24:72].mean(3)
+    amounts = (
+        (frames > 100).mean((1, 2)) if heard_as == "fire" else frames[:, 8:-8, 8:-8].std((1, 2))
+    )
+    assert 0 < amounts[2] < 0.55 * amounts[[0, 4]].min()
+
+
 def test_a_box_has_no_corners(pack, fire, asked):
     change = steady(pack, 1, fire, region__feather=0.1)[0] - 1.0 * still(1)[0]
     assert change[32, 48].mean() > 200
@@ -304,8 +303,10 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
 
 
 @pytest.mark.long
-def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path):
-    place = {"mask": MaskRequest(box="24,8,48,48"), "models": "paper-small", "recipe": RECIPE}
+@pytest.mark.parametrize("fill", [False, True])
+def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path, fill):
+    recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill else "")
+    place = {"mask": MaskRequest(box="24,8,48,48"), "models": "paper-small", "recipe": recipe}
 
     def run(name, store=None):
         request = EditRequest(video=media[0], sound=str(media[1]), output=tmp_path / name, **place)

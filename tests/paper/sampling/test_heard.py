@@ -7,16 +7,10 @@ import pytest
 import torch
 
 import media_factory as make
-import paper_factory
 from soundini.editing.files import prepare_edit
 from soundini.editing.way import choose_ways
 from soundini.hearing.tagger import Tagger
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
-
-
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory):
-    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("heard"))
 
 
 @pytest.fixture

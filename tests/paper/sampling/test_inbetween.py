@@ -76,3 +76,11 @@ def test_stretched_noise_stays_white():
     carried = carry_noise(noise, fresh, zoom)[1]
     assert (carried[..., 1:] * carried[..., :-1]).mean().abs() < 0.05
     assert torch.isin(carried, noise[0]).float().mean() == pytest.approx(0.5, abs=0.05)
+
+
+def test_no_frame_is_softer_than_its_keyframes():
+    generator = torch.Generator().manual_seed(0)
+    pictures = 0.3 * torch.randn(2, 3, SIDE // 2, SIDE // 2, generator=generator)
+    pictures = torch.nn.functional.interpolate(pictures, SIDE, mode="bicubic")
+    detail = between(pictures, [0, 10], 11, step=0.25).diff(dim=3).std((1, 2, 3))
+    assert detail.min() > 0.88 * detail.max()

@@ -10,7 +10,6 @@ import torch
 import torch.nn.functional as F
 
 import media_factory as make
-import paper_factory
 from soundini import SoundEditor, edit_file, load_preset
 from soundini.base.boxes import bounds
 from soundini.cli import main
@@ -44,16 +43,7 @@ NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.flo
 MASK = np.zeros((64, 96), np.float32)
 MASK[12:52, 20:76] = 1
 INSIDE = MASK > 0
-
-
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory):
-    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("light"))
-
-
-@pytest.fixture(autouse=True)
-def home(installed, monkeypatch):
-    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+pytestmark = pytest.mark.usefixtures("clip_home")
 
 
 @pytest.fixture(scope="module")

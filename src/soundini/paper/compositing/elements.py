@@ -27,10 +27,11 @@ from soundini.materials.painting import PaintedRegion
 from soundini.paper.compositing.backdrop import Backdrop
 from soundini.scene.layers import FOREGROUND, LIVING
 
-GROWTH = 0.7
+GROWTH = 0.75
 """Exponent of the level in the height of flames."""
-KINDLING = 0.08
-"""Seconds in which flames grow to two thirds of a new height, and an explosion to two thirds of its first size."""
+KINDLING = 0.05
+BURSTING = 0.08
+"""Seconds in which flames get two thirds of the way to a new height, and an explosion to its first size."""
 LICKING = 1.7
 """Speed of the eddies in flames, in their heights a second."""
 SWELLING = 0.2
@@ -47,8 +48,9 @@ OUTLASTS = 0.8
 SHINE = 9.0
 BLOOM = 0.5
 """Light on what is near, in multiples of its own, and the brightness of the halo."""
-SOOT = 0.5
-"""Share of its light that the scene loses behind flames. By day they would look pale without that."""
+SOOT = 0.4
+CHAR = 0.7
+"""Share of its light that the scene loses around flames, and below them. By day they would look pale without that."""
 BOLT = 0.07
 """Seconds in which a bolt falls to a third."""
 FLASH = np.array([0.8, 0.85, 1.0], np.float32)
@@ -73,7 +75,7 @@ class _Site:
     opacity: float = 1.0
 
 
-class Blaze:
+class PlateCompositor:
     """Keeps flames or explosions in their places through successive frames."""
 
     def __init__(self, place: PaintedRegion, *, bursts: bool) -> None:
@@ -135,7 +137,7 @@ class Blaze:
         if (box := box_above(scene.matte, 0.25 * float(scene.matte.max()))) is None:
             return None
         top, foot, left, right = np.ravel([(s.start, s.stop) for s in box]) / scene.size[0]
-        return Spot(foot, (left + right) / 2, foot - top, right - left)
+        return Spot(foot, (left + right) / 2, 0.85 * (foot - top), right - left)
 
     def _hidden_by(self, scene: Scene, spot: Spot) -> tuple[str, ...]:
         """Name the figures that can stand in front. What burns does not."""
@@ -150,6 +152,13 @@ class Blaze:
 def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
     """Return a row of flames as premultiplied RGBA. Eddies rise through them."""
     layer = np.zeros((*at.scene.size, 4), np.float32)
+    rows, columns = (each / len(layer) for each in at.scene.coarse_grid)
+    below, aside = (
+        (rows - spot.row) / (0.09 * spot.height),
+        (columns - spot.column) / (0.6 * spot.width + 0.01),
+    )
+    away = (below**2 + aside**2) / max(site.size, 0.01)
+    layer[..., 3] = at.scene.enlarged(CHAR * np.exp(-(np.minimum(away, 4) ** 2)))
     plate = _keyed(_hot(site.picture, 1.15))
     count = 1 + min(round(1.8 * spot.width / spot.height), 8)
     for number, along in enumerate(np.linspace(-1, 1, count + 2)[1:-1].tolist()):
@@ -165,7 +174,7 @@ def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
     """Return an explosion as premultiplied RGBA. It bursts and swells, and its head rises from its base."""
     layer = np.zeros((*at.scene.size, 4), np.float32)
     age = site.age + float(at.cue.durations[0]) / 2
-    grown = -math.expm1(-age / KINDLING) * (0.7 + SWELLING * math.sqrt(age))
+    grown = -math.expm1(-age / BURSTING) * (0.7 + SWELLING * math.sqrt(age))
     size = min(spot.height, 1.1 * spot.width, spot.row + 0.25) * site.size * grown
     plate = _billowing(site, at.scene.brightness, 1.15 + math.exp(-age / 0.15))
     for number, (aside, high, wide, rises) in enumerate(PUFFS):
@@ -295,7 +304,7 @@ def _with_layer(
     glow = small * np.ptp(small, axis=2, keepdims=True)
     around = 0.5 * blur(glow, 0.05 * len(glow)) + 1.5 * blur(glow, 0.16 * len(glow))
     light = SHINE * scale(around, 1 - scene.coarse_parts("sky").clip(0, 1))
-    soot = SOOT * smoothstep(blur(glow.max(2), 0.04 * len(glow)), 0.02, 0.25)
+    soot = SOOT * np.tanh(3 * blur(glow.max(2), 0.09 * len(glow)))
     factors = scale(lit_by(scene.coarse(picture), light), 1 - soot * (1 - scene.coarse(hidden)))
     picture = picture * scene.enlarged(factors)
     picture = add_scaled(scale(colours, 1 - hidden), picture, 1 - layer[..., 3] * (1 - hidden))

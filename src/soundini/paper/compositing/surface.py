@@ -25,7 +25,7 @@ OVERLAP = 0.125
 EVENED = 0.75
 """Share of its broadest changes that a picture loses. They would show where each tile lies."""
 SHARPENING = 0.5
-SURF = (0.6, 0.85)
+SURF = (0.48, 0.7)
 RIPPLES = (1.3, 2.4)
 """Tiles of rough and of calm water, across and down, in one of the plane. Waves are wider than high."""
 CALM = (0.33, 0.88)
@@ -35,7 +35,7 @@ CALM_CONTRAST = 0.07
 WATER_SATURATION = 0.62
 FULL_FROM = 0.1
 """Level from which water and skies cover their region."""
-WADING = (0.03, 0.06)
+WADING = (0.055, 0.08)
 """Depth of calm and of rough water at the lowest row, in picture heights."""
 GLOSS = (0.42, 0.2)
 """How much of the scene they mirror."""
@@ -57,7 +57,7 @@ def is_water(look: Look) -> bool:
     return "water" in look.parts
 
 
-class Surface:
+class TileCompositor:
     """Follows a surface through successive frames, and lays pictures on it.
 
     Args:
@@ -83,7 +83,7 @@ class Surface:
         if plane is None or not scene.matte.any():
             return scene.picture, scene.matte
         is_wet = plane.orientation is FLOOR and is_water(self._look)
-        reach = _below_figures(scene) if is_wet and self._place.is_named else scene.matte
+        reach = _below_figures(scene) if is_wet and self._place.spills else scene.matte
         rough = float(smoothstep(at.level, *CALM))
         look, order = self._colours(at, plane, picture, reach, rough)
         if is_wet or plane.orientation is CEILING:
@@ -97,7 +97,7 @@ class Surface:
         if is_wet:
             alpha = _waded(scene, alpha, front, near * lerp(*WADING, rough) * (0.6 + 0.8 * order))
             look = _mirroring(scene, look, alpha, near, rough)
-        elif not self._place.is_named:
+        else:
             alpha *= 1 - front
         if plane.orientation is CEILING:
             return self._overhead(scene, look * float(lerp(*GLOOM, at.level)), alpha, strength)
@@ -161,7 +161,9 @@ def seamless(picture: np.ndarray) -> np.ndarray:
     for _ in range(2):
         head, tail = picture[: len(ramp)], picture[side:]
         lead = 4 * ramp * (1 - ramp) * blur(grey(head) - grey(tail), 1.5)
-        joined = blend(tail, head, smoothstep(ramp + lead, 0.3, 0.7))
+        share = smoothstep(ramp + lead, 0.3, 0.7)
+        # Broad colours change over all of the overlap.
+        joined = blend(tail, head, share) + scale(blur(head - tail, len(ramp) / 4), ramp - share)
         picture = np.concatenate([joined, picture[len(ramp) : side]]).swapaxes(0, 1).copy()
     return picture
 
@@ -195,7 +197,7 @@ def _below_figures(scene: Scene) -> np.ndarray:
     """Return the matte, continued over the feet of whoever stands on it."""
     side = round(2 * WADING[1] * scene.size[0]) | 1
     near = cv2.dilate(scene.matte, np.ones((side, side), np.uint8))
-    return np.maximum(scene.matte, near * (cv2.dilate(scene.layers.front, None) > 0.02))
+    return np.maximum(scene.matte, near * (cv2.dilate(scene.layers.front, np.ones((3, 3))) > 0.02))
 
 
 def _waded(scene: Scene, wet: np.ndarray, front: np.ndarray, depth: np.ndarray) -> np.ndarray:

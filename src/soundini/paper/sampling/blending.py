@@ -27,7 +27,7 @@ BACKDROP_GUIDANCE = 0.65
 PERSPECTIVE = 0.6
 SHADING = 0.6
 """Exponent of the old ground's brightness in that of the new."""
-CALMEST = 0.25
+CALMEST = 0.12
 """Share of its contrast that a surface keeps in silence."""
 STRUCTURE = 0.25
 """Weight of the loss that keeps the shapes of a subject."""

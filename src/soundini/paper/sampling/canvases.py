@@ -22,10 +22,11 @@ from soundini.cues.sheet import MARK_STEP
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.hearing.table import MOTIONS, Look
+from soundini.kit.compose import FULL_MASK
 from soundini.materials.painting import PaintedRegion
 from soundini.paper.compositing.backdrop import Backdrop
-from soundini.paper.compositing.elements import Blaze, with_bolt
-from soundini.paper.compositing.surface import Surface, is_water
+from soundini.paper.compositing.elements import PlateCompositor, with_bolt
+from soundini.paper.compositing.surface import TileCompositor, is_water
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.blending import BACKDROP_GUIDANCE, Filling, blazes, lies, stands
@@ -56,6 +57,11 @@ RETURN = 0.35
 """Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
 PLATE_START = 0.82
 """Noise level from which a plate is sampled. It starts as a spot of the target's colour, or the fire would be a small one."""
+_CLOUD = (0.5, 0.56, 0.56)
+_FLAMES = (0.75, 0.78, 0.55)
+_BOLT = (0.5, 0.7, 0.02)
+_AROUND_BOLT = (0.5, 0.8, 0.4)
+"""Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
 _BLACK = -0.96
 _SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
 
@@ -208,17 +214,14 @@ class CanvasSampler(ChainSampler):
                 return (yield from in_frame(batch))
             if chain is None or not self.goes_on(window):
                 chain = _Chain(self, window)
+            # One kind of sound fades into the next.
+            fading = before if before is not chain and batch.shared else None
             pictures = yield from chain.pictures(window, steps)
             frames = list(batch.frames)
             for i in range(batch.shared, len(frames)):
                 edited = chain.shown(frames[i], window.start + i, pictures[i])
-                if (
-                    before
-                    and before is not chain
-                    and batch.shared
-                    and self.dynamics.held[window.start]
-                ):
-                    old = before.shown(frames[i], window.start + i, before.last)
+                if fading:
+                    old = fading.shown(frames[i], window.start + i, fading.last)
                     share = i / (len(frames) - 1)
                     edited = cv2.addWeighted(edited, share, old, 1 - share, 0)
                 frames[i] = replace(frames[i], edited=edited)
@@ -232,7 +235,7 @@ class _Chain:
 
     last: Tensor
     _origin: Tensor
-    _compositor: Surface | Blaze
+    _compositor: TileCompositor | PlateCompositor
 
     def __init__(self, sampler: CanvasSampler, first: Window) -> None:
         self._sampler = sampler
@@ -246,10 +249,8 @@ class _Chain:
         side = stride * max(1, round(sampler.recipe.region.size / stride))
         self._everywhere = torch.ones(1, 1, side, side, device=sampler.pack.device)
         self._core = self._everywhere
-        if self._is_plate:  # flames stand on the lower edge
-            self._core = (
-                self._ellipse(0.5, 0.56, 0.56) if self._bursts else self._ellipse(0.75, 0.78, 0.55)
-            )
+        if self._is_plate:
+            self._core = self._ellipse(*(_CLOUD if self._bursts else _FLAMES))
 
     def _ellipse(self, row: float, high: float, wide: float) -> Tensor:
         places = torch.linspace(0, 1, self._everywhere.shape[-1]).to(self._everywhere)
@@ -263,12 +264,8 @@ class _Chain:
         sampler = self._sampler
         rows = sampler.new_keyframes(window)
         if not rows:
-            steps.finish(
-                window,
-                FinishedWindow(np.zeros(0), steps.losses, WarpSums(), 0),
-                is_new=True,
-                steps=0,
-            )
+            nothing = FinishedWindow(np.zeros(0), steps.losses, WarpSums(), 0)
+            steps.finish(window, nothing, is_new=steps.stored(window) is None, steps=0)
             return [self.last] * len(window)
         keys = [row - window.start for row in rows]
         finished = stored = steps.stored(window)
@@ -292,18 +289,18 @@ class _Chain:
         cover = torch.ones_like(sampled[:, :1])
         # Black is 0 here, so that it stays black where detail is restored.
         keyframes = SampledKeyframes(keys, sampled + 1, 0 * cover, cover, hits.tolist())
-        nothing = sampled.new_zeros(len(window), *sampled.shape[1:])
+        black = sampled.new_zeros(len(window), *sampled.shape[1:])
         still = FlowPairs.still(self._everywhere.expand(len(window) - 1, -1, -1, -1))
-        return (inbetween(keyframes, nothing, still, sampler.pack.flow) - 1).split(1)
+        return (inbetween(keyframes, black, still, sampler.pack.flow) - 1).split(1)
 
     def _begin(self, sampled: Tensor) -> None:
         self._origin = self.last = sampled[:1]
         second = _array(sampled[-1:])
         if self._is_plate:
-            self._compositor = Blaze(self._sampler.place, bursts=self._bursts)
+            self._compositor = PlateCompositor(self._sampler.place, bursts=self._bursts)
         else:
             calm = second if self._second == CALM_WATER else None
-            self._compositor = Surface(self._look, self._sampler.place, calm)
+            self._compositor = TileCompositor(self._look, self._sampler.place, calm)
             self._bolt = second if self._second == BOLT else None
 
     def shown(self, frame: Frame, row: int, picture: Tensor) -> np.ndarray:
@@ -334,7 +331,7 @@ class _Chain:
         assert sampler.palette is not None
         goes_on = window is not self._first
         indices = sampler.cues.frames[rows].tolist()
-        embeds = self._targets([window.start, *rows])
+        embeds = self._targets([window.start, *rows]).to(core)
         source = sampler.palette.colours[rows].to(core)[..., None, None] * self._everywhere
         focus = core.expand(len(rows), -1, -1, -1)
         drafts = None
@@ -346,37 +343,45 @@ class _Chain:
         # Fire has to change more than L_flow would allow.
         paired = self._everywhere * (not self._is_plate)
         pairs = FlowPairs.still(paired.expand(len(rows) - 1 + goes_on, -1, -1, -1))
-        phrases = sampler.phrases
-        if self._second == BOLT:
-            phrases = {index: {CLOUDS: 1.0} for index in indices}
-        strength = core.new_ones(len(rows))
-        if second := sampler.second_phrase(window):
-            indices.append(indices[-1] + MARK_STEP)
-            phrases = {**phrases, indices[-1]: {second: 1.0}}
-            embeds = torch.cat([embeds, self._target(second)])
-            pairs = pairs.followed_by(FlowPairs.still(0 * core))
-            beside, own, weight = source[:1], core, 1.0
-            if second == BOLT:  # it starts as a faint line on a plate, with all the guidance
-                beside, own = torch.full_like(beside, _BLACK), self._ellipse(0.5, 0.8, 0.4)
-                drafts = torch.cat([source, beside + 2 * self._ellipse(0.5, 0.7, 0.02)])
-                weight = 1 / BACKDROP_GUIDANCE
-            source, focus = torch.cat([source, beside]), torch.cat([focus, own])
-            strength = torch.cat([strength, weight * strength[:1]])
-        embeds = embeds.to(core)
-        return WindowInputs(
+        inputs = WindowInputs(
             indices=tuple(indices),
             source=source,
-            mask=(3 * focus).clamp(max=1),
+            mask=(FULL_MASK * focus).clamp(max=1),
             sound_embeds=embeds[1:],
-            strength=strength,
+            strength=core.new_ones(len(rows)),
             pairs=pairs,
             anchor=self.last if goes_on else None,
-            own_terms=(*sampler.terms, *sampler.embers(rows + rows[-1:] * bool(second))),
+            own_terms=(*sampler.terms, *sampler.embers(rows)),
             focus=focus,
             drafts=drafts,
             renewal=sampler.renewal(window),
             anchor_embed=embeds[:1] if goes_on else None,
-            phrases=phrases,
+            phrases={i: {CLOUDS: 1.0} for i in indices}
+            if self._second == BOLT
+            else sampler.phrases,
+        )
+        return self._with_second(inputs, rows) if sampler.second_phrase(window) else inputs
+
+    def _with_second(self, inputs: WindowInputs, rows: list[int]) -> WindowInputs:
+        """Add calm water or a bolt to the first keyframes of a tile. L_DSG pairs it with them, and L_flow does not."""
+        source, focus, drafts, strength = inputs.source[:1], self._everywhere, None, 1.0
+        if self._second == BOLT:  # it starts as a line on a plate, with all the guidance
+            source, focus = torch.full_like(source, _BLACK), self._ellipse(*_AROUND_BOLT)
+            drafts = torch.cat([inputs.source, source + 2 * self._ellipse(*_BOLT)])
+            strength = 1 / BACKDROP_GUIDANCE
+        index = inputs.indices[-1] + MARK_STEP
+        return replace(
+            inputs,
+            indices=(*inputs.indices, index),
+            source=torch.cat([inputs.source, source]),
+            mask=torch.cat([inputs.mask, (FULL_MASK * focus).clamp(max=1)]),
+            sound_embeds=torch.cat([inputs.sound_embeds, self._target(self._second).to(focus)]),
+            strength=torch.cat([inputs.strength, strength * inputs.strength[:1]]),
+            pairs=inputs.pairs.followed_by(FlowPairs.still(0 * focus)),
+            own_terms=(*self._sampler.terms, *self._sampler.embers([*rows, rows[-1]])),
+            focus=torch.cat([inputs.mask, focus]),
+            drafts=drafts,
+            phrases={**inputs.phrases, index: {self._second: 1.0}},
         )
 
     def _targets(self, rows: list[int]) -> Tensor:

@@ -82,9 +82,19 @@ class Dynamics:
         kinds = np.array([_kind_of(name, look, words) for name, look in shown.looks.items()])
         begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT))
         runs = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
-        course = np.concatenate([_since_hit(*run) for run in runs], 1)
+        age, peak, smoke = np.concatenate([_since_hit(*run) for run in runs], 1)
         return cls(
-            level, held, is_hit, *course, flowing, travel, cues.camera, looks[most], kinds[most]
+            level,
+            held,
+            is_hit,
+            age,
+            peak,
+            smoke,
+            flowing,
+            travel,
+            cues.camera,
+            looks[most],
+            kinds[most],
         )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:

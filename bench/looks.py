@@ -255,7 +255,9 @@ def losses(looks: Looks) -> None:
     }
     tiles: list[Tile] = []
     for name, settings in ways.items():
-        recipe = override(load_preset("paper-small"), [STEADY, "window.stride=5", *settings])
+        recipe = override(
+            load_preset("paper-small"), [STEADY, "window.stride=5", "effect.look=2", *settings]
+        )
         edited = editor(frames, waves, region="ground", frame_rate=rate, recipe=recipe).frames
         tiles += [(f"{name}, frame {i}", edited[i]) for i in (0, 5, 10)]
     looks.save("losses", tiles, (426, 240), 3)

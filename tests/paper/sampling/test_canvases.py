@@ -208,3 +208,21 @@ def test_a_tile_repeats_without_a_seam_or_a_mirror():
         steps = np.abs(np.diff(lines, axis=0, append=lines[:1])).mean(1)
         assert steps.max() < 2 * np.median(steps)
         assert np.abs(lines - lines[::-1]).mean() > 0.05
+
+
+@pytest.mark.parametrize("heard_as", ["sea", "fire", "explosion", "thunderstorm"])
+@pytest.mark.parametrize("size", [(9, 17), (120, 31)])
+def test_frames_of_any_shape_are_edited(pack, asked, heard_as, size):
+    frames = np.stack([cv2.resize(make.texture(96, 128, 0) // 4, size[::-1])] * 3)
+    mask = np.ones(size, np.float32)
+    mask[0] = 0
+    assert (edit(pack, noise(0), heard_as, mask, frames) != frames).any()
+
+
+@pytest.mark.parametrize("heard_as", ["sea", "fire"])
+def test_black_bars_stay_black(pack, asked, heard_as):
+    frames = np.stack([make.texture(96, 128, 0) // 2 + 60] * 3)
+    frames[:, :, :20] = frames[:, :, -20:] = 0
+    edited = edit(pack, noise(0), heard_as, GROUND, frames)
+    assert not edited[:, :, :20].any()
+    assert np.abs(edited - 1.0 * frames)[:, 60:, 24:-24].mean() > 10

@@ -49,7 +49,7 @@ SHINE = 9.0
 BLOOM = 0.5
 """Light on what is near, in multiples of its own, and the brightness of the halo."""
 SOOT = 0.4
-CHAR = 0.7
+CHAR = 0.6
 """Share of its light that the scene loses around flames, and below them. By day they would look pale without that."""
 BOLT = 0.07
 """Seconds in which a bolt falls to a third."""
@@ -152,13 +152,7 @@ class PlateCompositor:
 def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
     """Return a row of flames as premultiplied RGBA. Eddies rise through them."""
     layer = np.zeros((*at.scene.size, 4), np.float32)
-    rows, columns = (each / len(layer) for each in at.scene.coarse_grid)
-    below, aside = (
-        (rows - spot.row) / (0.09 * spot.height),
-        (columns - spot.column) / (0.6 * spot.width + 0.01),
-    )
-    away = (below**2 + aside**2) / max(site.size, 0.01)
-    layer[..., 3] = at.scene.enlarged(CHAR * np.exp(-(np.minimum(away, 4) ** 2)))
+    layer[..., 3] = _charred(at.scene, spot, site.size)
     plate = _keyed(_hot(site.picture, 1.15))
     count = 1 + min(round(1.8 * spot.width / spot.height), 8)
     for number, along in enumerate(np.linspace(-1, 1, count + 2)[1:-1].tolist()):
@@ -168,6 +162,15 @@ def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
         placed = Spot(spot.row + 0.05 * height, column, height, width)
         _over(layer, plate, placed, _Eddies(at.seed + number, LICKING * at.seconds, 0.18), 0.6)
     return layer
+
+
+def _charred(scene: Scene, spot: Spot, size: float) -> np.ndarray:
+    """Return the alpha of the burnt ground below flames."""
+    grid = scene.grid(3)
+    below, aside = grid[0] / scene.size[0] - spot.row, grid[1] / scene.size[0] - spot.column
+    away = (below / (0.1 * spot.height) + 0.3) ** 2 + (aside / (0.65 * spot.width + 0.01)) ** 2
+    mottled = scene.noise("burnt", (5 * scene.unit, 16 * scene.unit), grid)
+    return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))
 
 
 def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
@@ -262,7 +265,8 @@ def _keyed(plate: np.ndarray) -> np.ndarray:
     inside = np.minimum(ramp, 1 - ramp)
     # What is bright comes nearer to the border, so that no straight edge shows.
     inside = smoothstep(np.minimum(inside, inside[:, None]) * (0.4 + light), 0.01, 0.14)
-    return np.dstack([plate, light]) * (smoothstep(light, 0.06, 0.3) * inside)[..., None]
+    cooled = plate * inside[..., None] ** np.array([0, 0.5, 1.2], np.float32)
+    return np.dstack([cooled, light]) * (smoothstep(light, 0.06, 0.3) * inside)[..., None]
 
 
 def _over(

@@ -114,19 +114,22 @@ def test_water_lies_in_perspective_and_in_the_light_of_its_scene(pack, asked):
     assert CALM_WATER in asked[0].phrases[asked[0].indices[-1]]
 
 
-def test_a_figure_wades_and_is_mirrored(pack, asked, monkeypatch):
+@pytest.mark.parametrize(("figure", "is_cut_out"), [("person", False), ("vehicle", True)])
+def test_a_figure_wades_and_is_mirrored(pack, asked, monkeypatch, figure, is_cut_out):
     frames = np.full((1, 192, 256, 3), 120, np.uint8)
     frames[:, 40:150, 110:140] = (250, 20, 20)
     parts = np.zeros((len(PARTS), 96, 128), np.float32)
     parts[PARTS.index("ground"), 40:] = parts[PARTS.index("building"), :40] = 1
-    parts[:, 20:75, 55:70] = np.eye(len(PARTS))[PARTS.index("person"), :, None, None]
+    parts[:, 20:75, 55:70] = np.eye(len(PARTS))[PARTS.index(figure), :, None, None]
     monkeypatch.setattr(
         "soundini.paper.compositing.backdrop.Layers",
         lambda _, picture, figures: Layers(parts, picture),
     )
     mask = np.zeros((192, 256), np.float32)
     mask[80:] = 1
-    edited = edit(pack, noise(0), "sea", mask, frames, effect__amount=0.3)[0].astype(int)
+    mask[:150, 110:140] *= not is_cut_out  # as in the mask of a named part, which spreads
+    settings = {"effect__amount": 0.3, "region__spread": is_cut_out}
+    edited = edit(pack, noise(0), "sea", mask, frames, **settings)[0].astype(int)
     redness = (edited[..., 0] - edited[..., 1])[:, 116:134].mean(1)
     assert redness[60:130].min() > 200
     assert redness[146:149].max() < 150, "the feet are under water"

@@ -35,7 +35,7 @@ CALM_CONTRAST = 0.07
 WATER_SATURATION = 0.62
 FULL_FROM = 0.1
 """Level from which water and skies cover their region."""
-WADING = (0.055, 0.08)
+WADING = (0.055, 0.075)
 """Depth of calm and of rough water at the lowest row, in picture heights."""
 GLOSS = (0.42, 0.2)
 """How much of the scene they mirror."""
@@ -93,7 +93,7 @@ class TileCompositor:
         alpha = revealed(order, strength * reach)
         near = _nearness(plane, at)
         look = _lit(scene, look, near, plane.orientation)
-        front = scene.layers.hiding(0, scene.bystanders)
+        front = scene.layers.hiding(0, FOREGROUND if self._place.spills else scene.bystanders)
         if is_wet:
             alpha = _waded(scene, alpha, front, near * lerp(*WADING, rough) * (0.6 + 0.8 * order))
             look = _mirroring(scene, look, alpha, near, rough)
@@ -197,7 +197,8 @@ def _below_figures(scene: Scene) -> np.ndarray:
     """Return the matte, continued over the feet of whoever stands on it."""
     side = round(2 * WADING[1] * scene.size[0]) | 1
     near = cv2.dilate(scene.matte, np.ones((side, side), np.uint8))
-    return np.maximum(scene.matte, near * (cv2.dilate(scene.layers.front, np.ones((3, 3))) > 0.02))
+    solid = cv2.dilate(scene.layers.front, np.ones((5, 5)))  # a doubtful figure would drown
+    return np.maximum(scene.matte, near * smoothstep(solid, 0.5, 0.9))
 
 
 def _waded(scene: Scene, wet: np.ndarray, front: np.ndarray, depth: np.ndarray) -> np.ndarray:
@@ -208,7 +209,7 @@ def _waded(scene: Scene, wet: np.ndarray, front: np.ndarray, depth: np.ndarray) 
     rows = np.arange(len(wet), dtype=np.float32)[:, None]
     seen = rows + len(wet) * cv2.blur(depth, (9, 5))[columns]
     legs = covered(scene, Basin(0, depth[:, 0]), seen, wet[columns])
-    return np.minimum(lerp(wet, legs, front), wet)
+    return np.minimum(lerp(wet, legs, np.minimum(1.5 * front, 1)), wet)
 
 
 def _mirroring(

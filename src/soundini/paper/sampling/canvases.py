@@ -55,6 +55,8 @@ COOLED = 0.1
 """Share of smoke that an explosion gains, for which its shapes are renewed."""
 RETURN = 0.35
 """Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
+TINT = 0.75
+"""Share by which a tile returns to the colour of its target. The embedded prior makes sand and snow as blue as water."""
 PLATE_START = 0.82
 """Noise level from which a plate is sampled. It starts as a spot of the target's colour, or the fire would be a small one."""
 _CLOUD = (0.5, 0.56, 0.56)
@@ -245,6 +247,7 @@ class _Chain:
         self._bursts = sampler.bursts(first)
         self._second = sampler.second_phrase(first)
         self._bolt: np.ndarray | None = None
+        self._tint: Tensor | float = 0.0
         stride = sampler.pack.denoiser.stride
         side = stride * max(1, round(sampler.recipe.region.size / stride))
         self._everywhere = torch.ones(1, 1, side, side, device=sampler.pack.device)
@@ -296,6 +299,9 @@ class _Chain:
     def _begin(self, sampled: Tensor) -> None:
         self._origin = self.last = sampled[:1]
         second = _array(sampled[-1:])
+        if not (self._is_plate or self._second) and (palette := self._sampler.palette):
+            colour = palette.colours[self._first.stop - 1].to(sampled).view(1, 3, 1, 1)
+            self._tint = TINT * (colour - self._origin.mean((2, 3), keepdim=True))
         if self._is_plate:
             self._compositor = PlateCompositor(self._sampler.place, bursts=self._bursts)
         else:
@@ -312,7 +318,7 @@ class _Chain:
         seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
         figures = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
         at = Backdrop(frame, cue, sampler.recipe.seed, seconds, *figures, flowing=now.flowing[0])
-        edited, allowed = self._compositor.shown(at, _array(picture))
+        edited, allowed = self._compositor.shown(at, _array(picture + self._tint))
         if self._bolt is not None:
             edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
         return at.filmed(edited, allowed)

@@ -30,6 +30,9 @@ COLOURS = {
     "a river": (0.27, 0.46, 0.49),
     "storm clouds": (0.24, 0.27, 0.34),
     "a meadow": (0.36, 0.5, 0.2),
+    "snow": (0.86, 0.9, 0.96),
+    "sand": (0.82, 0.66, 0.44),
+    "dry earth": (0.55, 0.42, 0.3),
     "a wet street": (0.3, 0.34, 0.39),
 }
 """RGB in [0, 1]. The table was written by a language model."""

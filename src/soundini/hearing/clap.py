@@ -65,9 +65,11 @@ class ClapListener(Tagger):
         scores = np.stack([self.scores(waveform[start : start + length]) for start in starts])
         centres = (starts + length / 2) / self.sample_rate
         curves = np.stack([np.interp(tags.times, centres, each) for each in scores.T], 1)
-        # The scores share a total of 1 among many similar classes, so only their ratios say something.
-        ratios = (curves / curves.max(1, keepdims=True)).clip(_LEAST)
-        return replace(tags, logits=(BEST_LOGIT + SHARPNESS * np.log(ratios)).astype(np.float32))
+        # The scores share a total of 1 among many similar classes, so a low one counts by its ratio to the best.
+        curves = curves.clip(_LEAST, 1 - _LEAST)
+        relative = BEST_LOGIT + SHARPNESS * np.log(curves / curves.max(1, keepdims=True))
+        logits = np.maximum(relative, np.log(curves / (1 - curves)))
+        return replace(tags, logits=logits.astype(np.float32))
 
 
 def _load(folder: Path, variant: str | None) -> tuple[Any, Any]:

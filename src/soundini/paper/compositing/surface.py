@@ -24,7 +24,6 @@ OVERLAP = 0.125
 """Share of a picture's side over which its opposite edges are joined."""
 EVENED = 0.75
 """Share of its broadest changes that a picture loses. They would show where each tile lies."""
-SHARPENING = 0.5
 SURF = (0.48, 0.7)
 RIPPLES = (1.3, 2.4)
 """Tiles of rough and of calm water, across and down, in one of the plane. Waves are wider than high."""
@@ -145,9 +144,7 @@ def _ripples(calm: np.ndarray) -> Tile:
 
 
 def _tile(picture: np.ndarray) -> Tile:
-    light = grey(picture)
-    sharp = picture + SHARPENING * (light - cv2.blur(light, (3, 3)))[..., None]
-    return Tile.of(seamless(sharp).clip(0, 1).transpose(2, 0, 1))
+    return Tile.of(seamless(picture).clip(0, 1).transpose(2, 0, 1))
 
 
 def seamless(picture: np.ndarray) -> np.ndarray:

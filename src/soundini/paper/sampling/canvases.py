@@ -32,6 +32,7 @@ from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.blending import BACKDROP_GUIDANCE, Filling, blazes, lies, stands
 from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
+from soundini.paper.sampling.paste import sharpened
 from soundini.paper.sampling.plan import Span, Window, at_hits
 from soundini.paper.sampling.renewal import held
 from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
@@ -247,6 +248,8 @@ class _Chain:
         self._bursts = sampler.bursts(first)
         self._second = sampler.second_phrase(first)
         self._bolt: np.ndarray | None = None
+        # A tile of the embedded prior is soft, and off in colour.
+        self._is_mended = not (self._is_plate or sampler.pack.denoiser.is_latent)
         self._tint: Tensor | float = 0.0
         stride = sampler.pack.denoiser.stride
         side = stride * max(1, round(sampler.recipe.region.size / stride))
@@ -299,9 +302,9 @@ class _Chain:
     def _begin(self, sampled: Tensor) -> None:
         self._origin = self.last = sampled[:1]
         second = _array(sampled[-1:])
-        if not (self._is_plate or self._second) and (palette := self._sampler.palette):
-            colour = palette.colours[self._first.stop - 1].to(sampled).view(1, 3, 1, 1)
-            self._tint = TINT * (colour - self._origin.mean((2, 3), keepdim=True))
+        if self._is_mended and not self._second and (palette := self._sampler.palette):
+            colour = palette.colours[self._first.stop - 1].to(sampled).view(3, 1, 1)
+            self._tint = TINT * (colour - sampled[0].mean((1, 2), keepdim=True))
         if self._is_plate:
             self._compositor = PlateCompositor(self._sampler.place, bursts=self._bursts)
         else:
@@ -318,7 +321,9 @@ class _Chain:
         seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
         figures = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
         at = Backdrop(frame, cue, sampler.recipe.seed, seconds, *figures, flowing=now.flowing[0])
-        edited, allowed = self._compositor.shown(at, _array(picture + self._tint))
+        if self._is_mended:
+            picture = sharpened(picture[0] + self._tint, torch.full_like(picture[0], -1))[None]
+        edited, allowed = self._compositor.shown(at, _array(picture))
         if self._bolt is not None:
             edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
         return at.filmed(edited, allowed)
@@ -329,8 +334,10 @@ class _Chain:
             recipe = Filling(lies(self._look)).settings(recipe)
         if self._sampler.renewal(window) >= ANEW and (self._is_plate or self._second == BOLT):
             recipe = recipe.replace(sampling__start=min(recipe.sampling.start, PLATE_START))
-        # Memory was planned without the second picture.
-        return recipe.replace(compute__chunk=1) if self._sampler.second_phrase(window) else recipe
+        if not self._sampler.second_phrase(window):
+            return recipe
+        # The second picture is no later frame, and memory was planned without it.
+        return recipe.replace(guidance__lambda_directional=0, compute__chunk=1)
 
     def _inputs(self, window: Window, rows: list[int]) -> WindowInputs:
         sampler, core = self._sampler, self._core
@@ -369,7 +376,7 @@ class _Chain:
         return self._with_second(inputs, rows) if sampler.second_phrase(window) else inputs
 
     def _with_second(self, inputs: WindowInputs, rows: list[int]) -> WindowInputs:
-        """Add calm water or a bolt to the first keyframes of a tile. L_DSG pairs it with them, and L_flow does not."""
+        """Add calm water or a bolt to the first keyframes of a tile."""
         source, focus, drafts, strength = inputs.source[:1], self._everywhere, None, 1.0
         if self._second == BOLT:  # it starts as a line on a plate, with all the guidance
             source, focus = torch.full_like(source, _BLACK), self._ellipse(*_AROUND_BOLT)

@@ -206,7 +206,7 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
 @pytest.mark.long
 def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):
     paper_factory.import_tiny_clip(home)
-    tiny = (*BRIEF, "region.size=32", "sampling.coarse=0", "window.stride=2")
+    tiny = (*BRIEF, "region.size=32", "region.fill=false", "sampling.coarse=0", "window.stride=2")
     asked = {
         "sound": "",
         "generate": True,

@@ -69,7 +69,7 @@ def suited_regions(
     for shot in shots:
         parts = map(reader.mattes.parts, shot.glimpses(GLIMPSES).values())
         shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
-        region = _suited(track, pack, recipe, dict(zip(PARTS, shares, strict=True)))
+        region = _suited(track, pack, recipe.guidance.words, dict(zip(PARTS, shares, strict=True)))
         has_figure = region == SUBJECT or (region != BACKGROUND and has_alpha(region))
         ranks.append(0 if shot.is_card and not has_figure else 1 if region == BACKGROUND else 2)
         regions.append(region)
@@ -85,7 +85,7 @@ def suited_regions(
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
 
 
-def _suited(track: SoundTrack, pack: Pack, recipe: Recipe, shares: dict[str, float]) -> str:
+def _suited(track: SoundTrack, pack: Pack, words: str, shares: dict[str, float]) -> str:
     """Name those of a shot's parts that suit an edit's text, or else its sound, given the share of each.
 
     A sound that no effect draws takes the :data:`SUBJECT` of a clip that has one, and little ground.
@@ -98,17 +98,12 @@ def _suited(track: SoundTrack, pack: Pack, recipe: Recipe, shares: dict[str, flo
     if isinstance(pack, ReadyPack):
         figures = first_seen(["person,animal", "vehicle"], LEAST_FIGURE)
         return figures or first_seen(["ground,water"]) or BACKGROUND
-    words = recipe.guidance.words
     is_undrawn = not words and (heard := track.main_class) and heard.effect == SAMPLED
     if is_undrawn and first_seen(FOREGROUND) and not first_seen(["ground,water"], LITTLE_GROUND):
         return SUBJECT
-    from soundini.paper.sampling.canvases import finds_its_place
     from soundini.paper.sampling.targets import embed_looks
 
     _, shown = embed_looks(track, with_prior(pack), words)
-    look = shown.looks[shown.main_look(track.strength)]
-    if finds_its_place(with_prior(pack), recipe, look):
-        return BACKGROUND
-    suited = takewhile(BACKGROUND.__ne__, look.parts)
+    suited = takewhile(BACKGROUND.__ne__, shown.looks[shown.main_look(track.strength)].parts)
     regions = ["ground,water" if part == "ground" else part for part in suited]
     return first_seen(regions) or BACKGROUND

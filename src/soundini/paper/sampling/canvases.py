@@ -75,12 +75,6 @@ def uses_canvases(pack: ModelPack, recipe: Recipe) -> bool:
     return is_own and pack.has_looks and recipe.effect.look > 2 and recipe.region.fill is not False
 
 
-def finds_its_place(pack: ModelPack, recipe: Recipe, look: Look) -> bool:
-    """Return whether a look is sampled on a plate, which needs no region. Stable Diffusion knows scenes, and samples in them."""
-    is_free = recipe.region.fill == "auto" and not pack.denoiser.is_latent
-    return is_free and blazes(look) and uses_canvases(pack, recipe)
-
-
 def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
     """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
     small = shrink(mask, (parts.shape[2], parts.shape[1]))
@@ -132,7 +126,8 @@ class CanvasSampler(ChainSampler):
     def _canvas_for(self, look: Look) -> Canvas | None:
         if self.recipe.region.fill is True:
             return "tile"
-        if finds_its_place(self.pack, self.recipe, look):
+        # Stable Diffusion knows scenes, and samples a fire in them.
+        if blazes(look) and not self.pack.denoiser.is_latent:
             return "plate" if self.place.spot or not self.is_overlaid else None
         return None if self.is_overlaid or stands(look) else "tile"
 

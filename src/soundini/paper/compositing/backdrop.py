@@ -19,12 +19,12 @@ from soundini.scene.stock import Stock
 
 @dataclass(frozen=True, eq=False)
 class Backdrop:
-    """A frame, and what the sound does in it.
+    """A frame to composite into, with the state of the sound at that moment.
 
     Args:
         cue: the cue sheet of this frame alone.
         seconds: for which what is shown has been moving.
-        level: see :class:`~soundini.paper.sampling.dynamics.Dynamics`, as for the following ones.
+        level, held, peak, age, flowing: see :class:`~soundini.paper.sampling.dynamics.Dynamics`.
     """
 
     frame: Frame

@@ -128,7 +128,7 @@ class PlateCompositor:
                 last.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
 
     def _spot(self, at: Backdrop) -> Spot | None:
-        """Find the place of the drawn effect, or else fill the user's region."""
+        """Return where the drawn effect would stand, or the bounds of the region if the user gave one."""
         scene = at.scene
         if self._place.spot:
             whole = replace(scene, matte=np.ones_like(scene.matte))
@@ -183,9 +183,8 @@ def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
     for number, (aside, high, wide, rises) in enumerate(PUFFS):
         row = spot.row + size * (0.17 * high - rises * RISING * age)
         puff = Spot(row, spot.column + aside * size * (1 + 0.15 * age), high * size, wide * size)
-        _over(
-            layer, plate, puff, _Eddies(at.seed + number, 0.5 * math.sqrt(age) + 0.1 * age, 0.05), 1
-        )
+        eddies = _Eddies(at.seed + number, 0.5 * math.sqrt(age) + 0.1 * age, 0.05)
+        _over(layer, plate, puff, eddies)
     return layer
 
 

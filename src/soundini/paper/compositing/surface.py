@@ -33,11 +33,11 @@ CALM_CONTRAST = 0.07
 """Largest deviation of the brightness of calm water."""
 WATER_SATURATION = 0.62
 FULL_FROM = 0.1
-"""Level from which water and skies cover their region."""
+"""Level from which an edit is opaque. Below it, the edit fades out."""
 WADING = (0.055, 0.075)
 """Depth of calm and of rough water at the lowest row, in picture heights."""
 GLOSS = (0.42, 0.2)
-"""How much of the scene they mirror."""
+"""Strength of the reflections in calm and in rough water."""
 GLOOM = (1.6, 0.85)
 AMBIENT = 0.7
 """Brightness of a quiet and of a loud sky, and the share of its darkening that the land takes."""
@@ -214,9 +214,8 @@ def _mirroring(
 ) -> np.ndarray:
     """Let water mirror the scene, broken up by its own waves. Foam mirrors nothing."""
     sky = daylight(scene)
-    flooded = replace(
-        scene, picture=blend(scene.picture, sky, cover)
-    )  # or it would mirror the ground
+    # Hide the old ground, or the water would mirror it.
+    flooded = replace(scene, picture=blend(scene.picture, sky, cover))
     image = mirror_image(flooded, Basin(0, near[:, 0]), cover, sky**2, 0.2 + 0.5 * rough)
     first = int(cover.any(1).argmax())
     light, near = grey(water[first:]), near[first:]

@@ -24,6 +24,7 @@ from soundini.events import EditEvent
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
 from soundini.kit.scene import brightness_of
+from soundini.paper.compositing.surface import FULL_FROM
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.paths import keyframe_pairs, path, region_motion
@@ -63,8 +64,8 @@ from soundini.paper.sampling.window import OwnTerm, WindowInputs
 from soundini.scene.layers import FOREGROUND, total_share
 from soundini.scene.stock import Stock
 
-OPAQUE_FROM = (0.1, 0.3)
-"""Level below which an edit fades out: if its loudness is composited, and otherwise."""
+OPAQUE_FROM = 0.3
+"""Level below which an edit fades out, if only guidance follows the loudness."""
 LOUD = 0.85
 """Level from which a picture is shown as it was sampled."""
 LATENT_OVERLAY = 0.75
@@ -73,10 +74,10 @@ RIM = 0.16
 """Width of the rim of a region, as a fraction of its size."""
 TIGHT_ASPECT = 5.0
 """Largest ratio of the sides of a box that is filled. What fills it needs no surroundings."""
-LATENT_ASPECT = 1.5
-"""The same for any box of Stable Diffusion, which repeats its motifs in a longer one."""
 FINER = 1.625
 """Factor on ``sampling.coarse`` for such a box. A surface has many small shapes, where a fire has one large one."""
+LATENT_ASPECT = 1.5
+"""Largest ratio of the sides of any box for Stable Diffusion, which repeats its motifs in a longer one."""
 EMBERS = 60.0
 """Weight of the loss that puts out embers, relative to that of L_SG."""
 _CORE_SIDE = 160
@@ -462,7 +463,7 @@ class _ChainWindow:
     def _pasted(self, i: int, picture: Tensor) -> Frame:
         """Put a picture into its native frame, with the light, the sharpness and the grain of the footage."""
         frame = self._frames[i]
-        opaque_from = OPAQUE_FROM[not self._sampler.is_composited]
+        opaque_from = FULL_FROM if self._sampler.is_composited else OPAQUE_FROM
         weight = np.float32(min(self._dynamics.level[i] / opaque_from, 1)) * frame.mask
         if i < len(self._anchor) or not weight.any():
             return frame

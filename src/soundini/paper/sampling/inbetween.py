@@ -90,7 +90,7 @@ def _morph(earlier: Tensor, later: Tensor, back: Tensor, flow: FlowEstimator) ->
 
 
 def _restored(colours: Tensor, contrasts: Tensor) -> Tensor:
-    """Give the finer bands of a mix the contrast of its keyframes. What differs between these would cancel out."""
+    """Restore the fine detail that a cross-fade averages away, up to the contrast that each band has in the keyframes."""
     for band, wanted in zip(bands_of(colours), contrasts, strict=False):
         colours = colours + band * ((wanted / contrast_of(band)).clamp(1, _RESTORED) - 1)
     return colours

@@ -1,7 +1,9 @@
 """Segment frames into sky, ground, water and other parts."""
 
+import hashlib
 from math import sqrt
 from pathlib import Path
+from typing import Protocol
 
 import numpy as np
 
@@ -29,11 +31,36 @@ _SKIP_STAGES = (1, 2, 4)
 _BACKBONE_EPS = 1e-3
 
 
-class SceneParser:
-    """Segments single frames. Its network is trained as :class:`soundini_lab.scenes.SceneNetwork`."""
+class Parser(Protocol):
+    """Segments single frames into :data:`soundini.scene.layers.PARTS`. Pictures are ``uint8 [H, W, 3]``."""
 
-    def __init__(self, network: Network) -> None:
+    fingerprint: str
+    """Changes with anything, other than the picture and the release, that the probabilities depend on."""
+
+    def input_size(self, picture: np.ndarray) -> tuple[int, int]:
+        """Return the width and height to which a picture is resized for :meth:`parse_resized`."""
+        ...
+
+    def output_size(self, picture: np.ndarray) -> tuple[int, int]:
+        """Return the width and height of the probabilities of a picture that is not resized yet."""
+        width, height = self.input_size(picture)
+        return width // 2, height // 2
+
+    def parse_resized(self, picture: np.ndarray) -> np.ndarray:
+        """Parse a picture that has its :meth:`input_size`."""
+        ...
+
+    def __call__(self, picture: np.ndarray) -> np.ndarray:
+        """Return the probability of each part at each place, as ``float32 [10, h, w]``."""
+        return self.parse_resized(shrink(picture, self.input_size(picture)))
+
+
+class SceneParser(Parser):
+    """The small parser, which needs no torch. Its network is trained as :class:`soundini_lab.scenes.SceneNetwork`."""
+
+    def __init__(self, network: Network, fingerprint: str = "") -> None:
         self._network = network
+        self.fingerprint = fingerprint
 
     @classmethod
     def load(cls, folder: Path) -> "SceneParser":
@@ -43,20 +70,13 @@ class SceneParser:
             logits = _decoder(graph, _backbone(graph))
             if logits.channels != len(PARTS):
                 raise ValueError(f"it does not have {len(PARTS)} classes")
-        return cls(Network(graph, logits))
+        digest = hashlib.blake2b((folder / WEIGHTS_FILE).read_bytes(), digest_size=12)
+        return cls(Network(graph, logits), digest.hexdigest())
 
-    def __call__(self, picture: np.ndarray) -> np.ndarray:
-        """Return the probability of each part at each place.
-
-        The parts are :data:`soundini.scene.layers.PARTS`.
-
-        Shape:
-            ``uint8 [H, W, 3]`` -> ``[10, h, w]``, with about 190 x 110 places for any size of the picture.
-        """
-        return self.parse_resized(shrink(picture, input_size(picture)))
+    def input_size(self, picture: np.ndarray) -> tuple[int, int]:
+        return input_size(picture)
 
     def parse_resized(self, picture: np.ndarray) -> np.ndarray:
-        """Parse a picture that has the size of the network's input."""
         frame = picture.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
         return softmax(CERTAINTY * self._network(frame), 0)
 

@@ -51,6 +51,18 @@ def steps_of(target, folder, index=""):
     return subprocess.check_output(command, cwd=MAKEFILE.parent, text=True)
 
 
+def test_bare_make_lists_the_targets_and_installs_nothing(tmp_path):
+    listed = subprocess.check_output([MAKE, "-f", MAKEFILE], cwd=tmp_path, text=True)
+    assert {"demo", "web", "test", "test-all"} <= {line.split()[1] for line in listed.splitlines()}
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(("target", "needs_npm"), [("test", False), ("test-long", True)])
+def test_only_the_long_checks_need_npm(tmp_path, target, needs_npm):
+    steps = steps_of(target, tmp_path / "venv")
+    assert ("npm" in steps.replace(str(tmp_path), "")) == ("prettier.cjs" in steps) == needs_npm
+
+
 @pytest.mark.parametrize("target", ["demo", "web"])
 def test_the_first_picture_comes_before_the_big_download(tmp_path, target):
     steps = steps_of(target, tmp_path / "venv")

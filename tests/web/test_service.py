@@ -1,10 +1,13 @@
 import json
 import threading
+from contextlib import closing
 
 import numpy as np
 import pytest
 
 from soundini.errors import ConfigError, MediaError
+from soundini.events import StepDone
+from soundini.jobs.job import Job
 from soundini.media.video import Video
 from soundini.scene import tracking
 from soundini.web import jobs
@@ -60,18 +63,30 @@ def test_an_edit_is_cancelled_while_its_mask_is_followed(service, form_for, monk
     assert len(moved) == 1 + 23
 
 
-def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for):
+def test_cancelled_within_a_step_and_resumed_to_the_same_bytes(service, form_for, monkeypatch):
     quick = ("sampling.steps=8", "region.size=32", "window.frames=4", "window.overlap=1")
     form = form_for(service, settings=quick, end="7")
     plain = service.submit(ME, form)
     assert wait(service, ME, plain).state == "done"
+    run, reached, go_on = Job.run, threading.Event(), threading.Event()
+
+    def held_in_the_third_step(*arguments):
+        with closing(run(*arguments)) as events:
+            for event in events:
+                if isinstance(event, StepDone) and event.step == 3:
+                    reached.set()
+                    assert go_on.wait(30)
+                yield event
+
+    monkeypatch.setattr(Job, "run", held_in_the_third_step)
     again = service.submit(ME, form)
-    begun = running(service, ME, again)
+    assert reached.wait(30)
     assert service.queue.preview(ME, again).ndim == 3
     service.queue.cancel(ME, again)
+    go_on.set()
     stopped = wait(service, ME, again)
     assert stopped.state == "cancelled"
-    assert begun.step <= stopped.step <= begun.step + 3 < stopped.steps
+    assert stopped.step == 3 < stopped.steps
     assert service.queue.preview(ME, again) is None
     with pytest.raises(MissingError, match="not done yet"):
         service.result(ME, again)

@@ -28,7 +28,8 @@ _GROUPS = {
     ),
     "place": (
         "--region PARTS; --object X,Y|subject; --box X,Y,W,H; -m, --mask PATH; --whole-frame; --place X,Y; --invert",
-        "--ellipse CX,CY,RX,RY; --polygon X1,Y1,...; --track; --dilate PIXELS; --feather SHARE; --spread; --mask-label N",
+        "--ellipse CX,CY,RX,RY; --polygon X1,Y1,...; --track; --dilate PIXELS; --feather SHARE; --spread; --mask-label N; "
+        "--mattes quick|fine",
     ),
     "time": (
         "--start 48|2.0s; --end 96|4.0s; --during SPANS; --times SECONDS; --sound-at TIME; --loudest-at TIME",

@@ -42,7 +42,7 @@ from soundini.request.starting import (
 )
 
 _CHOICE = "|"
-OF_ALL = ("compute.", "output.", "joint.")
+OF_ALL = ("compute.", "output.", "joint.", "mattes")
 """Prefixes of settings that all sounds of an edit share."""
 FLAG_OF = {key: flag for flag, key in (MASK_FLAGS | EDIT_FLAGS).items()}
 

@@ -7,6 +7,7 @@ OF_MASK = {
     "feather": "region.feather",
     "invert": "region.invert",
     "spread": "region.spread",
+    "mattes": "mattes",
 }
 OF_EDIT = {
     "seed": "seed",

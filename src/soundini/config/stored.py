@@ -48,6 +48,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "output.location", True),
     (3, "window.warm", False),
     (3, "region.fill", False),
+    (3, "mattes", "quick"),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

@@ -250,7 +250,8 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
         chosen |= {"memory": "", "chunk": theirs.compute.chunk}
         window = window.model_copy(update={"frames": theirs.window.frames})
     compute = ours.compute.model_copy(update=chosen)
-    return ours.model_copy(update={"compute": compute, "window": window})
+    mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
+    return ours.model_copy(update={"compute": compute, "window": window, "mattes": mattes})
 
 
 def recipe_of_next_sound(recipe: Recipe) -> Recipe:

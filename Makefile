@@ -123,7 +123,7 @@ docs: $(VENV)/.installed-docs ## rewrite the generated parts of the manual, and 
 	@echo "the pages are in site/index.html"
 
 bench: $(VENV)/.installed-complete ## measure the table of costs in docs/bench.md
-	$(BIN)/soundini weights fetch paper-cpu
+	$(BIN)/soundini weights fetch paper-small objects
 	$(BIN)/python bench/edit.py
 
 $(VENV)/.installed-light: pyproject.toml constraints.txt requirements-light.txt | $(BIN)/python

@@ -2,7 +2,7 @@
 
     python bench/edit.py [--clip clip.mp4] [--scale 1] [--output docs/bench.md]
 
-It needs an idle machine for about six minutes on two cores, and CLIP: soundini weights fetch paper-cpu
+It needs an idle machine for about a quarter of an hour on two cores, and: soundini weights fetch paper-small objects
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import av
 from measuring import Usage, machine, run_measured, with_empty_store, write_section
 from PIL import Image, ImageOps
 
+from soundini import __version__
 from soundini.media.synthetic import demo_clip
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.synthetic.synthetic import SYNTHETIC
@@ -37,19 +38,29 @@ class Case:
     seconds: float
     options: str = ""
     sound: str = "rain"
+    """Name of a synthetic sound, or empty for none."""
 
     def scaled(self, factor: float) -> Case:
         width, height = (2 * round(factor * side / 2) for side in self.size)
         return replace(self, size=(width, height), seconds=factor * self.seconds)
 
 
+HALF_HD = 960, 540
+WAYS = (
+    Case("effect", HALF_HD, 4),
+    Case("material", HALF_HD, 4, "--text gold", sound=""),
+    Case("the paper's method", HALF_HD, 4, "--models paper-small --region ground", sound="sea"),
+)
 CASES = (
-    Case("480p", (854, 480), 2),
-    Case("1080p", (1920, 1080), 2),
-    Case("1080p", (1920, 1080), 2, "--preset quality"),
-    Case("4K", (3840, 2160), 1),
-    Case("upright phone clip", (1080, 1920), 30),
-    Case("540p", (960, 540), 2, "--models paper-cpu", sound="sea"),
+    *(
+        replace(way, options=f"{way.options} --mattes {mattes}".strip())
+        for way in WAYS
+        for mattes in ("quick", "fine")
+    ),
+    Case("material, followed by SAM", HALF_HD, 4, "--text gold --object subject", sound=""),
+    Case("material, newly sampled", HALF_HD, 4, "--models paper-cpu --mattes quick", sound="sea"),
+    Case("effect", (1920, 1080), 4, "--mattes quick"),
+    Case("effect", (3840, 2160), 1, "--mattes quick"),
 )
 
 
@@ -86,29 +97,31 @@ def measure(case: Case, shot: list[Image.Image]) -> Usage:
     with tempfile.TemporaryDirectory() as name:
         clip, sound, job, output = (Path(name, f) for f in ("in.mp4", "take.wav", "job", "out.mp4"))
         write_case(case, shot, clip)
-        write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
-        command = [sys.executable, "-m", "soundini", "edit", str(clip), "--sound", str(sound)]
-        command += [*case.options.split(), "--job", str(job), "-o", str(output)]
+        command = [sys.executable, "-m", "soundini", "edit", str(clip), *case.options.split()]
+        if case.sound:
+            write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
+            command += ["--sound", str(sound)]
+        command += ["--job", str(job), "-o", str(output)]
         return run_measured(command, with_empty_store(Path(name)))
 
 
 def row(case: Case, usage: Usage) -> str:
-    video = f"{case.label}, {case.size[0]}x{case.size[1]}"
-    options = f"`{case.options}`" if case.options else ""
+    video = f"{case.seconds:g} s of {case.size[1]}p"
     figures = f"{usage.seconds:.0f} | {usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
-    return f"| {video} | {case.seconds:g} | {options} | {figures} |"
+    return f"| {case.label} | `{case.options}` | {video} | {figures} |"
 
 
 def report(rows: list[str]) -> str:
     table = "\n".join(rows)
-    return f"""## By size
+    return f"""## Whole edits
 
-| video | its seconds | options | seconds to wait | processor seconds | peak memory, GiB |
-|---|---:|---|---:|---:|---:|
+| way | options | video | seconds on the clock | processor seconds | peak memory, GiB |
+|---|---|---|---:|---:|---:|
 {table}
 
-*By `python bench/edit.py`, on {machine()}. Each row is one run of `soundini edit` with an empty store, from start to end:
-rain, or waves for `paper-cpu`, on one enlarged shot at {FRAME_RATE} frames a second.*
+*By `python bench/edit.py` with release {__version__}, on {machine()}.
+Each row is one run of `soundini edit` with an empty store, on one enlarged shot at {FRAME_RATE} frames a second.
+The effect is rain, and what is sampled is a sea.*
 """
 
 

@@ -1,4 +1,4 @@
-"""Shared parts of the benches: a clip, statistics of a process, and a file of results."""
+"""Shared parts of the benches: statistics of a process, the machine, and a section of a page."""
 
 from __future__ import annotations
 
@@ -10,19 +10,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
-import numpy as np
 import torch
 
 from soundini.base.files import HOME_VARIABLE, home_folder
-from soundini.media.sound import Sound
-from soundini.media.video_info import PictureFormat
-from soundini.media.writer import VideoWriter
 
 
 @dataclass(frozen=True)
@@ -62,72 +56,6 @@ def with_empty_store(folder: Path) -> dict[str, str]:
     return os.environ | {HOME_VARIABLE: str(home)}
 
 
-def write_clip(path: Path, frames: int, width: int = 426, height: int = 240) -> None:
-    """Write a clip of a texture that drifts by one pixel per frame, with noise as its sound."""
-    rng = np.random.default_rng(0)
-    blocks = rng.integers(0, 255, (-(-height // 4), width // 4 + 4 + frames // 4, 3), np.uint8)
-    wide = np.repeat(np.repeat(blocks, 4, 0), 4, 1)[:height]
-    seconds = frames / 24
-    sound = Sound(
-        rng.normal(0, 0.1, (1, int(44_100 * seconds))).astype(np.float32).clip(-1, 1), 44_100
-    )
-    rate = Fraction(24)
-    tick = Fraction(1, 24)
-    like = PictureFormat(width=width, height=height, frame_rate=rate, time_base=tick)
-    with VideoWriter(path, like, audio="guide", sound=sound) as out:
-        for i in range(frames):
-            out.write(np.ascontiguousarray(wide[:, i : i + width]), Fraction(i, 24), tick)
-
-
-def clock(device: torch.device | str) -> float:
-    """Return the seconds that a device has worked, without other processes on the CPU.
-
-    On the CPU this is processor time divided by the threads, elsewhere the time on the clock.
-    """
-    if torch.device(device).type == "cpu":
-        return time.process_time() / torch.get_num_threads()
-    return time.perf_counter()
-
-
-def matmul_rate(device: torch.device, dtype: torch.dtype, side: int = 256) -> float:
-    """Measure FLOP per second of a square matrix product, as the best of three."""
-    a, b = (torch.randn(side, side, device=device).to(dtype) for _ in range(2))
-    spent = []
-    for _ in range(3):
-        began = clock(device)
-        float((a @ b)[0, 0])  # reading a value waits for the device
-        spent.append(clock(device) - began)
-    if min(spent) < 0.05 and side < 2**13:
-        return matmul_rate(device, dtype, 2 * side)
-    return 2 * side**3 / min(spent)
-
-
-class Notes:
-    """Results in a file of JSON lines, so that an interrupted bench can resume.
-
-    Args:
-        path: the file, which need not exist.
-        fresh: ignore its results.
-    """
-
-    def __init__(self, path: Path, *, fresh: bool = False) -> None:
-        self.path = path
-        path.parent.mkdir(parents=True, exist_ok=True)
-        if fresh:
-            path.unlink(missing_ok=True)
-        lines = path.read_text().splitlines() if path.exists() else []
-        self.known: dict[str, Any] = dict(json.loads(line) for line in lines)
-
-    def figure(self, key: str, measure: Callable[[], Any]) -> Any:
-        """Return the result for a key from the file, or measure and store it. It must be a JSON value."""
-        if key not in self.known:
-            self.known[key] = measure()
-            with self.path.open("a") as file:
-                file.write(json.dumps([key, self.known[key]]) + "\n")
-            print(key, self.known[key], flush=True)
-        return self.known[key]
-
-
 def write_section(page: Path, text: str) -> None:
     """Replace the section with the same ``## `` title on a page, or append it."""
     title = text.partition("\n")[0]
@@ -138,11 +66,6 @@ def write_section(page: Path, text: str) -> None:
     page.parent.mkdir(parents=True, exist_ok=True)
     page.write_text("\n\n".join(part.strip() for part in parts if part) + "\n")
     print(text)
-
-
-def device_name(device: torch.device | str) -> str:
-    """Return the name of a device."""
-    return torch.cuda.get_device_name() if torch.device(device).type == "cuda" else str(device)
 
 
 def machine() -> str:

@@ -8,11 +8,16 @@ unless ``--home`` is a SOUNDINI_HOME with weights.
 
 import argparse
 import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 
-from paper_weights import parts_of, weights_home
-
+from soundini.base.files import HOME_VARIABLE
 from soundini.config.presets import load_preset, override
+from soundini.models.store import entries
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.sampling.footprint import footprint
 
@@ -25,6 +30,34 @@ WAYS = (
     ("compute.chunk=1", "compute.checkpoint=true"),
     ("compute.chunk=1", "compute.checkpoint=true", "window.frames=4"),
 )
+
+
+def parts_of(packs: Sequence[str]) -> list[str]:
+    """Return the names of the checkpoints that the packs need."""
+    return [entry.name for entry in entries() if set(packs) & set(entry.packs)]
+
+
+@contextmanager
+def weights_home(parts: Sequence[str], given: Path | None) -> Iterator[dict[str, str]]:
+    """Provide the environment in which ``soundini`` finds the checkpoints.
+
+    Args:
+        parts: checkpoints to create at random.
+        given: a SOUNDINI_HOME that has them already, or None for a temporary one.
+    """
+    if given is not None:
+        yield os.environ | {HOME_VARIABLE: str(given)}
+        return
+    with tempfile.TemporaryDirectory(prefix="soundini-random-") as home:
+        environment = os.environ | {HOME_VARIABLE: home}
+        for part in parts:
+            print(f"random weights: {part}", flush=True)
+            file = str(Path(home) / f"{part}.safetensors")
+            for action in (("make-random", "--layout", part, "-o", file), ("import", file)):
+                command = [sys.executable, "-m", "soundini", "weights", *action]
+                subprocess.run(command, env=environment, check=True, stdout=subprocess.DEVNULL)
+            Path(file).unlink()
+        yield environment
 
 
 def main() -> None:

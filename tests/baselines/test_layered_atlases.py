@@ -17,7 +17,6 @@ from soundini.baselines.layered_atlases import (
     fit_terms,
     lay_edit,
     lay_out,
-    reconstruct,
     rigidity,
     sparsity,
 )
@@ -146,7 +145,11 @@ def test_mappings_start_as_the_identity_and_alpha_as_a_half(points):
 def test_a_translating_clip_is_reconstructed(scene, points, fitted):
     _, layers = fitted
     layout = lay_out(layers, points)
-    rebuilt = reconstruct(layers, layout)
+    with torch.no_grad():
+        front = layers.foreground(layout.foreground.reshape(-1, 2))
+        back = layers.background(layout.background.reshape(-1, 2))
+    colours = torch.lerp(back, front, layout.alpha.reshape(-1, 1))
+    rebuilt = colours.view(*layout.alpha.shape, 3).movedim(3, 1)
     error = (rebuilt - scene[0]).square().mean() / 4
     assert -10 * math.log10(error) > 35
     assert ((layout.alpha >= 0) & (layout.alpha <= 1)).all()

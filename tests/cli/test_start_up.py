@@ -1,4 +1,4 @@
-"""What a command imports before it works: slow libraries only where they are used. bench/start_up.py times them."""
+"""What a command imports before it works: slow libraries only where they are used."""
 
 import subprocess
 import sys

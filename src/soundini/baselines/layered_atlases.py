@@ -344,21 +344,6 @@ def lay_out(layers: LayeredAtlases, points: ClipPoints) -> AtlasPositions:
     )
 
 
-@torch.no_grad()
-def reconstruct(layers: LayeredAtlases, layout: AtlasPositions) -> Tensor:
-    """Render the frames: ``alpha F(u_f) + (1 - alpha) B(u_b)``."""
-    frames = []
-    for foreground, background, alpha in zip(
-        layout.foreground, layout.background, layout.alpha, strict=True
-    ):
-        weight = alpha.reshape(-1, 1)
-        front = foreground.reshape(-1, 2)
-        back = background.reshape(-1, 2)
-        colours = weight * layers.foreground(front) + (1 - weight) * layers.background(back)
-        frames.append(colours.T.view(3, *alpha.shape))
-    return torch.stack(frames)
-
-
 @dataclass(frozen=True)
 class Crop:
     """A rectangular pixel grid on the plane of the atlases."""

@@ -31,7 +31,7 @@ BRIDGED = 9
 PARSED_STEP = 24
 """Frames after which the parser is asked again whether a thing is a person."""
 PAINTING_SECONDS = 0.2
-"""Processor time to paint a frame of a million pixels. ``bench/painting.py`` measures it."""
+"""Processor time to paint a frame of a million pixels. ``bench/edit.py`` measures it."""
 PAINTING_BYTES = 280
 """Bytes that a pixel takes at most while it is painted."""
 

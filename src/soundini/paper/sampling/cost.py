@@ -82,7 +82,7 @@ def ways_to_compute(recipe: Recipe) -> Iterator[Recipe]:
     """Yield the recipe with its open settings chosen, from the fastest way to the leanest.
 
     All frames pass the network at once; then they pass in chunks, or activations are computed twice; then both. With a limit
-    in ``compute.memory``, windows become shorter after that. ``bench/paper_scale.py`` measures them.
+    in ``compute.memory``, windows become shorter after that.
     """
     compute = recipe.compute
     frames = recipe.window.frames

@@ -32,6 +32,13 @@ def test_at_every_onset_the_camera_and_the_loudness_count_anew():
     assert cues.decay[-1] == pytest.approx(0.5 / fading[last])
 
 
+def test_nothing_has_struck_before_a_first_bang_after_silence():
+    is_loud = np.arange(48) >= int(1.5 * RATE)
+    cues = steady("explosion", 48, sound=claps(1.52), strength=1.0 * is_loud)
+    assert not ((cues.ages > 1) & (cues.ages < 20) & is_loud).any()  # that would be smoke
+    assert cues.ages[-1] < 1
+
+
 def test_only_effects_that_strike_have_onsets():
     assert not steady("rain", 48, sound=claps(0.5, 1.2)).onsets.any()
 

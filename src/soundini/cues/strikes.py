@@ -67,7 +67,10 @@ def strikes_along(
     onsets = strike_times(driver, starts, effects, recipe)
     holding = np.searchsorted(starts, onsets, "right") - 1
     last = np.array([0, *holding])[np.searchsorted(onsets, starts, "right")].clip(0)
-    waits = driver.given_times is not None and 0 not in holding
+    # The frame that holds a first, sudden onset is already loud, and would show the smoke of a strike in the first frame.
+    before = strength[starts < min(onsets, default=0) - FULL_AFTER]
+    is_sudden = before.size > 0 and not before.any()
+    waits = is_sudden or (driver.given_times is not None and 0 not in holding)
     return strength, last, times[last] - NOT_YET * (waits and pulses) * (last == 0)
 
 

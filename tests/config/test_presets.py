@@ -101,3 +101,8 @@ def test_settings_are_replaced_by_keyword():
         Recipe().replace(guidance__strenght=1)
     with pytest.raises(ConfigError, match="sampling"):
         Recipe().replace(sampling__steps=0)
+
+
+def test_a_setting_in_an_unknown_section_is_found_by_its_name():
+    with pytest.raises(ConfigError, match=r"the nearest is region\.invert"):
+        override(Recipe(), ["mask.invert=true"])

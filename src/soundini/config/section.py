@@ -140,10 +140,11 @@ def _refuse_unknown(
     for name, value in settings.items():
         field = model.model_fields.get(name)
         if field is None:
+            within = f".{next(iter(value))}" if isinstance(value, Mapping) and value else ""
             raise ConfigError(
                 "unknown setting {name}; {suggest}",
                 name=f"{prefix}{name}",
-                suggest=suggest(prefix + str(name), known),
+                suggest=suggest(f"{prefix}{name}{within}", known),
             )
         if isinstance(field.annotation, type) and issubclass(field.annotation, BaseModel):
             _refuse_unknown(value, field.annotation, f"{prefix}{name}.", known)

@@ -236,3 +236,26 @@ def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(servic
     recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
     restored = service.restored(YOU, recipe).form
     assert (restored.generate, restored.description, restored.preset) == (True, "lava", "fast")
+
+
+def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    tiny = (*BRIEF, "region.size=32", "region.fill=true", "sampling.coarse=0", "window.stride=2")
+
+    def generated(**changes):
+        asked = {"sound": "", "generate": True, "settings": tiny, "description": "water", **changes}
+        job = service.submit(ME, EditForm.model_validate({**dict(form), "scope": "all", **asked}))
+        *steps, job = follow(service, ME, job)
+        assert job.state == "done", job.error
+        return [step for step in steps if step.losses], service.thumbnail(ME, job.id)
+
+    steps, wide = generated(box=(0, 0.5, 1, 0.5))
+    boxes = [step.preview_box for step in steps if step.preview_box]
+    assert (boxes[0][3], boxes[-1]) == (0.3, (0, 0, 1, 1))
+    steps, narrow = generated(box=(0, 0.5, 0.5, 0.5))
+    assert not steps
+    height, width, _ = wide.shape
+    left, right = (np.s_[-height // 4 :, x : x + width // 4] for x in (0, -width // 4 - 1))
+    assert make.psnr(narrow[right], make.field()[right]) > 30
+    assert make.psnr(narrow[left], make.field()[left]) < 25
+    assert generated(box=(0, 0.5, 0.5, 0.5), seed=1)[0]

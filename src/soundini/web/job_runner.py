@@ -1,6 +1,6 @@
 """Run a job of the server: the edit, and the source clip to compare it with."""
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Container, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -29,6 +29,9 @@ from soundini.web.recut import preparing_recut
 _PREVIEW_SIDE = 480
 _PREVIEW_STEP = 6
 """A job that only draws shows every so many frames, with a longer side of so many pixels."""
+_SHOWN_SIDE = 800
+_INSET = 0.3
+_WHOLE = 0.0, 0.0, 1.0, 1.0
 
 
 def run_job(
@@ -72,7 +75,13 @@ def run_job(
     job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
         edit = with_materials(edit, materials)
-        yield from _with_source(edit, job.run(edit), folder)
+        if not form.is_generated:
+            yield from _with_source(edit, job.run(edit), folder)
+            return
+        from soundini.web.canvases import CanvasEdit
+
+        edit = CanvasEdit.of(edit, folder, job.record.weights)
+        yield from _with_source(edit, job.run(edit), folder, edit.files)
 
 
 def preparing_preview(
@@ -97,17 +106,37 @@ def preparing_preview(
 
 
 def _with_source(
-    edit: FileEdit, work: Generator[JobStep, None, None], folder: Path
+    edit: FileEdit,
+    work: Generator[JobStep, None, None],
+    folder: Path,
+    canvases: Container[int] = (),
 ) -> Generator[JobStep, None, None]:
-    window = None
+    """Add the position of each preview to the events of an edit, and write its source before the last.
+
+    Args:
+        canvases: numbers of the windows on a tile or a plate. These show the loudest frame that is finished, and until then
+            their canvas in a corner.
+    """
+    step = best = None
     frames = edit.frames
+    strength = np.max([one.cues.strength for one in edit.passes], 0)
+    corner = 0.0, 0.0, _INSET * edit.info.height / edit.info.width, _INSET
     with closing(work) as events:
         for event in events:
-            if isinstance(event, StepDone) and event.window != window:
-                window = event.window
-                yield _position_of(edit, window)
-            elif isinstance(event, FrameDone) and not edit.steps:
-                yield from _as_step(event, frames)
+            if isinstance(event, StepDone):
+                if best and event.window in canvases:
+                    event = replace(event, preview=best.rgb)
+                elif step is None or event.window != step.window:
+                    shown, best = _position_of(edit, event.window), None
+                    yield replace(shown, box=corner) if event.window in canvases else shown
+                step = event
+            elif isinstance(event, FrameDone) and step is None:
+                yield from _as_step(event, frames) if canvases or not edit.steps else ()
+            elif isinstance(event, FrameDone) and step and step.window in canvases:
+                if strength[event.index] > (strength[best.index] if best else 0):
+                    best = replace(event, rgb=fit_within(event.rgb, _SHOWN_SIDE))
+                    yield WindowShown(frames[best.index], _WHOLE)
+                    yield replace(step, preview=best.rgb)
             elif isinstance(event, FileDone):
                 write_source(edit, folder / SOURCE)
                 for film in (edit.request.output, folder / SOURCE):
@@ -119,7 +148,7 @@ def _as_step(event: FrameDone, frames: Sequence[int]) -> Iterator[JobStep]:
     """Report the frames of an edit that only draws as its steps."""
     done = event.index + 1
     if event.index % _PREVIEW_STEP == 0 or done == len(frames):
-        yield WindowShown(frames[event.index], (0.0, 0.0, 1.0, 1.0))
+        yield WindowShown(frames[event.index], _WHOLE)
         yield StepDone(0, done, len(frames), {}, fit_within(event.rgb, _PREVIEW_SIDE))
 
 

@@ -50,7 +50,7 @@ OUTPUT = "edit.mp4"
 SOURCE = "source.mp4"
 """File next to the edited video that holds the same part of the source."""
 _FILES = (
-    r"ticket\.json|material\.npy|mask-\d+\.png"
+    r"ticket\.json|material\.npy|mask-\d+\.png|canvas-[0-9a-f]{32}\.safetensors"
     r"|(edit|source)(\.view)?\.mp4|edit\.(mov|webm)|edit(\.mov|\.webm)?\.recipe\.json"
 )
 NO_ERROR = Message("")

@@ -5,6 +5,7 @@ A canvas knows nothing of the camera and the loudness, so neither calls for a ne
 
 from __future__ import annotations
 
+import hashlib
 import time
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -65,6 +66,7 @@ _FLAMES = (0.75, 0.78, 0.55)
 _BOLT = (0.5, 0.7, 0.02)
 _AROUND_BOLT = (0.5, 0.8, 0.4)
 """Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
+_OF_CANVAS = {"seed", "method", "sampling", "guidance", "window"}
 _BLACK = -0.96
 _SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
 
@@ -196,6 +198,25 @@ class CanvasSampler(ChainSampler):
             first, last = self.dynamics.smoke[[window.start, window.stop - 1]]
             return MOVED if abs(last - first) >= COOLED else CALM
         return MOVED if self.canvas_of(window) == "plate" else CALM
+
+    def fingerprints(self) -> dict[int, str]:
+        """Hash all that the result of each window on a canvas depends on, by its index. The region is no part of it."""
+        recipe = self.recipe.model_dump_json(include=_OF_CANVAS)
+        digest, found = hashlib.sha256(), {}
+        for window in filter(self.canvas_of, self.sampled_windows):
+            assert self.palette is not None
+            rows = [window.start, *self.new_keyframes(window)]
+            if not self.goes_on(window):
+                digest = hashlib.sha256(f"{recipe} {self.recipe.region.size}".encode())
+            now, frames = self.dynamics[rows], self.cues.frames[rows]
+            plan = self.canvas_of(window), self.renewal(window), self.second_phrase(window)
+            phrases = [self.phrases.get(frame) for frame in frames.tolist()]
+            digest.update(repr((plan, phrases, now.kind.tolist(), window.index % 2)).encode())
+            targets = self.steady[rows].cpu().numpy(), self.palette.colours[rows].cpu().numpy()
+            for array in (frames, now.smoke, now.is_hit, *targets):
+                digest.update(array.tobytes())
+            found[window.index] = digest.hexdigest()[:32]
+        return found
 
     def bursts(self, window: Window) -> bool:
         return bool(self.canvas_of(window)) and self._is_keyed(window.stop - 1)

@@ -49,7 +49,7 @@ export const drawLive = async (canvas, job) => {
   const index = job.preview_frame ?? Math.min(facts.frames - 1, job.form.at);
   const [frame, preview] = await Promise.all([
     frameOf(job.form.video, index),
-    job.preview_box ? load(url.preview(job.id, job.step)) : null,
+    job.preview_box ? load(url.preview(job)) : null,
   ]);
   if (!frame) return;
   if (canvas.width !== frame.naturalWidth || canvas.height !== frame.naturalHeight)
@@ -61,9 +61,9 @@ export const drawLive = async (canvas, job) => {
     const scale = Math.min(laid.width / preview.width, laid.height / preview.height) * INSET;
     laid.getContext("2d").drawImage(preview, 0, 0, scale * preview.width, scale * preview.height);
   } else if (preview) {
-    const mask = await maskOf(job.form, facts, index);
     const pen = laid.getContext("2d");
     const [left, top, wide, high] = job.preview_box;
+    const mask = (left || top) && (await maskOf(job.form, facts, index)); // a finished frame or an inset needs none
     const place = [left * laid.width, top * laid.height, wide * laid.width, high * laid.height];
     if (mask) {
       // Enlarging a small copy softens the edge. Safari has no filters on a canvas.

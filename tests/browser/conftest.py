@@ -185,10 +185,11 @@ def axe(request):
 
 @pytest.fixture
 def visit(browser, server):
-    """Open the page as a new visitor; an exception that its scripts do not catch fails the test."""
+    """Open the page as a new visitor; an unexpected error of its scripts or of the server fails the test."""
     from web_visitor import Visitor
 
     visitors = []
+    logged = len((server.folder / "log").read_text())
 
     def call(path="", **options):
         visitors.append(Visitor(browser, server.address, **options))
@@ -198,3 +199,4 @@ def visit(browser, server):
     for visitor in visitors:
         visitor.context.close()
     assert [error for visitor in visitors for error in visitor.uncaught] == []
+    assert "Traceback" not in (log := (server.folder / "log").read_text()[logged:]), log

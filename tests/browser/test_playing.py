@@ -183,3 +183,14 @@ def test_uneven_frames_are_at_their_own_times(visit, tmp_path):
     assert page.evaluate(f"{DRAFT}.span") == [1, 4]
     assert heard.value.json()["seconds"] == pytest.approx(1, abs=0.01)
     assert visitor.trouble == []
+
+
+def test_the_player_is_muted_and_the_film_keeps_its_sound(film):
+    muted = "[...document.querySelectorAll('audio, .stage video')].every(one => one.muted)"
+    audio = film.page.evaluate(f"{DRAFT}.audio")
+    film.click("Mute the player")
+    film.click("Play the edit")
+    film.until(muted)
+    film.click("Mute the player")
+    film.until("!document.querySelector('audio').muted")
+    assert film.page.evaluate(f"{DRAFT}.audio") == audio

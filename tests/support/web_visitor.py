@@ -62,6 +62,7 @@ class Visitor:
         page.set_default_timeout(60_000)
         page.on("console", self._said)
         page.on("pageerror", lambda error: self.uncaught.append(error.stack or str(error)))
+        page.on("response", lambda got: got.status == 500 and self.uncaught.append(got.url))
         page.on("request", self._asked)
         page.on("dialog", self._alerted)
         page.on(

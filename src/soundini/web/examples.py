@@ -4,12 +4,13 @@ import io
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import closing, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from PIL import Image
 
 from soundini.errors import MediaError
-from soundini.media.synthetic import demo_clip
+from soundini.media.synthetic import FILE, demo_clip
 from soundini.web.form import READY, EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
@@ -18,8 +19,16 @@ Play = Callable[[EditForm], Generator[tuple[int, bytes], None, None]]
 
 _SECONDS = 2
 _SYNTHESISING = threading.Lock()
-_SCENES = {"street": (140, 186), "cellar": (214, 242), "cyclist": (114, 136)}
-"""Scenes of the clip: the first frame of each, and one past the last."""
+_SCENES = {
+    "street": (FILE, 140, 186),
+    "cellar": (FILE, 214, 242),
+    "cyclist": (FILE, 114, 136),
+    "traffic": (FILE, 31, 75),
+    "pavement": (FILE, 188, 236),
+    "meadow": (FILE.replace("bikes", "bigbuckbunny"), 40, 88),
+}
+"""The clip of each scene, its first frame, and one past its last."""
+_SIDE = 640
 PAPER = "paper"
 """The example of the paper's method."""
 GENERATED = "generated"
@@ -30,9 +39,9 @@ MATERIAL = "material"
 """The example in which the figures turn into gold."""
 _EXAMPLES = {
     "fire": ("cellar", "0.695,0.44,0.925,0.44,0.925,0.77,0.70,0.74"),
-    "music": ("street", ""),
-    "rain": ("street", ""),
-    "snow_wind": ("street", ""),
+    "music": ("traffic", ""),
+    "rain": ("pavement", ""),
+    "snow_wind": ("meadow", ""),
     "thunderstorm": ("street", ""),
     "sea": ("street", "0.0,0.46,1,0.46,1,1,0,1"),
     "underwater": ("street", ""),
@@ -158,12 +167,14 @@ def _write_edit(source: Path, pictures: Iterable[Image.Image], path: Path) -> No
 
 
 def _write_clip(scene: str, path: Path) -> None:
-    """Write a scene of the clip as an MP4 without sound."""
+    """Write a scene as an MP4 without sound."""
     from soundini.media.video import Video
     from soundini.media.writer import VideoWriter
 
-    with Video(demo_clip()) as reader, VideoWriter(path, reader.info) as writer:
-        began = None
-        for frame in reader.frames(*_SCENES[scene]):
-            began = frame.time if began is None else began
-            writer.write(frame.rgb, frame.time - began, frame.duration)
+    clip, first, stop = _SCENES[scene]
+    with Video(demo_clip(clip), side=_SIDE) as reader:
+        frames = list(reader.frames(first, stop))
+        height, width, _ = frames[0].rgb.shape
+        with VideoWriter(path, replace(reader.info, width=width, height=height)) as writer:
+            for frame in frames:
+                writer.write(frame.rgb, frame.time - frames[0].time, frame.duration)

@@ -4,6 +4,7 @@ from collections.abc import Generator, Iterable
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 from soundini.config.recipe import Recipe
@@ -17,11 +18,12 @@ from soundini.media.video import Video
 from soundini.models.config import EMBEDDED
 from soundini.paper.sampling.store import WindowStore
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.soundtrack.timeline import presence
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
 class Recut(FileEdit):
-    """An edit that copies the frames ``kept`` from a finished film, and makes only the soundtrack anew."""
+    """An edit that copies the frames ``kept`` from a finished film, where a sound plays, and makes the soundtrack anew."""
 
     film: Path
     kept: range
@@ -35,8 +37,10 @@ class Recut(FileEdit):
     ) -> Generator[EditEvent, None, None]:
         with Video(self.film) as reader:
             edited = reader.frames(self.kept.start, self.kept.stop)
-            for index, (_, frame) in enumerate(zip(frames, edited, strict=True)):
-                yield FrameDone(index, frame.rgb)
+            shown = np.max([presence(p.driver.during, p.driver.times, 0) for p in self.passes], 0)
+            for index, (source, frame) in enumerate(zip(frames, edited, strict=True)):
+                share = float(shown[index])
+                yield FrameDone(index, cv2.addWeighted(frame.rgb, share, source, 1 - share, 0))
         yield EditDone(len(self.kept), 0.0, None, {}, None, None)
 
 

@@ -447,8 +447,8 @@ class EditService(JobResults):
         form = self.try_example(_EXAMPLES_OWNER, name)
         source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
         if name == PAPER:
-            name, form = GENERATED, form.model_copy(update={"film": EXAMPLE})
-        path = self.folder / "examples" / f"{name}.{suffix}"
+            form = form.model_copy(update={"film": EXAMPLE})
+        path = self.folder / "examples" / f"{name}-{form.video}.{suffix}"  # its clip may change
         with self._drawing:
             if not path.exists():
                 write = write_film if suffix == "mp4" else write_picture
@@ -524,7 +524,12 @@ class EditService(JobResults):
                         facts = self.uploads.facts(job.owner, form.video)
                         pixels = facts.width * facts.height
                         self._pace.learn(request.recipe, frames, pixels, spent, form)
-                    if isinstance(event, FileDone) and promised and job.is_unbroken:
+                    if (
+                        isinstance(event, FileDone)
+                        and promised
+                        and job.is_unbroken
+                        and job.shown.losses
+                    ):
                         learn(promised, time.monotonic() - asked)
                     if isinstance(event, FileDone):
                         warnings = tuple(labelled(text, labels) for text in event.warnings)

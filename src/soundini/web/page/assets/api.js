@@ -11,24 +11,29 @@ export class Problem extends Error {
   }
 }
 
-const detail = (answer) => (typeof answer?.detail === "string" ? answer.detail : text("wrong.lost"));
+// Return a handler that answers any error with a value. It reports defects, which are neither a refusal nor a lost connection.
+export const orElse = (value) => (error) => {
+  if (error instanceof Problem ? error.status === 500 : error.name !== "AbortError") reportError(error);
+  return value;
+};
 
-const ask = async (method, path, body, signal) => {
-  let answer;
-  try {
-    answer = await fetch(API + path, {
-      method,
-      signal,
-      headers: { "accept-language": language, ...(body ? { "content-type": "application/json" } : {}) },
-      body: body ? JSON.stringify(body) : undefined,
-    });
-  } catch (error) {
-    if (error.name === "AbortError") throw error;
-    throw new Problem(text("wrong.lost"), 0);
-  }
-  const content = answer.status === 204 ? null : await answer.json().catch(() => null);
-  if (!answer.ok) throw new Problem(detail(content), answer.status, content?.field);
-  return content;
+const detail = (answer) => (typeof answer?.detail === "string" ? answer.detail : text("wrong.lost"));
+const lost = (error) => Promise.reject(error.name === "AbortError" ? error : new Problem(text("wrong.lost"), 0));
+
+const open = async (method, path, body, signal) => {
+  const answer = await fetch(API + path, {
+    method,
+    signal,
+    headers: { "accept-language": language, ...(body ? { "content-type": "application/json" } : {}) },
+    body: body ? JSON.stringify(body) : undefined,
+  }).catch(lost);
+  if (answer.ok) return answer;
+  const problem = await answer.json().catch(() => null);
+  throw new Problem(detail(problem), answer.status, problem?.field);
+};
+const ask = async (...request) => {
+  const answer = await open(...request);
+  return answer.status === 204 ? null : answer.json().catch(lost);
 };
 
 export const get = (path, signal) => ask("GET", path, null, signal);
@@ -47,7 +52,7 @@ export const url = {
     `${API}/files/${file}/strip.jpg?count=${count}&height=${height}&start=${start.toFixed(2)}&end=${end.toFixed(2)}`,
   examplePicture: (name) => `${API}/examples/${name}/picture.jpg`,
   exampleFilm: (name, film) => `${API}/examples/${name}/${film}.mp4`,
-  preview: (job, step) => `${API}/jobs/${job}/preview.png?step=${step}`,
+  preview: (job) => `${API}/jobs/${job.id}/preview.png?step=${job.step}-${job.preview_frame}-${job.preview_box}`,
   video: (job) => `${API}/jobs/${job}/video?view=true`,
   source: (job) => `${API}/jobs/${job}/source?view=true`,
   download: (job) => `${API}/jobs/${job}/video?download=true`,
@@ -58,25 +63,15 @@ export const url = {
   events: (job) => `${API}/jobs/${job}/events`,
 };
 
-const open = async (path, form, signal) => {
-  const answer = await fetch(API + path, {
-    method: "POST",
-    signal,
-    headers: { "accept-language": language, "content-type": "application/json" },
-    body: JSON.stringify(form),
-  });
-  if (answer.ok) return answer;
-  const problem = await answer.json().catch(() => null);
-  throw new Problem(detail(problem), answer.status, problem?.field);
-};
-export const outline = async (form) => createImageBitmap(await (await open("/outlines", form)).blob());
-export const roughOutline = async (file, index, [x, y]) =>
-  createImageBitmap(await (await fetch(`${API}/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`)).blob());
+const bitmapOf = async (answer) => createImageBitmap(await answer.blob().catch(lost));
+export const outline = (form) => open("POST", "/outlines", form).then(bitmapOf);
+export const roughOutline = (file, index, [x, y]) =>
+  open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
 export const streamLines = async (path, form, take, signal) => {
-  const reader = (await open(path, form, signal)).body.getReader();
+  const reader = (await open("POST", path, form, signal)).body.getReader();
   let rest = "";
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+  for (let part; !(part = await reader.read().catch(lost)).done;) {
     const lines = (rest + new TextDecoder().decode(part.value)).split("\n");
     rest = lines.pop();
     if (lines.length) take(JSON.parse(lines.at(-1)));
@@ -86,11 +81,11 @@ export const streamLines = async (path, form, take, signal) => {
 const HEAD = 8; // bytes before each picture: its number and its size
 export const streamFrames = async (form, { side, step, job = "" }, draft, take, signal) => {
   const reader = (
-    await open(`/plays?${new URLSearchParams({ side, step, draft, job })}`, form, signal)
+    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job })}`, form, signal)
   ).body.getReader();
   let rest = new Uint8Array(0);
   for (;;) {
-    const { done, value } = await reader.read();
+    const { done, value } = await reader.read().catch(lost);
     if (done) return;
     const bytes = new Uint8Array(rest.length + value.length);
     bytes.set(rest);

@@ -1,15 +1,26 @@
 // Play the sound of each bar along with the video.
 import { draft, isOwn, levelOf, MOST_ROWS, rows, soundAt, soundRows, watch } from "./draft.js";
-import { make, text } from "./dom.js";
+import { icon, ICONS, make, text } from "./dom.js";
 import { isMute } from "./effects.js";
 import { heardOf } from "./heard.js";
 import { load } from "./playable.js";
 import { complain } from "./problems.js";
-import { source } from "./stage.js";
+import { screen, source } from "./stage.js";
 
 const FAR = 0.25; // seconds by which a sound may be off
 export const audios = Array.from({ length: MOST_ROWS }, () => make("audio", { preload: "auto" })); // one for each row
 let refused = false;
+let isMuted = false; // only while playing: the download keeps its sound
+const mute = make("button", { type: "button", class: "tool mute", "aria-label": text("time.mute") });
+const setMuted = (on) => {
+  isMuted = on;
+  for (const audio of audios) audio.muted = on;
+  mute.setAttribute("aria-pressed", String(on));
+  mute.replaceChildren(icon(on ? ICONS.muted : ICONS.speaker));
+};
+mute.addEventListener("click", () => setMuted(!isMuted));
+setMuted(false);
+screen.after(mute);
 
 // As in media/output_sound.py: a sound pauses below this level, or below this share of its highest, for so many seconds.
 // If it then goes on, the pause must last for a lull.
@@ -92,7 +103,7 @@ export const sound = (time) => {
   const fillsPause =
     ["auto", "synthetic"].includes(draft.audio) && audios.map((audio, i) => pauses(audio, each[i])).every(Boolean);
   const isReplaced = soundRows().some((row) => row.sound.id || !hasNew);
-  source.muted = isReplaced && !hasOwn && !fillsPause;
+  source.muted = isMuted || (isReplaced && !hasOwn && !fillsPause);
 };
 export const start = () => {
   const each = rows();

@@ -5,6 +5,7 @@ import {
   change,
   draft,
   dropRow,
+  fieldsOf,
   isFull,
   isOwn,
   openRow,
@@ -18,6 +19,7 @@ import {
 import { brief, draw, icon, ICONS, make, seconds, text } from "./dom.js";
 import { soundName, tinted } from "./effects.js";
 import { stateOf, watchFollowing } from "./following.js";
+import { generatedFilm, noteGenerated } from "./generated.js";
 import { heardOf, likeliest, watchHeard } from "./heard.js";
 import * as hits from "./hits.js";
 import * as lane from "./lane.js";
@@ -56,9 +58,12 @@ const snapped = (place, part, by) => {
   const near = [now(), ...others].flatMap((time) => own.map((edge) => time - edge));
   return near.find((shift) => shift && Math.abs(shift - by) < secondsIn(SNAP, element)) ?? by;
 };
+const isWithin = (row, other) => barOf(row)[0] >= barOf(other)[0] && barOf(row)[1] <= barOf(other)[1];
 const commit = (part, fields) => {
+  const film = part !== "body" && !draft.others.length && generatedFilm();
   change(fields);
-  if (part !== "body") refit();
+  if (film && isWithin(draft, fieldsOf(film.form, draft.video))) return noteGenerated(film.id); // it is only cut
+  return part !== "body" && refit();
 };
 
 let held = null; // {x, fields} while the open bar is pressed

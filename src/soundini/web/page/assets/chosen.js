@@ -1,5 +1,5 @@
 // Ask the server which region the paper's method takes if none is marked, so that it is seen before the wait.
-import { post } from "./api.js";
+import { orElse, post } from "./api.js";
 import { draft, formOf, frameAt, partStart } from "./draft.js";
 import { debounce, text } from "./dom.js";
 import { NAMES } from "./parts.js";
@@ -18,7 +18,7 @@ const take = (found) => {
   listeners.forEach((work) => work());
 };
 const ask = debounce(async (request) => {
-  const found = request ? await post("/regions", JSON.parse(request)).catch(() => []) : []; // generating reports what is wrong
+  const found = request ? await post("/regions", JSON.parse(request)).catch(orElse([])) : []; // generating reports what is wrong
   if (asked === request) take(found);
 }, SETTLE);
 // Find the region for these words, or forget it if they are null.

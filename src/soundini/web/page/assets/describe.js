@@ -1,7 +1,7 @@
 // Sample a picture for some words, or for the sound itself. That is a job. It makes a material, which is then played like an effect,
 // or it generates the film by the paper's method. The first time, the visitor is asked before the server downloads CLIP.
 // The name of a ready material needs neither.
-import { post } from "./api.js";
+import { orElse, post, url } from "./api.js";
 import { askingFor } from "./asking.js";
 import { allowSounds } from "./audios.js";
 import * as region from "./choosing.js";
@@ -88,10 +88,10 @@ let shownStep = "";
 let isPainting = false;
 const showForming = async (job) => {
   if (!job?.preview_box) forming.hidden = true;
-  if (!job?.preview_box || isPainting || shownStep === `${job.id} ${job.step}`) return;
-  shownStep = `${job.id} ${job.step}`;
+  if (!job?.preview_box || isPainting || shownStep === url.preview(job)) return;
+  shownStep = url.preview(job);
   isPainting = true;
-  await drawLive(forming, job).catch(() => {});
+  await drawLive(forming, job).catch(reportError);
   isPainting = false;
   forming.hidden = busyJob()?.id !== job.id;
 };
@@ -179,7 +179,7 @@ words.addEventListener("input", show);
 const prepare = debounce(async () => {
   if (draft.description === null || !draft.video) return;
   const form = draft.generate ? wholeForm("all", {}, isWanted) : formToSample();
-  price = (await form.then((asked) => post("/price", asked)).catch(() => null))?.seconds ?? null;
+  price = (await form.then((asked) => post("/price", asked)).catch(orElse(null)))?.seconds ?? null;
   show();
 }, SETTLE);
 // Choose a description in place of an effect. A ready material plays at once. A synthetic sound belongs to the effect

@@ -30,6 +30,8 @@ export const icon = (path) =>
 export const ICONS = {
   video: "M3 6h12v12H3zM15 10l6-3v10l-6-3",
   sound: "M4 10v4M8 7v10M12 4v16M16 8v8M20 10v4",
+  speaker: "M4 9h4l5-4v14l-5-4H4zM16 9a4 4 0 0 1 0 6M18.500 6a8 8 0 0 1 0 12",
+  muted: "M4 9h4l5-4v14l-5-4H4zM16 9l5 6M21 9l-5 6",
   play: "M8 5v14l11-7z",
   pause: "M8 5v14M16 5v14",
   undo: "M9 14 4 9l5-5M4 9h10a6 6 0 0 1 0 12h-3",
@@ -50,7 +52,6 @@ export const ICONS = {
   loop: "M17 3l3 3-3 3M4 11V9a3 3 0 0 1 3-3h13M7 21l-3-3 3-3M20 13v2a3 3 0 0 1-3 3H4",
   close: "M6 6l12 12M18 6 6 18",
   compare: "M4 5h16v14H4zM12 2v20M4 15l4-4 4 4",
-  generate: "M10 6l2 6 6 2-6 2-2 6-2-6-6-2 6-2zM18 3v6M15 6h6",
   add: "M12 5v14M5 12h14",
   back: "M19 12H5M11 6l-6 6 6 6",
   full: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",

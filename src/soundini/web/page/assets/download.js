@@ -1,5 +1,5 @@
 // Download the video, its transparent layer or a picture. Each is made on request, unless it exists already.
-import { post, Problem, url } from "./api.js";
+import { orElse, post, Problem, url } from "./api.js";
 import { draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, watch } from "./draft.js";
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { beginRow } from "./describe.js";
@@ -104,10 +104,10 @@ const isSame = (stored, asked) =>
       ? stored.also.length === asked.also.length && stored.also.every((more, i) => isSame(more, asked.also[i]))
       : plain(stored[name]) === plain(name in asked || stored[name] ? asked[name] : stored[name]),
   );
-// A generated film is only written again if its part or its mix has changed.
+// A generated film is only written again if its part, its bar or its mix has changed.
 const cutOf = (form) => {
-  const { audio, volume, others } = fieldsOf(form, draft.video);
-  return String([partOf(form), audio, volume, others.map((row) => row.volume)]);
+  const { audio, volume, span, others } = fieldsOf(form, draft.video);
+  return String([partOf(form), span, audio, volume, others.map((row) => row.volume)]);
 };
 const take = async (kind) => {
   menu.open = false;
@@ -198,8 +198,8 @@ const showPrice = debounce(async () => {
     else
       for (const kind of generatedFilm() ? ["mov", "webm"] : ["film"])
         prices[kind].textContent = text("save.price", { length: brief(partSeconds()), time: duration(seconds) });
-  } catch {
-    // the download itself reports the problem
+  } catch (error) {
+    orElse()(error); // the download itself reports a refusal
   }
 }, 250);
 menu.addEventListener("toggle", () => menu.open && showPrice());

@@ -1,6 +1,6 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
-import { streamFrames } from "./api.js";
+import { Problem, streamFrames } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
@@ -39,7 +39,7 @@ const LARGE = 1e6; // pixels of a video that begins to play at the second level
 const STILL_FRAMES = 6; // drawn frames of it while nothing plays
 const SETTLE = 50; // milliseconds after a change, in which another may follow
 const TRY_AGAIN = 3000;
-const MAX_FAILURES = 20; // until something is changed
+const MAX_FAILURES = 5; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
 const unknown = new Set(); // frames that were drawn before an object was followed there
 const listeners = [];
@@ -134,8 +134,9 @@ const drawFrom = async (frame, itsLevel) => {
   } catch (error) {
     if (error.name === "AbortError" || stream !== mine) return undefined;
     exhausted = true;
-    if (error.status) complain(error.field, error.message) || complain("heard", error.message);
-    else if (failures++ < MAX_FAILURES) retry = setTimeout(drawFrom, TRY_AGAIN, frame, itsLevel); // the server is away
+    if (!(error instanceof Problem)) reportError(error);
+    else if (!error.status && failures++ < MAX_FAILURES) retry = setTimeout(drawFrom, TRY_AGAIN, frame, itsLevel);
+    else complain(error.field, error.message) || complain("heard", error.message);
   }
   if (stream !== mine) return undefined;
   stream = null;

@@ -27,9 +27,8 @@ const asHeard = make(
 );
 const hint = make("p", { class: "hint" });
 const grid = tileGroup(text("effect.title"));
-const swatch = (shape) => make("span", { class: "swatch" }, icon(shape));
 const described = (words, generate) => () => atPlayhead((joined) => describe.choose(words, generate, joined));
-const paper = tile(text("paper.title"), swatch(ICONS.generate), described("", true));
+const paper = effectTile(text("paper.title"), described("", true), "paper", "", "examples");
 paper.dataset.paper = "";
 export const element = make(
   "section",
@@ -88,7 +87,9 @@ export const start = (classes) => {
     );
   for (const material of MATERIALS)
     add(effectTile(text(`material.${material}`), described(material), material, "", "materials"), { material });
-  add(tile(text("describe.title"), swatch(ICONS.rename), described("")), { material: "" });
+  add(tile(text("describe.title"), make("span", { class: "swatch" }, icon(ICONS.rename)), described("")), {
+    material: "",
+  });
   describe.start();
   show();
 };

@@ -1,9 +1,9 @@
 // The effects that the server can draw, as they are declared. Other packages may add some. And the ready materials.
-import { get } from "./api.js";
+import { get, orElse } from "./api.js";
 import { language, text } from "./dom.js";
 
 export const [effects, materials] = await Promise.all(
-  ["/effects", "/materials"].map((list) => get(list).catch(() => [])),
+  ["/effects", "/materials"].map((list) => get(list).catch(orElse([]))),
 );
 export const READY = "ready"; // the material of a row whose description is one of these
 export const effectOf = (name) => effects.find((effect) => effect.name === name);

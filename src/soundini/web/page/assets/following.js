@@ -1,5 +1,5 @@
 // Let the server follow the object of each bar, one after the other, while the visitor goes on working.
-import { streamLines } from "./api.js";
+import { Problem, streamLines } from "./api.js";
 import { draft, facts, formOf, marksOf, objectOf, partEnd, partStart, rows, timeOf, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { complain } from "./problems.js";
@@ -49,7 +49,8 @@ export const start = debounce(async () => {
   try {
     await streamLines("/followings", JSON.parse(mine.request), take, mine.abort.signal);
   } catch (error) {
-    if (error.status) complain("masks", error.message);
+    if (error instanceof Problem) complain("masks", error.message);
+    else if (error.name !== "AbortError") reportError(error);
   }
   if (asking !== mine) return;
   asking = null;

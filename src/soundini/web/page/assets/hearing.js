@@ -16,7 +16,7 @@ import {
 import { debounce, make, text } from "./dom.js";
 import * as describe from "./describe.js";
 import * as panel from "./effect-panel.js";
-import { isSynthetic, soundName } from "./effects.js";
+import { effectOf, isSynthetic, soundName } from "./effects.js";
 import * as guesses from "./guesses.js";
 import { answerFor, heardOf, likeliest, watchHeard } from "./heard.js";
 import { seenFrame, toLoudest } from "./lane.js";
@@ -28,6 +28,7 @@ import { lacking } from "./suits.js";
 
 const SILENT = 0.003; // largest sample
 const UNSEEN = 0.02; // strength below which no effect is visible
+const NOTICED = 0.15; // share from which a further effect is named
 const ALL = 0.9; // share of a bar from which one stretch is all of it
 export let classes = [];
 let isFresh = true; // whether the sound is new
@@ -67,7 +68,10 @@ const toDescribe = make(
 const say = (heard) => {
   const [name, share] = likeliest(heard);
   const meant = draft.description || ((draft.generate || classes.includes(draft.heardAs)) && soundName(draft.heardAs));
-  const is = name && text("heard.is", { name: heard.undrawn || soundName(name), share: Math.round(100 * share) });
+  const named = (key, words, share) => text(key, { name: words, share: Math.round(100 * share) });
+  const others = Object.entries(heard?.mean ?? {}).filter(([one, share], i) => i && share >= NOTICED && effectOf(one));
+  const more = others.map(([one, share]) => named("heard.also", soundName(one), share)).join("");
+  const is = name && named("heard.is", heard.undrawn || soundName(name), share) + more;
   const line = meant ? text("heard.now", { name: meant }) : heard ? is : draft.sound?.id ? text("heard.listening") : "";
   if (said.textContent !== line) said.textContent = line;
   if (!heard || draft.heardAs || draft.description !== null) ask("");

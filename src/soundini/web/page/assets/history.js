@@ -20,7 +20,7 @@ export const undoButton = button("undo", back);
 export const redoButton = button("redo", redo);
 const show = () => {
   undoButton.disabled = !undoable();
-  redoButton.disabled = !redoable();
+  redoButton.style.visibility = redoable() ? "" : "hidden"; // Undo stays under the pointer
 };
 watch(null, show);
 show();

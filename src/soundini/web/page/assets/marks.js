@@ -1,5 +1,5 @@
 // Ask the server when the open row's effect hits and where it stands, for the markers on the timeline and the handle on the picture.
-import { post } from "./api.js";
+import { orElse, post } from "./api.js";
 import { draft, facts, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
@@ -28,7 +28,7 @@ const ask = debounce(async (mine) => {
   // Playing reports what is wrong.
   const marks = await wholeForm("all", {}, isDrawn)
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
-    .catch(() => NONE);
+    .catch(orElse(NONE));
   if (asking !== mine) return;
   show(marks);
   element.ariaBusy = "false";

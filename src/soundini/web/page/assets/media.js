@@ -101,6 +101,12 @@ const sayWrong = (words) => {
   say(words, closing(notice));
   wrong = true;
 };
+const sayDefect = (error) => {
+  say(text("wrong.defect", { error: error.message ?? error }), closing(notice));
+  notice.scrollIntoView({ block: "nearest" });
+};
+addEventListener("error", ({ error }) => error && sayDefect(error));
+addEventListener("unhandledrejection", ({ reason }) => sayDefect(reason));
 // What was wrong with a file is forgotten when the visitor goes on, but not because another file of the same drop arrives.
 watch(null, (names) => {
   if (underway.size || String(names) === "frame" || names.includes("filmFrames")) return;

@@ -1,5 +1,5 @@
 // The server takes a while to read a long part. Until it has, edits are drafts, in which the camera is taken to stand still.
-import { streamFrames, streamLines } from "./api.js";
+import { orElse, streamFrames, streamLines } from "./api.js";
 import { draft, facts, formOf, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { effects } from "./effects.js";
@@ -16,7 +16,7 @@ export const watchReading = (work) => listeners.push(work);
 const prepareDraft = (form) => {
   const first = new AbortController();
   const asked = { ...form, effect: effects[0].name };
-  streamFrames(asked, SMALLEST, true, () => first.abort(), first.signal).catch(() => {});
+  streamFrames(asked, SMALLEST, true, () => first.abort(), first.signal).catch(orElse());
 };
 const read = debounce(async (mine) => {
   if (!facts() || asking !== mine) return;
@@ -31,7 +31,7 @@ const read = debounce(async (mine) => {
     share = isRead ? null : done;
     listeners.forEach((work) => work(hadDrafts));
   };
-  await streamLines("/readings", { video, start, end }, take, mine.signal).catch(() => {}); // playing reports what is wrong
+  await streamLines("/readings", { video, start, end }, take, mine.signal).catch(orElse()); // playing reports what is wrong
   take(1);
 }, SETTLE);
 let part = "";

@@ -86,7 +86,7 @@ const progress = async (job) => {
   if (live.drawing) return;
   live.drawing = true;
   const { picture } = live;
-  await drawLive(picture, job).catch(() => {});
+  await drawLive(picture, job).catch(reportError);
   picture.dataset.shows = job.preview_box ? "edit" : "source";
   live.drawing = false;
 };

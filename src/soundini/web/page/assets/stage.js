@@ -1,8 +1,9 @@
 // The viewer: a frame of the video, and its edit with a wipe.
 import { url } from "./api.js";
-import { draft, facts, timeOf, watch } from "./draft.js";
+import { barOf, draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
 import { isDrawing, pictureOf, watchEdit } from "./edit.js";
+import { generatedFilm } from "./generated.js";
 import { element as spot } from "./handle.js";
 import { load } from "./playable.js";
 import { wipeOf } from "./wipe.js";
@@ -39,7 +40,9 @@ const showWipe = () => {
 };
 export const showEdit = async (frame) => {
   const mine = ++requested;
-  const drawn = pictureOf(frame);
+  const [begin, end] = barOf(draft);
+  const isCut = !draft.others.length && !(begin <= timeOf(frame + 0.5) && timeOf(frame + 0.5) < end) && generatedFilm();
+  const drawn = isCut ? null : pictureOf(frame);
   if (!drawn) {
     painted = mine;
     if (!isDrawing() || !source.paused || edited.dataset.frame !== String(frame)) delete edited.dataset.frame;
@@ -112,7 +115,7 @@ const room = make("div", { class: "stage-place" }, screen, status, question);
 export const element = make("section", { class: "canvas", "aria-label": text("step_picture") }, room);
 zoomable(room, screen);
 watch(["video"], showVideo);
-watch(["video", "frame"], showFrame);
+watch(["video", "frame", "span"], showFrame);
 for (const event of ["play", "pause"])
   source.addEventListener(event, () => screen.classList.toggle("is-playing", !source.paused));
 export const start = showVideo;

@@ -1,5 +1,5 @@
 // Say on the picture what it lacks, and where the download will differ from it.
-import { post } from "./api.js";
+import { orElse, post } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
@@ -39,7 +39,7 @@ const show = () => {
 export const start = debounce(async () => {
   if (!draft.video) return;
   const { video, preset, settings } = formOf("all");
-  const price = await post("/price", { video, preset, settings, end: "1s" }).catch(() => null); // playing reports what is wrong
+  const price = await post("/price", { video, preset, settings, end: "1s" }).catch(orElse(null)); // playing reports what is wrong
   isSampled = Boolean(price?.is_sampled);
   show();
 }, SETTLE);

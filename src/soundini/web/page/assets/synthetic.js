@@ -1,5 +1,5 @@
 // Sounds that the server synthesises for an effect. They hit where the markers of their bar are.
-import { post } from "./api.js";
+import { orElse, post } from "./api.js";
 import { barOf, changeRow, draft, placed, rows } from "./draft.js";
 import { isSynthetic } from "./effects.js";
 
@@ -23,7 +23,7 @@ export const synthetic = async (name, row, signal) => {
 export const refit = async (isReset = false) => {
   const { sound, heardAs, times, span } = draft;
   if (!isSynthetic(sound) || !heardAs || !(times?.length || isReset)) return;
-  const fields = await synthetic(heardAs, draft).catch(() => null); // playing reports what is wrong
+  const fields = await synthetic(heardAs, draft).catch(orElse(null)); // playing reports what is wrong
   const place = rows().findIndex((row) => row.sound === sound && row.times === times && row.span === span);
   if (fields && place >= 0) changeRow(place, fields, true);
 };

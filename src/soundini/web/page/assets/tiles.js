@@ -6,14 +6,15 @@ import { isBehind, watchEdit } from "./edit.js";
 
 const SIDE = 256; // pixels of the plain frame that a tile shows at first
 const IDLE = 200; // milliseconds after which pictures are asked for
-const tiles = new Map(); // {path, setting, inSight, shows} by their buttons
+const tiles = new Map(); // {kind, name, setting, inSight, shows} by their buttons
 let frame = null; // that they show
 let loading = false;
 
 // Load one picture after the other, of the tiles in sight, styles first, unless the edit needs the server.
 const loadNext = () => {
   if (loading || frame === null) return undefined;
-  const addressOf = ({ path, setting }) => url.tilePicture(draft.video.id, frame, path, setting);
+  const addressOf = ({ kind, name, setting }) =>
+    kind === "examples" ? url.examplePicture(name) : url.tilePicture(draft.video.id, frame, `${kind}/${name}`, setting);
   const wanted = [...tiles].filter(([, one]) => one.inSight && one.shows !== addressOf(one));
   const [button, tile] = wanted.find(([, one]) => one.setting) ?? wanted[0] ?? [];
   if (!button) return undefined;
@@ -42,10 +43,10 @@ const showPlain = (button) => {
 
 export const tile = (name, picture, onclick) =>
   make("button", { type: "button", class: "tile", onclick }, picture, make("span", { class: "tile-name" }, name));
-// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`, or a material.
+// Return a tile that shows an effect, perhaps with one of its settings, such as `style=neon`, a material or an example.
 export const effectTile = (name, onclick, effect, setting = "", kind = "effects") => {
   const button = tile(name, make("img", { alt: "", draggable: "false" }), onclick);
-  tiles.set(button, { path: `${kind}/${effect}`, setting, inSight: false, shows: "" });
+  tiles.set(button, { kind, name: effect, setting, inSight: false, shows: "" });
   showPlain(button);
   sight.observe(button);
   return button;

@@ -1,4 +1,4 @@
-"""Make the README's animation and its film with sound, and print what each shot cost.
+"""Make the README's animation and its film with sound.
 
     python bench/front_page.py MEDIA [--keep FOLDER] [-o docs/images]
 
@@ -9,6 +9,7 @@ gets a neutral file name, and each edit has default settings. It needs: soundini
 from __future__ import annotations
 
 import argparse
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -16,7 +17,6 @@ from typing import NamedTuple
 
 import av
 import numpy as np
-from measuring import machine, run_measured, with_empty_store
 from PIL import Image, ImageDraw, ImageOps
 
 from soundini.media.loudness import peaks
@@ -31,6 +31,8 @@ LANE = 40
 """Height of the waveform below a picture."""
 WIPE = 0.4, 1.4
 """Seconds of a shot at which the edit begins to cover the source, and at which it has covered it."""
+SWELL = (0, 1.2, 2.0, 2.6, 3.4), (-24, -24, 0, 0, -24)
+"""Seconds of a shot, and decibels at each. The sound grows once the wipe has nearly passed."""
 
 
 class Shot(NamedTuple):
@@ -44,27 +46,34 @@ class Shot(NamedTuple):
     """Second of the clip."""
     shown: int = 3
     """Seconds of the edit that the film shows."""
+    swells: bool = False
+    """Whether the recording is given the levels of ``SWELL``."""
 
 
 SHOTS = (
     Shot(
-        "01_dog.mp4",
-        "waves.ogg",
-        2,
-        "Waves flood the path (the paper's method)",
-        "--region ground --models paper-small",
-        start=1.5,
-        shown=4,
-    ),
-    Shot(
         "05_default_juggle.mp4",
         "fireplace.ogg",
         0,
-        "A fire turns him into lava (a material)",
+        "A fire turns him into lava\n(a material)",
         "--object 0.46,0.04,0.2,0.92 --models materials",
     ),
     Shot(
-        "02_cups.mp4", "Kevin_MacLeod_-_Vibe_Ace.ogg", 14, "A song moves the lights (an effect)", ""
+        "01_dog.mp4",
+        "waves.ogg",
+        2,
+        "Waves swell and die\n(the paper's method)",
+        "--region ground --models paper-small",
+        shown=4,
+        swells=True,
+    ),
+    Shot(
+        "05_default_juggle.mp4",
+        "Kevin_MacLeod_-_Vibe_Ace.ogg",
+        14,
+        "Flames burn to a song\n(an effect)",
+        "--effect fire",
+        start=4,
     ),
 )
 
@@ -72,6 +81,9 @@ SHOTS = (
 def excerpt_of(shot: Shot, media: Path) -> Sound:
     whole = resample(load_sound(media / shot.recording).mono(), RATE).samples
     samples = whole[:, round(shot.begin * RATE) :][:, : SECONDS * RATE]
+    if shot.swells:
+        decibels = np.interp(np.arange(samples.shape[1]) / RATE, *SWELL)
+        samples = samples * (10 ** (decibels / 20)).astype(np.float32)
     return Sound(0.9 * samples / np.abs(samples).max(), RATE)
 
 
@@ -97,9 +109,7 @@ def edit(shot: Shot, sound: Sound, media: Path, folder: Path) -> tuple[Path, Pat
         write_excerpt(media / shot.clip, shot.start, source)
         write_wav(take, sound)
         command = [sys.executable, "-m", "soundini", "edit", str(source), "--sound", str(take)]
-        command += [*shot.options.split(), "-o", str(edited)]
-        usage = run_measured(command, with_empty_store(folder))
-        print(f"{shot.caption}: {usage}, on {machine()}", flush=True)
+        subprocess.run([*command, *shot.options.split(), "-o", str(edited)], check=True)
     return source, edited
 
 
@@ -149,8 +159,8 @@ def main() -> None:
     pictures = []
     sounds = []
     with tempfile.TemporaryDirectory() as name:
-        for shot in SHOTS:
-            folder = (arguments.keep or Path(name)) / Path(shot.clip).stem
+        for place, shot in enumerate(SHOTS, 1):
+            folder = (arguments.keep or Path(name)) / f"shot-{place}"
             sound = excerpt_of(shot, arguments.media)
             before, after = map(read_film, edit(shot, sound, arguments.media, folder))
             sounds.append(Sound(sound.samples[:, : shot.shown * RATE], RATE))

@@ -12,7 +12,7 @@ import shutil
 import stat
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import TextIO
 
@@ -126,7 +126,7 @@ class PartialFile:
 
     def commit(self) -> None:
         """Flush the content to disk, and give the file its name."""
-        try:
+        with writing(self.path):
             with self.partial.open("rb+") as file:
                 os.fsync(file.fileno())
             if self.path.is_symlink():
@@ -135,8 +135,6 @@ class PartialFile:
                 )
             rename_over(self.partial, self.path)
             sync_folder(self.path.parent)
-        except OSError as error:
-            raise write_error(self.path, error) from None
 
     def discard(self) -> None:
         with contextlib.suppress(PermissionError):  # on Windows, if a program still has it open
@@ -220,18 +218,14 @@ def write_durably(path: Path, data: bytes) -> None:
 def write_whole(path: Path, data: bytes | str, token: str = "") -> None:
     """Write bytes, or text as UTF-8, atomically. For ``token``, see :class:`PartialFile`."""
     with PartialFile(path, token) as file:
-        try:
+        with writing(path):
             file.partial.write_bytes(data.encode() if isinstance(data, str) else data)
-        except OSError as error:
-            raise write_error(path, error) from None
         file.commit()
 
 
 def make_folder_of(path: Path) -> None:
-    try:
+    with writing(path):
         path.parent.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise write_error(path, error) from None
 
 
 def partial_path(path: Path, token: str) -> Path:
@@ -250,6 +244,15 @@ def sync_folder(folder: Path) -> None:
             raise
     finally:
         os.close(descriptor)
+
+
+@contextlib.contextmanager
+def writing(path: Path) -> Iterator[None]:
+    """Turn an ``OSError`` into the :func:`write_error` of a path."""
+    try:
+        yield
+    except OSError as error:
+        raise write_error(path, error) from None
 
 
 def write_error(path: Path, error: Exception) -> MediaError:

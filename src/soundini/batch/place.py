@@ -11,7 +11,13 @@ from contextlib import contextmanager, suppress
 from pathlib import Path, PurePath, PurePosixPath, PureWindowsPath
 from typing import Any
 
-from soundini.base.files import PartialFile, delete_own, home_folder, write_error, write_whole
+from soundini.base.files import (
+    PartialFile,
+    delete_own,
+    home_folder,
+    write_whole,
+    writing,
+)
 from soundini.errors import ConfigError, MediaError, Option, SoundiniError, message_of
 from soundini.media.picture_folders import is_own_picture
 from soundini.request.paths import find_named, resolve_named, sidecar_path, spelled_on_disk
@@ -187,10 +193,8 @@ class RemotePlace(Place):
             self._files, root = fsspec.url_to_fs(self.url)
         self._remote_root = root.rstrip("/")
         mirror = home_folder() / "mirrors" / hashlib.sha256(self.url.encode()).hexdigest()[:16]
-        try:
+        with writing(mirror):
             (mirror / _MARKS).mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise write_error(mirror, error) from None
         super().__init__(mirror)
         self.called = self.url
 

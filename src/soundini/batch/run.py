@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from soundini import __version__
-from soundini.base.files import file_hash, sync_folder, write_error
+from soundini.base.files import file_hash, make_folder_of, sync_folder, write_error, writing
 from soundini.base.generators import finish, map_events
 from soundini.batch.events import Begun, Lost
 from soundini.batch.file import BatchPlan, Outcome, Row
@@ -68,10 +68,8 @@ class LocalBatch:
         Args:
             rows: all rows of the batch from :meth:`check`, none with a problem.
         """
-        try:
+        with writing(self.jobs):
             self.jobs.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise write_error(self.jobs, error) from None
         manifest = Manifest(self.batch.manifest, self.batch.place)
         for row in rows:
             if row.finished is not None:
@@ -259,10 +257,7 @@ def attempt(
     """
     try:
         refuse_links(request.output, place.root)  # again, because much time may have passed
-        try:
-            request.output.parent.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise write_error(request.output, error) from None
+        make_folder_of(request.output)
         place.fetch(*_read_by(request))
         folder = job_of(request.output, jobs)
         pack = models.open(request)
@@ -308,15 +303,13 @@ class Manifest:
         self._place = place
         refuse_links(path, place.root)
         place.fetch(path, missing_ok=True)
-        try:
+        with writing(path):
             path.parent.mkdir(parents=True, exist_ok=True)
             with path.open("ab+") as file:
                 file.seek(0)
                 file.truncate(sum(len(line) for line in file if line.endswith(b"\n")))
                 os.fsync(file.fileno())
             sync_folder(path.parent)
-        except OSError as error:
-            raise write_error(path, error) from None
 
     def add(self, row: Row, outcome: Outcome) -> None:
         """Append how a row ended, and force it to disk."""
@@ -339,13 +332,10 @@ class Manifest:
             "error": outcome.error or None,
         }
         flags = os.O_WRONLY | os.O_APPEND | getattr(os, "O_NOFOLLOW", 0)
-        try:
-            with os.fdopen(os.open(self._path, flags), "ab") as file:
-                file.write((json.dumps(line, ensure_ascii=False) + "\n").encode())
-                file.flush()
-                os.fsync(file.fileno())
-        except OSError as error:
-            raise write_error(self._path, error) from None
+        with writing(self._path), os.fdopen(os.open(self._path, flags), "ab") as file:
+            file.write((json.dumps(line, ensure_ascii=False) + "\n").encode())
+            file.flush()
+            os.fsync(file.fileno())
         self._place.upload(self._path)
 
     def _near(self, path: str | Path) -> str:

@@ -6,9 +6,10 @@ from typing import Annotated
 
 from tyro.conf import arg
 
+from soundini.base.files import writing
 from soundini.cli.files import check_picture
 from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
-from soundini.errors import MediaError, SoundiniError
+from soundini.errors import SoundiniError
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 
 BICYCLE = "0.4,0.08,0.42,0.74"
@@ -47,14 +48,8 @@ class Demo:
         own = self.video is not None
         video = self.video or demo_clip()
         start, end = ("0", "24") if own else (START, END)
-        try:
+        with writing(self.output):
             self.output.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise MediaError(
-                "{output}: cannot be made ({why}); choose another folder with -o",
-                output=self.output,
-                why=error.strerror,
-            ) from None
         if not own:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)

@@ -11,8 +11,8 @@ from typing import Annotated
 
 from tyro.conf import FlagCreatePairsOff
 
+from soundini.base.files import make_folder_of
 from soundini.cli.options import option, shown
-from soundini.errors import MediaError
 
 SOUND_SECONDS = 8.0
 
@@ -69,16 +69,9 @@ def _write_sounds(folder: Path) -> int:
     from soundini.media.synthetic.sounds import write_wav
     from soundini.media.synthetic.synthetic import SYNTHETIC, file_name
 
-    try:
-        folder.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise MediaError(
-            "{folder}: cannot be made ({why}); choose another folder",
-            folder=folder,
-            why=error.strerror,
-        ) from None
     for name, make in SYNTHETIC.items():
         path = folder / file_name(name)
+        make_folder_of(path)
         if not path.exists():
             write_wav(path, make(SOUND_SECONDS))
         print(path)

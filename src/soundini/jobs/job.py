@@ -22,7 +22,7 @@ from soundini.base.files import (
     home_folder,
     take_lock,
     write_durably,
-    write_error,
+    writing,
 )
 from soundini.base.settings_files import read_json
 from soundini.config.presets import differing, load_preset, preset_names, setting
@@ -477,27 +477,23 @@ def _locked(folder: Path, patience: float = JOB_PATIENCE) -> FileLock:
 
 def _new_folder(stem: str) -> Path:
     home = jobs_folder()
-    try:
+    with writing(home / stem):
         home.mkdir(parents=True, exist_ok=True)
         while True:
             folder = home / f"{stem}-{secrets.token_hex(2)}"
             if not folder.exists():
                 folder.mkdir()
                 return folder
-    except OSError as error:
-        raise write_error(home / stem, error) from None
 
 
 def _own_folder(folder: Path) -> Path:
     _refuse_job(folder)
-    try:
+    with writing(folder / RECORD):
         if folder.is_symlink() or (folder.exists() and any(map(_is_foreign, files_in(folder)))):
             raise ConfigError(
                 "{folder} is not an empty folder; choose another for the job", folder=folder
             )
         folder.mkdir(exist_ok=True)
-    except OSError as error:
-        raise write_error(folder / RECORD, error) from None
     return folder.absolute()
 
 

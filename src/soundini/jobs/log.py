@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TextIO
 
-from soundini.base.files import open_to_append, write_durably, write_error
+from soundini.base.files import open_to_append, write_durably, writing
 from soundini.events import StepDone
 
 LOG = "log.jsonl"
@@ -42,11 +42,8 @@ class JobLog:
 
     def report(self, event: str, **facts: object) -> None:
         line = {"time": datetime.now(UTC).isoformat(timespec="milliseconds"), "event": event}
-        try:
-            with open_to_append(self._log) as file:
-                file.write(json.dumps(line | facts) + "\n")
-        except OSError as error:
-            raise write_error(self._log, error) from None
+        with writing(self._log), open_to_append(self._log) as file:
+            file.write(json.dumps(line | facts) + "\n")
 
     def add(self, event: StepDone) -> None:
         """Append a row for each loss of a step."""
@@ -54,15 +51,13 @@ class JobLog:
         if self._rows is None or (starts and event.window in self._earlier_windows):
             self._drop_from(event)
         self._window = event.window
-        try:
+        with writing(self._losses):
             if self._rows is None:
                 self._rows = open_to_append(self._losses)
             writer = csv.writer(self._rows)
             for term, value in event.losses.items():
                 writer.writerow([event.step, event.window, term, f"{value:.6g}"])
             self._rows.flush()
-        except OSError as error:
-            raise write_error(self._losses, error) from None
 
     def _drop_from(self, event: StepDone) -> None:
         """Remove a window's rows from a step on, and an incomplete last row."""

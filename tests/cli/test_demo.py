@@ -40,7 +40,7 @@ def test_demo_into_a_file_is_refused(run, tmp_path):
     taken = tmp_path / "demo"
     taken.touch()
     own = ("--video", make.write_video(tmp_path / "own.mp4", 5), "--box", "0.2,0.2,0.6,0.6")
-    assert_refused(run("demo", *own, "-o", taken), "demo")
+    assert_refused(run("demo", *own, "-o", taken), "demo: cannot be written to; choose another")
 
 
 def test_demo_clip_is_where_the_package_says():

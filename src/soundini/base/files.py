@@ -266,7 +266,7 @@ def write_error(path: Path, error: Exception) -> MediaError:
         return MediaError(
             "{file}: another program has it open; close it there and run again", file=path
         )
-    if number in (errno.EACCES, errno.EPERM, errno.EROFS):
+    if number in (errno.EACCES, errno.EPERM, errno.EROFS, errno.EEXIST, errno.ENOTDIR):
         return MediaError(
             "{folder}: cannot be written to; choose another folder", folder=path.parent
         )

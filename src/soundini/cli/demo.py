@@ -6,7 +6,7 @@ from typing import Annotated
 
 from tyro.conf import arg
 
-from soundini.base.files import writing
+from soundini.base.files import make_folder_of
 from soundini.cli.files import check_picture
 from soundini.cli.options import Device, Force, check_device, option, print_warning, shown
 from soundini.errors import SoundiniError
@@ -48,8 +48,8 @@ class Demo:
         own = self.video is not None
         video = self.video or demo_clip()
         start, end = ("0", "24") if own else (START, END)
-        with writing(self.output):
-            self.output.mkdir(parents=True, exist_ok=True)
+        film = self.output / "demo.mp4"
+        make_folder_of(film)
         if not own:
             print(f"video: frames {start} to {int(end) - 1} of {FILE}, from the package {PACKAGE}")
         strip = check_picture(self.output / "before-after.png", force=self.force)
@@ -57,7 +57,7 @@ class Demo:
         request = EditRequest(
             video=video,
             sound=sound,
-            output=self.output / "demo.mp4",
+            output=film,
             mask=MaskRequest(box=self.box or (None if own or self.sound else BICYCLE)),
             recipe=preset_for(self.models, self.preset).replace(compute__device=self.device),
             models=self.models,

@@ -6,6 +6,7 @@ import pytest
 
 import media_factory as make
 from cue_factory import cues_of, path_of, turned
+from soundini.scene.picture import WHOLE, within
 
 HEIGHT, WIDTH = SIZE = 108, 192
 SCENE = make.texture(*SIZE, 1)
@@ -97,3 +98,64 @@ def test_a_cut_is_seen_although_much_stays_alike(alike):
 
 def test_a_longer_shot_between_two_of_one_scene_is_one():
     assert path_of([*pan(1), *pan(2, 8), *pan(1)]).cuts == (5, 13)
+
+
+@pytest.mark.parametrize(("wide", "speed"), [(150, 16), (192, 6), (290, 36)])
+def test_a_passer_by_leaves_the_camera_where_it_is(wide, speed):
+    coat = np.pad(make.texture(HEIGHT, wide, 2), ((0, 0), (WIDTH, 2 * WIDTH), (0, 0)))
+    views = (coat[:, left : left + WIDTH] for left in range(0, wide + WIDTH + 2 * speed, speed))
+    (shot,) = path_of([SCENE] * 4 + [np.where(view, view, SCENE) for view in views]).shots
+    assert HEIGHT * np.abs(shot.moved).max() < 8
+
+
+def written(frame, row, level=255):
+    frame = frame.copy()
+    cv2.putText(frame, "WHEN THE DOG", (4, row), cv2.FONT_HERSHEY_DUPLEX, 0.8, (level,) * 3, 2)
+    return frame
+
+
+def with_ticker(frame, number=0):
+    return np.concatenate([frame[:-14], np.roll(make.texture(14, WIDTH, 5), -3 * number, 1) // 2])
+
+
+def with_logo(frame, _number):
+    return cv2.circle(frame.copy(), (165, 25), 16, (230, 30, 30), -1)
+
+
+@pytest.mark.parametrize("level", [0, 255])
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda frame, level: written(written(frame, 40, level), 65, level),
+        lambda frame, level: written(written(frame, 78, level), 230, level),
+        lambda frame, level: cv2.rectangle(frame, (8, 30), (184, 55), (level,) * 3, -1),
+    ],
+)
+def test_writing_in_a_bar_is_not_the_picture(write, level):
+    frame = write(np.pad(SCENE, ((80, 80), (0, 0), (0, 0)), constant_values=level), 255 - level)
+    assert within(path_of([frame]).shots[0].edges, frame.shape) == np.s_[80:188, 0:WIDTH]
+
+
+def test_a_ticker_may_end_a_bar_and_a_white_sky_is_none():
+    frame = with_ticker(np.pad(SCENE, ((80, 80), (0, 0), (0, 0))))
+    assert within(path_of([frame]).shots[0].edges, frame.shape) == np.s_[80:188, 0:WIDTH]
+    assert path_of([lit_below(SCENE)[::-1].copy()]).shots[0].edges == WHOLE
+
+
+@pytest.mark.parametrize("veil", [0, 255])
+@pytest.mark.parametrize("overlay", [with_logo, with_ticker])
+def test_an_overlay_hides_no_fade(overlay, veil):
+    shown = [0, 0, 0.25, 0.5, 0.75, *[1] * 8, 0.7, 0.4, 0.1, *[0] * 7, 0.2, 0.6, *[1] * 7]
+    scenes = [SCENE] * 18 + [SCENE[::-1]] * 14
+    faded = (np.uint8(veil + f * (s - 1.0 * veil)) for f, s in zip(shown, scenes, strict=True))
+    frames = [overlay(frame, number) for number, frame in enumerate(faded)]
+    assert sum(map(len, path_of(frames[:26]).shots)) == 26
+    path = path_of(frames)
+    assert path.cuts == (23,)
+    assert np.concatenate([s.fades[:, 0] for s in path.shots]) == pytest.approx(shown, abs=0.04)
+
+
+def test_a_moon_and_a_thing_that_comes_closer_are_no_overlays():
+    discs = [cv2.circle(0 * SCENE, (96, 54), size, (230,) * 3, -1) for size in range(20, 60, 2)]
+    for frames in ([SCENE] * 3 + discs[:1] * 3, discs):
+        assert all(shot.fades[:, 0].min() > 0 for shot in path_of(frames).shots)

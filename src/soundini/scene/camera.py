@@ -14,7 +14,7 @@ import numpy as np
 from soundini.base.resize import fit_within
 from soundini.base.threads import one_thread
 from soundini.scene.matching import Background, Glimpse, Match, Motion
-from soundini.scene.picture import runs
+from soundini.scene.picture import overlays, runs
 from soundini.scene.shot import ShotFootage, shots_of
 
 LOST = 0.12
@@ -39,6 +39,14 @@ LONGEST_HIDDEN = 12
 """Frames after which a scene that comes back is another shot. Blank ones do not count."""
 SHORTEST_SHOT = 6
 """Frames that follow from each other and so are a shot, even if the scene before them comes back."""
+COVERED = 0.5
+"""Fraction of the most that was lately seen of the background, below which something covers it."""
+FORGET = 0.995
+"""Factor on that most in each frame."""
+LONGEST_COVERED = 90
+"""Frames for which a covered background is looked for."""
+CARRIED_OFF = 0.05
+"""Error of the camera's way, frame heights, from which it has followed something else."""
 VIEW_STEP = 8
 """Every so many frames of a shot, a small copy is kept."""
 VIEW_SIDE = 480
@@ -97,6 +105,9 @@ class CameraPath:
         self._background = Background()
         self._recent: deque[_Interrupted] = deque(maxlen=AROUND)
         self._interrupted: _Interrupted | None = None
+        self._open: _Interrupted | None = None
+        self._most_seen = 0.0
+        self._covered: int | None = None
         self._shots: list[ShotFootage] = []
 
     @classmethod
@@ -116,6 +127,7 @@ class CameraPath:
             glimpse = Glimpse(frame, self.pixel_aspect * frame.shape[1] / frame.shape[0])
             self._steps.append(self._step_to(glimpse))
             self._look_back(glimpse)
+            self._look_behind(glimpse)
         self._before = glimpse
         if self._steps[-1].is_break or glimpse.is_blank:
             self._recent.clear()
@@ -138,12 +150,18 @@ class CameraPath:
     def shots(self) -> list[ShotFootage]:
         """The shots of the frames so far."""
         if not self._shots and self._before is not None:
-            steps = self._steps
+            light = np.array(self._light)
+            marks = overlays(light)
+            steps = _with_blanks(self._steps, marks.max((1, 2)))
+            # A cut under an overlay is found only now, so a very short shot after it may have no copy.
+            spans = pairwise([*_cuts(steps), len(steps)])
+            cuts = [cut for cut, stop in spans if any(n in self._copies for n in range(cut, stop))]
             self._shots = shots_of(
-                list(pairwise([0, *_cuts(steps), len(steps)])),
+                list(pairwise([0, *cuts, len(steps)])),
                 self._before.aspect,
                 [step.match for step in steps],
-                np.array(self._light),
+                light,
+                marks,
                 np.array([step.is_hidden for step in steps]),
                 self._copies,
             )
@@ -196,6 +214,42 @@ class CameraPath:
         elif last.waited < LONGEST_HIDDEN and last.steady < SHORTEST_SHOT - 1:
             return
         self._interrupted = None
+
+    def _look_behind(self, glimpse: Glimpse) -> None:
+        """Find the background again after something large has passed, and take back what that added to the camera's way."""
+        number, last, seen = len(self) - 1, self._open, self._background.seen
+        if last is None or self._covered is None:
+            self._most_seen *= FORGET
+            if seen >= CLEAR * self._most_seen:
+                self._most_seen = max(seen, self._most_seen)
+                self._open = _Interrupted(number, glimpse, copy(self._background))
+            elif seen < COVERED * self._most_seen:
+                self._covered = number
+            return
+        background = copy(last.background)
+        match = background.match(last.glimpse, glimpse, number - last.number)
+        is_cut = bool(_cuts(self._steps[last.number :]))
+        if background.seen >= max(BACK, COVERED * self._most_seen):
+            since = self._steps[last.number + 1 :]
+            off = match.motion.shift - sum(step.match.motion.shift for step in since)
+            if abs(off) > CARRIED_OFF and not is_cut:
+                even = Motion(match.motion.shift / len(since), match.motion.twist / len(since))
+                for step in since:
+                    step.match = Match(even, step.match.likeness)
+                self._background = background
+        elif number - self._covered < (LONGEST_HIDDEN if is_cut else LONGEST_COVERED):
+            return
+        self._covered, self._most_seen = None, 0.0
+
+
+def _with_blanks(steps: Sequence[_Step], is_blank: np.ndarray) -> list[_Step]:
+    """Return the steps as if some frames had been known to be blank when they were read."""
+    steps = list(steps)
+    for start, stop in runs(is_blank):
+        if not any(step.is_hidden for step in steps[start:stop]):
+            for number in range(start, min(stop + 1, len(steps))):
+                steps[number] = _Step(Match(Motion(), 0.0), number < stop, is_break=number > 0)
+    return steps
 
 
 def _usual(steps: Sequence[_Step]) -> float:

@@ -162,9 +162,13 @@ class Background:
 
     Cells that moved with it lately are trusted. So something that comes into the picture does not take over when it fills
     most of it. At first the rim is trusted, since a camera keeps its subject in the middle.
+
+    Attributes:
+        seen: share of the texture that moved with it in the last match.
     """
 
     def __init__(self) -> None:
+        self.seen = 0.0
         self._trust: np.ndarray | float = 0.5
         self._last = Motion()
         self._likeness = 1.0
@@ -178,18 +182,26 @@ class Background:
         if likeness < RETRY * self._likeness:
             again = _followed(before, after, np.full_like(points, _jump(before, after)))
             if (better := _likeness(weights * again[2], again[1])) > likeness:
-                (moves, found, counted), likeness = again, better
+                # What has jumped may only pass in front, so the points that were found stay.
+                is_kept = found > np.maximum(again[1], 0.5)
+                moves, found, counted = (
+                    np.where(is_kept, old, new)
+                    for old, new in zip((moves, found, counted), again, strict=True)
+                )
+                likeness = better
         sure = weights * found * counted
         used = sure > UNSURE
         if np.count_nonzero(used) < 4:
+            self.seen = 0.0
             return Match(Motion(), likeness)
         rim = np.maximum(np.abs(np.real(points)) / before.aspect, np.abs(np.imag(points)))
         say = sure * (LEAST_TRUST + self._trust) * (0.25 + 3 * rim**2)
         pixel = float(before.pixel[1])
         motion, reach = _fitted(points[used], moves[used], say[used], pixel)
         self._likeness += (1 - MEMORY) * (likeness - self._likeness)
+        agrees = found * agreement(moves - motion.at(points), 2 * reach)
+        self.seen = _likeness(weights * counted, agrees)
         if likeness > LEARNED:
-            agrees = found * agreement(moves - motion.at(points), 2 * reach)
             kept = np.where(agrees < self._trust, 1 - MEMORY, MEMORY)  # it is lost faster
             self._trust = kept * self._trust + (1 - kept) * agrees
             self._last = Motion(motion.shift / frames, motion.twist / frames)

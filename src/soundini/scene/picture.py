@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import product
 
 import cv2
 import numpy as np
@@ -19,6 +20,12 @@ BAR_NOISE = 5
 """Grey levels by which compression makes a bar uneven."""
 EVEN_BAR = 0.8
 """Fraction of a bar that is black at least. The rest may be subtitles or a logo."""
+WRITTEN_BAR = 0.5
+"""The same if nothing in the bar touches the picture."""
+OVERLAY = 0.35
+"""Fraction of a frame that logos and captions cover at most, with their surroundings."""
+SAME_OVERLAY = 0.6
+"""Correlation of fine detail from which two frames have the same overlay."""
 STRAIGHT_EDGE = 0.5
 """Fraction of a bar's length along which the picture begins at once. A night sky ends unevenly."""
 RIM = 2
@@ -30,6 +37,8 @@ FADED = 0.25
 FADE_RATE = 0.02
 """Fraction by which the contrast rises in ``FADE_STEP`` frames while a picture fades in, at least."""
 FADE_STEP = 4
+LONGEST_FADE = 60
+"""Frames within which a scene comes out of a fade far enough to be seen."""
 FLASH_FRAMES = 6
 """Most frames for which a picture can be gone without having faded."""
 TONES = 9
@@ -49,43 +58,59 @@ Edges = tuple[float, float, float, float]
 
 
 def picture_edges(frames: Sequence[np.ndarray]) -> Edges:
-    """Return where the picture is between black bars, given some frames of a shot. See :data:`WHOLE`."""
-    light = np.max([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames], 0)
+    """Return where the picture is between bars, given some frames of a shot. See :data:`WHOLE`.
+
+    Bars that are not black count only as a pair, since a sky or a wall can be as even.
+    """
+    light = np.array([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames], np.int16)
+    if (edges := _black_edges(light.max(0))) != WHOLE:
+        return edges
+    edges = _black_edges(np.abs(light - light[0, 0, 0]).max(0))
+    has_bar = np.not_equal(edges, WHOLE).tolist()
+    return edges if has_bar in ([True, False] * 2, [False, True] * 2) else WHOLE
+
+
+def _black_edges(light: np.ndarray) -> Edges:
     height, width = light.shape
-    left, top, wide, high = cv2.boundingRect((light > BLACK).view(np.uint8))
+    x, y, wide, high = cv2.boundingRect((light > BLACK).view(np.uint8))
     if min(wide / width, high / height) < SMALLEST_PICTURE:
         return WHOLE
-    rows = light[:, left : left + wide]
-    columns = light[top : top + high].T
-    left, right, top, bottom = (
-        _bar(lines) / len(lines) for lines in (columns, columns[::-1], rows, rows[::-1])
-    )
-    if 1 - max(left + right, top + bottom) < SMALLEST_PICTURE:
-        return WHOLE
-    return left, top, 1 - right, 1 - bottom
+
+    def ends(lines: np.ndarray, begin: float, end: float) -> tuple[float, float]:
+        lines = lines[:, round(begin * lines.shape[1]) : round(end * lines.shape[1])]
+        first, last = _bar(lines) / len(lines), 1 - _bar(lines[::-1]) / len(lines)
+        return (first, last) if last - first >= SMALLEST_PICTURE else (0.0, 1.0)
+
+    # Writing in the bars reaches beyond the picture, so each pair of edges narrows the search for the other.
+    left, right = ends(light.T, y / height, (y + high) / height)
+    top, bottom = ends(light, left or x / width, min(right, (x + wide) / width))
+    left, right = ends(light.T, top or y / height, min(bottom, (y + high) / height))
+    return left, top, right, bottom
 
 
 def _bar(lines: np.ndarray) -> float:
     """Return how many of the first lines are a bar, to a fraction of a line."""
-    black = float(np.median(lines[0]))
-    if black > BLACK or len(lines) < 8 * RIM:
+    levels = np.median(lines, 1)
+    if levels.min() > BLACK or len(lines) < 8 * RIM:
         return 0.0
+    black = float(levels[np.argmax(levels <= BLACK)])
     dark = (lines <= black + BAR_NOISE).mean(1)
-    inside = np.flatnonzero(np.maximum(dark[:-RIM], dark[RIM:]) < 1 - STRAIGHT_EDGE)
-    if not len(inside):
-        return 0.0
-    # Compression leaves ripples in the bar, so the edge is where the light rises most.
-    first = int(inside[0])
-    light = lines[: first + 4 * RIM].mean(1) - black
-    begin = max(0, first - RIM)
-    edge = begin + 1 + int(np.diff(light[begin:]).argmax())
-    outer = max(0, edge - RIM)
-    inner = min(edge + 1, len(light) - 1)
-    rise = lines[inner].astype(int) - lines[max(0, outer - 1)]
-    is_sharp = (rise > BAR_NOISE).mean() > STRAIGHT_EDGE and light[outer] < 0.2 * light[inner]
-    if not is_sharp or dark[: max(1, outer)].mean() < EVEN_BAR:
-        return 0.0
-    return inner - float(np.clip(light[outer:inner] / light[inner], 0, 1).sum())
+    lit = runs(np.maximum(dark[:-RIM], dark[RIM:]) < 1 - STRAIGHT_EDGE)
+    # What is lit before the longest run is writing, or else a part of a dark picture.
+    for first, _ in sorted(lit, key=lambda run: run[0] - run[1])[:1] + lit[:1]:
+        # Compression leaves ripples in the bar, so the edge is where the light rises most.
+        light = lines[: first + 4 * RIM].mean(1) - black
+        begin = max(0, first - RIM)
+        edge = begin + 1 + int(np.diff(light[begin:]).argmax())
+        outer = max(0, edge - RIM)
+        inner = min(edge + 1, len(light) - 1)
+        rise = lines[inner] - lines[max(0, outer - 1)]
+        is_sharp = (rise > BAR_NOISE).mean() > STRAIGHT_EDGE and light[outer] < 0.2 * light[inner]
+        bar = dark[: max(1, outer)]
+        is_apart = bar[-4 * RIM :].max() == 1
+        if is_sharp and bar.mean() >= (WRITTEN_BAR if is_apart else EVEN_BAR):
+            return inner - float(np.clip(light[outer:inner] / light[inner], 0, 1).sum())
+    return 0.0
 
 
 def has_bars(frame: np.ndarray, edges: Edges) -> bool:
@@ -106,14 +131,46 @@ def within(edges: Sequence[float], size: Sequence[int]) -> tuple[slice, slice]:
     return span(top, bottom, size[0]), span(left, right, size[1])
 
 
+def overlays(light: np.ndarray) -> np.ndarray:
+    """Find the frames that are blank but for a logo or a caption, which also lies over the scene next to them.
+
+    Shape:
+        ``light``: small copies, ``uint8 [T, h, w]``; returns where the overlay is in those frames, ``bool [T, h, w]``.
+    """
+    found = np.zeros(light.shape, bool)
+    levels = np.median(light, (1, 2))
+    marks = {}
+    for frame in np.flatnonzero(np.minimum(levels, 255 - levels) <= BLACK).tolist():
+        differs = np.abs(light[frame] - levels[frame]) > BAR_NOISE
+        mark = cv2.dilate(differs.view(np.uint8), np.ones((3, 3))) > 0
+        if 0 < mark.mean() <= OVERLAY:
+            marks[frame] = mark
+    for (frame, mark), way in product(marks.items(), (-1, 1)):
+        if not found[frame].any() and _lies_over(light[frame::way][:LONGEST_FADE], mark):
+            for each, overlay in zip(light[frame::-way], found[frame::-way], strict=True):
+                if each[~mark].std() >= BLANK:
+                    break
+                overlay |= mark
+    return found
+
+
+def _lies_over(light: np.ndarray, mark: np.ndarray) -> bool:
+    """Return whether what the first frame shows stays while a scene appears. A thing on a plain backdrop that moves is none."""
+    behind = light[:, ~mark]
+    scene = int(np.argmax(behind.std(1) > 4 * BLANK))
+    appeared = (cv2.absdiff(behind[scene], behind[0]) > BAR_NOISE).mean()
+    alone, over = (cv2.Sobel(light[each], cv2.CV_32F, 0, 1)[mark] for each in (0, scene))
+    is_same = alone @ over > SAME_OVERLAY * np.linalg.norm(alone) * np.linalg.norm(over)
+    return bool(is_same and appeared > SMALLEST_PICTURE)
+
+
 def fades(light: np.ndarray) -> np.ndarray:
     """Return how much of the scene each frame of a shot shows, and the grey level that it fades to.
 
     Shape:
-        ``light``: small copies, ``[T, h, w]``; returns ``[T, 2]``.
+        ``light``: some pixels of each frame, ``[T, N]``; returns ``[T, 2]``.
     """
     count = len(light)
-    light = light.reshape(count, -1)
     contrast = light.std(1, dtype=np.float32)
     mean = light.mean(1, dtype=np.float32)
     result = np.tile((1.0, 0.0), (count, 1))

@@ -170,6 +170,7 @@ def shots_of(
     frame_aspect: float,
     matches: Sequence[Match],
     light: np.ndarray,
+    overlays: np.ndarray,
     is_hidden: np.ndarray,
     copies: Mapping[int, np.ndarray],
 ) -> list[ShotFootage]:
@@ -179,12 +180,13 @@ def shots_of(
         spans: first frame of each, and one past the last.
         matches: of each frame with the one before.
         light: a thumbnail of each frame, ``uint8 [T, h, w]``.
-        copies: of some frames, among them the first of each shot, as JPEG.
+        overlays: see :func:`soundini.scene.picture.overlays`.
+        copies: of some frames, at least one in each shot, as JPEG.
     """
     shots: list[ShotFootage] = []
     for first, stop in spans:
         kept = [n for n in range(first, stop) if n in copies]
-        kept = [n for n in kept if not is_hidden[n]] or kept
+        kept = [n for n in kept if not (is_hidden[n] or overlays[n].any())] or kept
         contrasts = {n: float(light[n].std()) for n in kept}
         bright = [n for n in kept if contrasts[n] >= CLEAR * max(contrasts.values())]
         samples = [_decoded(copies[n]) for n in bright[:: -(-len(bright) // SAMPLES)]]
@@ -194,8 +196,9 @@ def shots_of(
             edges = shots[-1].edges
         inside = _between_bars(light, edges)
         # The blank frame that a shot comes out of belongs to the one before.
-        lead = int(first > 0 and inside[first - 1].std() < BLANK)
-        shown = fades(inside[first - lead : stop])[lead:]
+        lead = int(first > 0 and (inside[first - 1].std() < BLANK or overlays[first - 1].any()))
+        is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
+        shown = fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
         clear = CLEAR * shown[np.subtract(kept, first), 0].max()
         shots.append(
             ShotFootage(

@@ -7,11 +7,15 @@ import numpy as np
 import pytest
 
 from soundini.effects.rain import rain
+from soundini.effects.registry import builtin_effects
 from soundini.effects.snow_wind import snow_wind
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit import Canvas
+from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment, Scene
+from soundini.scene.footage import Seen
 from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.mattes import Mattes
 
 HEIGHT = 120
 WIDTH = 200
@@ -245,3 +249,21 @@ def test_a_bolt_strikes_where_the_user_points_even_without_sky():
     row = thunderstorm(scene)[round(0.78 * HEIGHT)].min(-1)
     assert row.max() > 0.6
     assert row.argmax() == pytest.approx(0.4 * HEIGHT, abs=0.05 * HEIGHT)
+
+
+@pytest.mark.parametrize("name", ["thunderstorm", "night", "underwater", "snow_wind"])
+@pytest.mark.parametrize("part", ["sky", "ground"])
+def test_an_effect_fills_a_mask_that_follows_the_outline_of_a_part(name, part):
+    scene = street()
+    picture, shares = np.uint8(255 * scene.picture), scene.layers.shares
+    mask = shares[PARTS.index(part)].copy()
+    mask[20:23, 30:33] = mask[100:103, 160:163] = 0  # specks that it misses
+    effect = builtin_effects()[name]
+    takes = [Take(effect, effect.settings(), 1.0, [Moment(age=2.0)])]
+
+    def changed(region):
+        seen = Seen(picture, Mattes(shares))
+        drawn = Composition(seen, region, takes, seed=1, spread=False, layout=None).draw(picture)
+        return np.abs(drawn - 1.0 * picture)[42:58][mask[42:58] > 0].mean()
+
+    assert changed(mask) > 0.8 * changed(np.ones_like(mask))

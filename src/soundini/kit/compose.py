@@ -68,14 +68,14 @@ class Composition:
         is_masked = FULL_MASK * mask.min() < 1
         whole = is_cut_out or not is_masked or thing is not None
         matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
-        if not whole:
-            matte = matte_of(np.minimum(1, FULL_MASK * mask), seed)
         assert seen.mattes is not None
         self._seen = seen.picture
         self._filmed = np.multiply(seen.picture, np.float32(1 / 255))
         self._stock = Stock.of(seen.picture)
         self._time = takes[0].moments[0].time
         layers = Layers(seen.mattes.parts, self._filmed, figures=seen.mattes.figures)
+        if not whole:
+            matte = matte_of(np.minimum(1, FULL_MASK * mask), seed, layers)
         if thing is not None:
             layers = with_thing(layers, thing.matte)
         self._works: list[_Averaged] = []

@@ -187,7 +187,8 @@ def effect(
         moves_picture: whether it shakes, zooms or displaces much of the picture. A transparent layer cannot hold that as a
             movement, only as a copy of the moved picture.
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
-            or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere; ``none`` is for what has an edge of its own.
+            or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere, unless the region follows the outline of a
+            part; ``none`` is for what has an edge of its own.
         layer: the one in which it begins to draw: ``cover``, ``grade``, ``light`` or ``lens``. The function can yield the name
             of a later one, and goes on when all effects have drawn what is below that.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.

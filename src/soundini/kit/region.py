@@ -10,7 +10,7 @@ import numpy as np
 
 from soundini.base.pixels import distance_inside, smoothstep
 from soundini.base.resize import shrink
-from soundini.kit.scene import Scene
+from soundini.kit.scene import Scene, to_outlines
 from soundini.scene.layers import PARTS, Layers, bystanders
 
 Edge = Literal["parts", "wide", "narrow", "none"]
@@ -58,8 +58,8 @@ def region_mean(scene: Scene, field: np.ndarray) -> float:
 
 def _by_parts(scene: Scene) -> np.ndarray:
     """Fade out where the region ends in the middle of the sky, of the ground or of a thing, and not along their outlines."""
-    outside = scene.matte < 0.5
     layers = scene.layers
+    outside = ~to_outlines(scene.matte >= 0.5, layers)
     total = np.zeros(scene.size, np.float32)
     reach = min(0.3 * max(scene.box_size), 0.5 * min(scene.box_size))
     for part in (layers.sky, layers.ground, 1 - layers.sky - layers.ground):

@@ -25,6 +25,9 @@ LATTICE = 128  # nodes along each side of a noise lattice, after which the noise
 OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
 REGION_LEVEL = 0.05  # matte from which a pixel belongs to the region
 SOFT_FADE = 0.3  # width of the soft matte's fade, relative to the largest distance to the rim
+SURE_PART = 0.8  # probability from which a cell certainly shows a part
+OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it
+SPECK = 0.08  # side of what a region can miss of such a part without cutting it, relative to the picture's shorter side
 RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
 USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
 
@@ -184,7 +187,9 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def soft_matte(self) -> np.ndarray:
         """The matte with a wide fade, for what has no edge of its own, such as haze and light: ``[H, W]``."""
-        if not self.is_masked or (region := self.matte > REGION_LEVEL).all():
+        if not self.is_masked:
+            return self.matte
+        if (region := to_outlines(self.matte > REGION_LEVEL, self.layers)).all():
             return self.matte
         distance = distance_inside(region)
         return self.matte * smoothstep(distance, 0, SOFT_FADE * max(float(distance.max()), 1))
@@ -382,11 +387,25 @@ class Scene(Generic[SettingsT]):
         return cv2.addWeighted(before, kept, after, gained, 0.5 * (1 - kept - gained))
 
 
-def matte_of(region: np.ndarray, seed: int) -> np.ndarray:
+def to_outlines(region: np.ndarray, layers: Layers) -> np.ndarray:
+    """Extend a region that mostly follows outlines, ``bool [H, W]``, so that it has a rim only where it cuts through a part."""
+    shares = layers.shares[:, ::2, ::2].astype(np.float32)
+    inside = cv2.resize(region.view(np.uint8), shares.shape[:0:-1]) > 0
+    is_own = (shares[:, inside] > SURE_PART).sum(1) > OWN_PART * inside.sum()
+    cut = (shares[is_own].sum(0) > 0.5) & ~inside
+    speck = np.ones((round(SPECK * min(inside.shape)) | 1,) * 2, np.uint8)
+    cut = cv2.dilate(cv2.erode(cut.view(np.uint8), speck), speck, iterations=2)
+    rim = cv2.dilate(inside.view(np.uint8), np.ones((3, 3))) > inside
+    if not is_own.any() or 2 * cut[rim].sum() >= rim.sum():
+        return region
+    return region | (cv2.resize(cut, region.shape[::-1]) == 0)
+
+
+def matte_of(region: np.ndarray, seed: int, layers: Layers | None = None) -> np.ndarray:
     """Return how much of the effect shows: 1 deep inside the region, falling to 0 towards its rim.
 
-    The rim is uneven, like the ends of flames and clouds. The picture's border does not count as rim. Both fields are ``[H, W]``
-    in [0, 1].
+    The rim is uneven, like the ends of flames and clouds. The picture's border does not count as rim, nor do the outlines of
+    the parts in ``layers``. Both fields are ``[H, W]`` in [0, 1].
     """
     draws = Draws(seed, "matte")
     reach = draws.between(0.03, 0.18) * max(region.shape)
@@ -394,8 +413,11 @@ def matte_of(region: np.ndarray, seed: int) -> np.ndarray:
     inside = region > 0.5
     if inside.all():
         return np.ones_like(region)
+    matte = np.clip(1.5 * region, 0, 1)
+    if layers is not None and (inside := to_outlines(inside, layers)).all():
+        return matte
     distance = distance_inside(inside) * (1 + spread * _rim_noise(seed, *region.shape))
-    return np.minimum(smoothstep(distance, 0, reach), np.clip(1.5 * region, 0, 1))
+    return np.minimum(smoothstep(distance, 0, reach), matte)
 
 
 @lru_cache(maxsize=2)

@@ -9,6 +9,7 @@ import pytest
 
 import media_factory as make
 from cue_factory import cues_of, footage, path_of, turned
+from soundini import SoundEditor
 from soundini.config.presets import load_preset, override
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
@@ -18,7 +19,7 @@ from soundini.editing.film import like_the_film
 from soundini.effects import registry
 from soundini.events import FrameDone
 from soundini.kit import effect
-from soundini.media.sound import load_sound
+from soundini.media.sound import Sound, load_sound
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import Seen, seen_along
 from soundini.scene.picture import WHOLE, monochrome_tones, within
@@ -221,6 +222,15 @@ def test_bursts_follow_the_sound_that_drives_them(tmp_path):
     asked = request(video, "effect.name=explosion", sound=str(bang), driven_by=str(beat))
     with closing(prepare_edit(asked)) as edit:
         assert set(edit.passes[0].cues.onsets.tolist()) == {0, 3, 9}
+
+
+@pytest.mark.parametrize("fps", [8, 24])
+def test_lightning_on_a_clap_is_bright_at_any_frame_rate(fps):
+    claps = Sound(make.clicks(1.5, (0.1, 1.01)), make.RATE)
+    recipe = override(RECIPE, ["effect.name=thunderstorm"])
+    frames = np.stack([make.field()[::2, ::2]] * (fps + 3))
+    edited = SoundEditor.from_pretrained()(frames, claps, recipe=recipe, frame_rate=fps)
+    assert np.diff(edited.frames.mean((1, 2, 3))[fps - 2 :]).max() > 40
 
 
 @pytest.mark.parametrize(

@@ -56,7 +56,7 @@ class Cues:
         positions: how far each effect has moved (right, down), in region heights, ``[T, C, 2]``.
         onsets: frame of the video with the last onset of the sound, or the first frame. Only effects that strike have onsets.
         strikes: number of the bolt or burst, by that frame and its picture. So two clips get different ones.
-        ages: seconds since that frame.
+        ages: seconds since the strike.
         decay: strength as a fraction of the highest since that frame.
         music: what the music does, ``[T, K]``; without columns if no effect needs that.
         camera: shift of the scene since the first frame of its shot (right, down), in heights of the stage, ``[T, 2]``.

@@ -27,6 +27,8 @@ FULL_AFTER = 0.15
 GIVEN_HOLD = 0.6
 GIVEN_FADE = 0.4
 """Seconds for which a hit that the user gave keeps its least strength, and in which that then falls to a third."""
+FIRST_AGE = 1 / 24
+"""Most seconds that a strike is old in the first frame that shows it. At a low frame rate, its flash would be over."""
 NOT_YET = 60.0
 """Age of the strike before the first one that the user gave, in seconds. Nothing is left of it."""
 ROUNDING = 0.05
@@ -66,12 +68,14 @@ def strikes_along(
         strength = without_flicker(strength, starts, PAUSE * pulses)
     onsets = strike_times(driver, starts, effects, recipe)
     holding = np.searchsorted(starts, onsets, "right") - 1
-    last = np.array([0, *holding])[np.searchsorted(onsets, starts, "right")].clip(0)
+    passed = np.searchsorted(onsets, starts, "right")
+    last = np.array([0, *holding])[passed].clip(0)
+    struck = np.maximum(times[last], times[np.searchsorted(passed, passed)] - FIRST_AGE)
     # The frame that holds a first, sudden onset is already loud, and would show the smoke of a strike in the first frame.
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
     is_sudden = before.size > 0 and not before.any()
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
-    return strength, last, times[last] - NOT_YET * (waits and pulses) * (last == 0)
+    return strength, last, struck - NOT_YET * (waits and pulses) * (last == 0)
 
 
 def strike_times(

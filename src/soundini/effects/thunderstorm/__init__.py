@@ -53,6 +53,8 @@ VIGNETTE = 0.6  # fraction of the light that is missing far from where the storm
 WET = 0.35  # fraction that wet ground absorbs, where it mirrors no light
 SHINE = 0.55  # light of a flash on the scene, in multiples of the daylight
 WITHIN = 0.8  # and in the clouds
+BLAZE = 1.5  # more of both as it strikes, in their multiples
+BLAZE_SECONDS = 0.1
 MIST = 0.4  # opacity of the rain, at the horizon
 LOW_CLOUDS = (0.3, 0.8)  # row down to which they hang without a sky, and behind a portrait
 SPARED = 0.06  # distance that they keep from other figures, picture heights
@@ -138,7 +140,8 @@ def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> Iterator[Layer]
         within = scene.enlarged(WITHIN * through * cv2.resize(0.1 + struck, through.shape[::-1]))
         for box in patches(canvas.sky, 0):
             light[box] = lerp(light[box], within[box], canvas.sky[box])
-        canvas.light(light, rgb(settings.color) * AIR, amount=flash)
+        blaze = BLAZE * flash * float(smoothstep(scene.moment.age, BLAZE_SECONDS, 0)) ** 0.5
+        canvas.light(light, rgb(settings.color) * AIR, amount=flash + blaze)
     # The eye keeps the bolt brighter than the light on the scene.
     seen = flash**0.5 * (1 - float(smoothstep(scene.moment.age, *BOLT_FADE)))
     if seen > 0:

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import footage, path_of
+from cue_factory import footage, path_of, turned
 from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
@@ -116,6 +116,27 @@ def test_a_river_stays_on_the_ground_that_passes_faster_than_the_background(grou
     before, after = (river_at(path, number, ground_below)[88:94] for number in (0, 6))
     shift = min(range(30), key=lambda right: np.abs(np.roll(before, right, 1) - after).mean())
     assert shift == pytest.approx(18, abs=3)
+
+
+def test_a_river_grows_with_a_zoom(ground_below):
+    path = path_of(turned(make.texture(*SIZE, 1), 0, 1.05**i) for i in range(11))
+    before, after = (river_at(path, number, ground_below) for number in (0, 10))
+    grown, wet = (np.abs(each) > 0.02 for each in (turned(before, 0, 1.05**10), after))
+    assert (grown & wet).sum() / (grown | wet).sum() > 0.9
+
+
+@pytest.mark.parametrize("way", [1, -1])
+def test_water_without_ground_stays_in_the_scene_when_the_camera_tilts(ground_below, way):
+    ground_below[:] = np.eye(len(PARTS))[PARTS.index("plants"), :, None, None]
+    tall = make.texture(2 * HEIGHT, WIDTH, 1)
+    path = path_of(tall[top : top + HEIGHT] for top in [60, 60, *range(60, -1, -6)][::way])
+    low, higher, high = (
+        (np.abs(river_at(path, number, ground_below)) > 0.02).any(1).sum()
+        for number in range(13)[::way][::6]
+    )
+    assert low > 0.3 * HEIGHT
+    assert low - higher == pytest.approx(24, abs=3)
+    assert high == 0
 
 
 @pytest.mark.parametrize("speed", [-5, 5])

@@ -17,7 +17,7 @@ from soundini.base.resize import shrink
 from soundini.config.pointing import Point, parse_place
 from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
-from soundini.kit.ground import FOCAL_LENGTH, vanishing_row, vanishing_shift
+from soundini.kit.ground import FOCAL_LENGTH, UNSEEN_GROUND, vanishing_row, vanishing_shift
 from soundini.kit.layout import SceneMap, Shot, ShotLayout, Spot, View
 from soundini.kit.scene import Scene
 from soundini.kit.water import HAS_GROUND, HAS_WATER
@@ -51,6 +51,8 @@ NEARER = 4.0
 """Factor by which a place may move more against the background than the ground as a whole."""
 MOST_RISE = 0.15
 """How far a zoom moves the horizon at most, frame heights."""
+LOWEST_LOOK = 0.1
+"""Fraction of a shot's frames in which the camera looks lower than where water in front has its place."""
 
 SpotFinder = Callable[[str, int, Scene], Spot | None]
 
@@ -150,7 +152,7 @@ def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -
             waters=None if frame.get("waters") is None else scene_map(frame["waters"]),
             close_up=optional(frame.get("close_up")),
             sure_sky=optional(frame.get("sure_sky")),
-            rise=float(frame.get("rise", 0.0)),
+            **{key: float(frame[key]) for key in ("rise", "zoom", "tilt", "reach") if key in frame},
             pointed=point(frame["pointed"]) if frame.get("pointed") else None,
             drift=pair(frame["drift"]),
             travel=pair(frame["travel"]),
@@ -253,16 +255,23 @@ def _surveyed(footage: ShotFootage, mattes: MatteSource) -> tuple[Shot, list[Sho
     shot = Shot([*ground.views.values()], len(footage), ground.motion)
     layout = shot.layout
     moved = footage.moved
-    above = 0.5 - layout.horizon - moved[:, 1]
+    above = 0.5 + UNSEEN_GROUND - layout.horizon - moved[:, 1]
     zoom = footage.zoom / np.median(footage.zoom[[*ground.views]])
     rises = (above * (zoom - 1)).clip(-MOST_RISE, MOST_RISE)
-    drifts = np.zeros((len(shot), 2))
-    if layout.ground > HAS_GROUND and layout.water <= HAS_WATER:
-        drifts, travel = _straightened(_drifts(shot, footage, layout.horizon - rises), moved)
-        layout = replace(layout, travel=travel)
+    tilts = moved[:, 1] - np.quantile(moved[:, 1], LOWEST_LOOK)
+    below = 1 - np.array([vanishing_row(row) for row in layout.horizon - rises + moved[:, 1]])
+    has_plane = layout.ground > HAS_GROUND or layout.water > HAS_WATER
+    reaches = np.median(below) / below if has_plane else np.ones(len(shot))
+    layouts = [
+        replace(layout, horizon=layout.horizon - rise, rise=rise, zoom=size, tilt=tilt, reach=reach)
+        for rise, size, tilt, reach in np.column_stack([rises, zoom, tilts, reaches]).tolist()
+    ]
+    if not has_plane or layout.water > HAS_WATER:
+        return shot, layouts
+    drifts, travel = _straightened(_drifts(shot, footage, layouts), moved)
     return shot, [
-        replace(layout, horizon=layout.horizon - rise, rise=rise, drift=tuple(drift))
-        for drift, rise in zip(drifts.tolist(), rises.tolist(), strict=True)
+        replace(each, drift=tuple(drift), travel=travel)
+        for each, drift in zip(layouts, drifts.tolist(), strict=True)
     ]
 
 
@@ -340,15 +349,18 @@ def _fixed(shares: np.ndarray) -> np.ndarray:
     return np.clip(1 - 2 * near, 0, 1)
 
 
-def _drifts(shot: Shot, footage: ShotFootage, horizons: np.ndarray) -> np.ndarray:
+def _drifts(shot: Shot, footage: ShotFootage, layouts: Sequence[ShotLayout]) -> np.ndarray:
     """Return the :attr:`ShotLayout.drift` of each frame, with which a plane stays on the ground."""
 
     def on_plane(number: int, row: float, aside: float) -> np.ndarray:
         right, down = footage.moved[number]
-        top = vanishing_row(horizons[number] + down)
-        near = max((row - top) / (1 - top), 0.1)
+        layout = layouts[number]
+        top = vanishing_row(layout.horizon + down)
+        near = max((row - top) / (1 - top), 0.1) / layout.reach
         turned = vanishing_shift(right, footage.aspect)
-        return np.array([(aside - turned) / near - right + turned, FOCAL_LENGTH / near])
+        return np.array(
+            [(aside - turned) / near - right + turned, FOCAL_LENGTH * layout.zoom / near]
+        )
 
     steps = [np.zeros(2)]
     for number in range(len(shot) - 1):

@@ -312,8 +312,9 @@ def course_of(scene: Scene, basin: Basin) -> Course:
     if scene.has_region:
         row, column = scene.centre
         near = np.interp(row, np.arange(height), nearness(scene))
+        near /= scene.layout.reach
         across = (column - width / 2) / near
-        start = FOCAL_LENGTH * height * (1 / near - 1) - turn * across
+        start = FOCAL_LENGTH * height * (scene.layout.zoom / near - 1) - turn * across
         return Course(float(start), turn, winds * height, bend * height, phase)
     if basin.in_front:
         return Course(STARTS[0] * height, turn, winds * height, bend * height, phase)

@@ -15,6 +15,9 @@ from soundini.scene.layers import FOREGROUND
 
 FOCAL_LENGTH = 1.5  # picture heights
 MAX_TURN = 0.3  # distance that the vanishing point can have from the middle, picture widths
+UNSEEN_GROUND = (
+    0.04  # from the vanishing point down to where the ground comes into sight, picture heights
+)
 FARTHEST = 0.02  # nearness at the horizon, and of everything above it
 RESOLVED = 0.25  # nearness down to which noise on the ground is in true perspective
 
@@ -29,7 +32,9 @@ def nearness(scene: Scene) -> np.ndarray:
         horizon = scene.layout.horizon + scene.moment.camera[1] / height
     else:  # where the ground would begin without gaps; unlike its first row, that hardly changes between frames
         horizon = 1 - scene.coverage("ground", "water", *FOREGROUND)
-    return nearness_below(vanishing_row(horizon) * height, height)
+    top = vanishing_row(horizon) * height
+    rows = np.arange(height, dtype=np.float32)
+    return np.clip((rows - top) / (height - top), FARTHEST, 1).astype(np.float32)
 
 
 def in_view(scene: Scene, known: SceneMap) -> np.ndarray:
@@ -40,18 +45,12 @@ def in_view(scene: Scene, known: SceneMap) -> np.ndarray:
 
 def vanishing_row(horizon: float) -> float:
     """Return the row of the vanishing point for ground that begins at a row, both in picture heights."""
-    return min(max(horizon - 0.04, 0.0), 0.6)
+    return min(max(horizon - UNSEEN_GROUND, 0.0), 0.6)
 
 
 def vanishing_shift(camera: float, width: float) -> float:
     """Return how far the vanishing point follows a shift of the scene to the right. It never leaves the picture."""
     return MAX_TURN * width * float(np.tanh(camera / (MAX_TURN * width)))
-
-
-def nearness_below(horizon: float, height: int) -> np.ndarray:
-    """Return :func:`nearness` for a given horizon."""
-    rows = np.arange(height, dtype=np.float32)
-    return np.clip((rows - horizon) / (height - horizon), FARTHEST, 1).astype(np.float32)
 
 
 class Plane:
@@ -77,23 +76,28 @@ class Plane:
         right, forwards = (
             scene.layout.drift if scene.has_layout and not scene.has_region else (0, 0)
         )
+        zoom, reach = (scene.layout.zoom, scene.layout.reach) if scene.has_layout else (1, 1)
         self.near = near
+        self._reach = np.float32(reach)
         self.step = step
         self.slid = camera - turned - right * height
         self.advanced = forwards * height
-        self.focal_length = np.float32(FOCAL_LENGTH * height)
-        self.away = (self.focal_length * (1 / near - 1) + self.advanced).astype(np.float32)
+        self.focal_length = np.float32(FOCAL_LENGTH * height * zoom * reach)
+        self._lens = self.advanced - FOCAL_LENGTH * height
+        self.away = (self.focal_length / near + self._lens).astype(np.float32)
         self.middle: np.ndarray | None = None
         columns = np.arange(0, width, step, dtype=np.float32) - np.float32(width / 2 + turned)
-        self.across = columns / near[:, None].astype(np.float32) - np.float32(self.slid)
+        self.across = self._reach * columns / near[:, None].astype(np.float32) - np.float32(
+            self.slid
+        )
 
     def project(self, away: np.ndarray, across: np.ndarray) -> tuple[np.ndarray, ...]:
         """Return the row of the plane, the column of the picture and the nearness of points on the plane."""
-        near = self.focal_length / np.maximum(self.focal_length + away - self.advanced, 1)
+        near = self.focal_length / np.maximum(away - self._lens, 1)
         last = self.near[-1]
         rows = len(self.near) - 1 + (near - last) / (last - self.near[-2])
         first_column = (self.across[-1, 0] + self.slid) * last
-        return rows, (across + self.slid) * near - first_column, near
+        return rows, ((across + self.slid) * near - first_column) / self._reach, near
 
     def seen_at(self, rows: np.ndarray) -> Plane:
         """Return the points that pixels show if each shows another row of the plane: ``[r, w]``."""

@@ -127,6 +127,9 @@ class ShotLayout:
         open: how much sky is seen in each column, or at least nothing in front.
         low: how much free ground and water is seen at each point.
         rise: how far a zoom has raised the horizon, which includes this.
+        zoom: how large the scene is, relative to its usual size in the shot.
+        tilt: how far it lies below its place in the frames that look lowest, frame heights.
+        reach: rows below the vanishing point in a usual frame, divided by those in this one.
         drift: how far the camera has come over the ground (right, forwards), in addition to what its turning explains. Lengths
             are frame heights at the picture's foot.
         travel: how far it comes over the ground in the whole shot, if that is a long way.
@@ -153,6 +156,9 @@ class ShotLayout:
     sure_sky: float | None = None
     walls: SceneMap | None = None
     waters: SceneMap | None = None
+    zoom: float = 1.0
+    tilt: float = 0.0
+    reach: float = 1.0
 
 
 @dataclass(frozen=True)

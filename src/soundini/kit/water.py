@@ -24,7 +24,7 @@ from soundini.base.pixels import (
     smoothstep,
 )
 from soundini.base.resize import shrink
-from soundini.kit.ground import FARTHEST, in_view, nearness, nearness_below
+from soundini.kit.ground import FARTHEST, in_view, nearness
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
 from soundini.scene.layers import FOREGROUND
@@ -87,7 +87,13 @@ def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> B
     if in_front:
         rows = scene.box[0]
         line = rows.stop - IN_FRONT * scene.amount * (rows.stop - rows.start)
-        near = nearness_below(line - eye_level * height, height)
+        top = line - eye_level * height
+        below = height - top
+        if not scene.has_region:  # it stays where it is in the scene
+            zoom, middle = scene.layout.zoom, height / 2
+            moved = middle * (1 - zoom) + height * scene.layout.tilt
+            line, top = zoom * line + moved, zoom * top + moved
+        near = np.maximum((np.arange(height, dtype=np.float32) - top) / below, FARTHEST)
         first = min(max(0, int(line - ABOVE * height)), height - 1)
         end = line - first
     else:

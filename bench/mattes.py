@@ -18,9 +18,9 @@ import cv2
 import numpy as np
 
 from soundini.base.generators import finish
-from soundini.editing.arrays import array_reader
+from soundini.editing.arrays import array_clip
 from soundini.kit import Canvas, Scene
-from soundini.scene.layers import Layers
+from soundini.scene.footage import seen_along
 from soundini.scene.mattes import Mattes
 from soundini.scene.objects.followed import follow_figures
 
@@ -35,7 +35,7 @@ def errors(matte: np.ndarray, mask: np.ndarray) -> tuple[float, float]:
 
 def blended_alpha(mattes: Mattes, picture: np.ndarray) -> np.ndarray:
     """Paint white behind the figures of a frame, on black, and return how much stays black."""
-    layers = Layers(mattes.parts, picture, figures=mattes.figures)
+    layers = mattes.layers(picture)
     canvas = Canvas(Scene(np.zeros_like(picture), layers, np.ones_like(picture[..., 0]), 1.0, 0))
     canvas.paint(1.0, "white", row=0)
     return 1 - canvas.picture[..., 0]
@@ -47,11 +47,12 @@ def measure(davis: Path, clip: str, count: int, is_followed: bool) -> tuple[floa
     frames = [cv2.cvtColor(cv2.imread(str(path)), cv2.COLOR_BGR2RGB) for path in paths]
     pictures = [frame.astype(np.float32) / 255 for frame in frames]
     begun = time.process_time()
-    reader = array_reader(np.stack(frames), 24, "embedded")
+    reader = array_clip(np.stack(frames), 24, "embedded").reader
     if is_followed:
         finish(follow_figures(reader, "cpu"))
     mattes = [
-        blended_alpha(m, p) for m, p in zip(reader.mattes.follow(frames), pictures, strict=True)
+        blended_alpha(seen.mattes, picture)
+        for seen, picture in zip(seen_along(reader.mattes, frames), pictures, strict=True)
     ]
     seconds = time.process_time() - begun
     folder = davis / "Annotations" / "480p" / clip

@@ -28,6 +28,7 @@ from soundini.base.resize import fit_within
 from soundini.effects.registry import builtin_effects
 from soundini.media.video import Video
 from soundini.request.edit import preset_for
+from soundini.scene.footage import seen_along
 from soundini.scene.mattes import matte_source
 
 BLUR = 0.01  # of the longer side
@@ -65,8 +66,10 @@ def films(
     frames: np.ndarray, rate: float, effects: Sequence[str], materials: Sequence[str]
 ) -> Iterator[tuple[str, np.ndarray, Iterable[np.ndarray]]]:
     """Yield the name, the pictures and the measured fields of the matte and of each edit."""
-    found = zip(matte_source().follow(frames), frames, strict=True)
-    alphas = np.stack([blended_alpha(mattes, frame / np.float32(255)) for mattes, frame in found])
+    found = seen_along(matte_source(), frames)
+    alphas = np.stack(
+        [blended_alpha(seen.mattes, seen.picture / np.float32(255)) for seen in found]
+    )
     yield "matte", (255 * alphas).astype(np.uint8), 100 * alphas / max(alphas.mean(), 1e-3)
     for name, edited in edits(frames, rate, effects, materials):
         added = (grey(a).astype(np.float32) - grey(b) for a, b in zip(edited, frames, strict=True))

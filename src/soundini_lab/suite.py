@@ -17,15 +17,16 @@ from pydantic import Field, field_validator, model_validator
 
 from soundini import __version__
 from soundini.base.files import file_hash, is_of_system
+from soundini.base.generators import finish
 from soundini.base.settings_files import read_json
 from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.inputs import making_masks
 from soundini.editing.models import ModelCache, weight_hashes
 from soundini.errors import ConfigError, MediaError, Option
 from soundini.events import EditDone, SeamFigures
-from soundini.masks.requested import make_masks
 from soundini.media.sound import Sound, fit_sound, load_sound, require_audible, resample
 from soundini.media.synthetic.sounds import write_wav
 from soundini.media.video import Video
@@ -123,8 +124,12 @@ def read_frames(
     """
     with Video(video) as reader:
         frames = [frame.rgb for frame in reader.frames(0, count)]
-        masks = list(make_masks(mask, region, reader, iter(frames)))
-        return np.stack(frames), np.stack(masks), float(reader.info.frame_rate)
+        recipe = Recipe(region=region)
+        request = EditRequest(
+            video=video, output=Path(), mask=mask, recipe=recipe, end=str(len(frames))
+        )
+        _, masks = finish(making_masks(request, reader, []))
+        return np.stack(frames), np.stack([*masks]), float(reader.info.frame_rate)
 
 
 class Sweep(Section):

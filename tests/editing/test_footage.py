@@ -1,6 +1,7 @@
 """What ordinary footage has: bars, fades, a tilting camera, no colours, a logo, wide pixels, long frames, its own sound."""
 
 from contextlib import closing
+from dataclasses import replace
 from fractions import Fraction
 
 import cv2
@@ -11,17 +12,17 @@ import media_factory as make
 from cue_factory import cues_of, footage, path_of, turned
 from soundini import SoundEditor
 from soundini.config.presets import load_preset, override
+from soundini.drawing.compositor import composited
 from soundini.drawing.draw import Drawing
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.film import like_the_film
 from soundini.effects import registry
 from soundini.events import FrameDone
 from soundini.kit import effect
 from soundini.media.sound import Sound, load_sound
 from soundini.request.edit import EditRequest, MaskRequest
-from soundini.scene.footage import Seen, seen_along
+from soundini.scene.footage import seen_along
 from soundini.scene.picture import WHOLE, monochrome_tones, within
 
 HEIGHT, WIDTH = SIZE = 72, 128
@@ -46,7 +47,7 @@ def spots(monkeypatch):
 
 
 def seen_frames(pictures, cues):
-    for seen in seen_along(footage(1), pictures, cues.slates([True] * len(pictures))):
+    for seen in seen_along(footage(1).mattes, pictures, cues.slates([True] * len(pictures))):
         yield Frame(seen.picture, np.ones(seen.picture.shape[:2], np.float32), seen.picture, seen)
 
 
@@ -164,8 +165,12 @@ def test_sampling_adds_nothing_to_bars_black_frames_and_grey():
     film = framed(SCENE[..., [0, 0, 0]], ((9, 9), (0, 0)))
     sources = [0 * film, film]
     cues = cues_of(["rain"], [[1.0]] * 2, pictures=sources)
-    frames = (Frame(s, np.ones(s.shape[:2]), s + np.uint8((40, 20, 0)), Seen(s)) for s in sources)
-    black, grey = (f.edited for f in like_the_film(frames, cues, RECIPE, is_drawn=False))
+
+    def reddened(frames):
+        return (replace(frame, edited=frame.source + np.uint8((40, 20, 0))) for frame in frames)
+
+    frames = composited(seen_frames(sources, cues), reddened, cues, RECIPE, is_filmed=False)
+    black, grey = (frame.edited for frame in frames)
     assert not black.any()
     assert np.array_equal(grey[:9], film[:9])
     assert np.ptp(grey, axis=-1).max() <= 1

@@ -41,7 +41,7 @@ def scene_of(mattes, colour):
 
 def test_there_is_one_alpha(mattes):
     layers = scene_of(mattes, GREEN).layers
-    source = SimpleNamespace(follow=lambda frames, _: (mattes for _ in frames))
+    source = SimpleNamespace(follow=lambda frames, *_: (mattes for _ in frames))
     (mask,) = masks_of_parts("person", [np.uint8(255 * layers.picture)], mattes=source)
     for alpha in (layers.front, layers.hiding(0), layers.hiding(400), 1 - layers.background, mask):
         assert np.abs(alpha - ALPHA).max() < 1e-3

@@ -6,12 +6,10 @@ import pytest
 from PIL import Image
 
 import media_factory as make
-from soundini.config.recipe import RegionConfig
 from soundini.errors import MaskError, SoundiniError
 from soundini.masks.masks import Masks
-from soundini.masks.requested import make_masks
-from soundini.request.edit import MaskRequest
-from strange_masks import DISC, INSIDE, LEFT, SIZE, frames_of, made
+from soundini.request.edit import EditRequest
+from strange_masks import DISC, INSIDE, LEFT, SIZE, made, masks_of
 
 
 def write(path, names):
@@ -167,8 +165,7 @@ def test_a_mask_nowhere_above_half_warns(tmp_path, clip):
     ("box", "told"), [("1,1,1,1", True), ("10,10,7,30", True), ("10,10,8,8", False)]
 )
 def test_a_note_reports_a_tiny_box(clip, box, told):
-    notes = []
-    list(make_masks(MaskRequest(box=box), RegionConfig(), clip, frames_of(), 0, None, notes))
+    _, notes = masks_of(EditRequest(video=clip.info.path, output="out.mp4", mask={"box": box}))
     assert bool(notes) == told
     assert not told or "pixels; numbers are shares of the frame where none is above 1" in str(
         notes[0]

@@ -10,11 +10,10 @@ from PIL import Image
 
 import media_factory as make
 from soundini import MaskError, load_preset
-from soundini.base.generators import finish
 from soundini.cli import main
 from soundini.editing.files import prepare_edit
-from soundini.editing.inputs import reading_masks
 from soundini.request.edit import EditRequest, MaskRequest
+from strange_masks import masks_of
 
 COUNT = 14
 BARS = np.zeros((COUNT, 64, 96), np.uint8)
@@ -41,8 +40,7 @@ def request(mask, start=0, end=COUNT, video="in.mp4", **settings):
 
 
 def masks(*asked):
-    with closing(finish(reading_masks(request(*asked))).masks) as spool:
-        return np.stack([spool[row] for row in range(len(spool))])
+    return np.rint(255 * np.stack(masks_of(request(*asked))[0])) / 255
 
 
 def export(name, start, end):

@@ -137,7 +137,7 @@ def test_a_tile_moves_by_itself():
 
 def test_clouds_are_not_laid_on_the_ground(monkeypatch):
     def edited(name, facing):
-        monkeypatch.setattr("soundini.materials.painting.survey", lambda *_: (facing, ()))
+        monkeypatch.setattr("soundini.materials.painting.survey", lambda *_: facing)
         return edit(name, still(1))
 
     np.testing.assert_array_equal(edited("clouds", FLOOR), edited("clouds", VEIL))

@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import resources
 from itertools import islice
 from operator import length_hint
-from types import SimpleNamespace
 
 import cv2
 import numpy as np
@@ -91,6 +90,12 @@ def parse_along(pictures, first=0):
     return [mattes.parts for mattes in matte_source().follow(pictures, first)]
 
 
+def parsed_by(parse):
+    parser = SceneParser(None)
+    parser.parse_resized = parse
+    return ParsedMattes(parser)
+
+
 def test_parts_move_with_the_picture():
     """Frames between keyframes are not parsed, but the meadow begins where it does in the picture."""
     horizons = range(104, 140, 4)
@@ -110,7 +115,7 @@ def test_a_lapse_of_the_parser_is_bridged_and_a_lasting_change_is_believed():
 
     pictures = np.full((43, 224, 384, 3), 90, np.uint8)
     pictures[:, 0, 0, 0] = range(43)
-    found = ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5)
+    found = parsed_by(parse).follow(pictures, 5)
     animal = [each.parts[PARTS.index("animal"), 53, 93] for each in found]
     assert len(animal) == len(pictures)
     assert min(animal[:13]) > 0.5
@@ -131,7 +136,7 @@ def test_only_a_fast_figure_costs_a_keyframe_more(speed, parsed):
     pictures = np.full((7, 224, 384, 3), 90, np.uint8)
     for number, picture in enumerate(pictures):
         picture[80:140, 20 + speed * number % 300 :][:, :40] = 255
-    found = list(ParsedMattes(SimpleNamespace(parse_resized=parse)).follow(pictures, 5))
+    found = list(parsed_by(parse).follow(pictures, 5))
     assert len(calls) == parsed
     assert found[3].parts.sum(0)[pictures[3, ::2, ::2, 0] == 255].mean() > 0.9
 

@@ -55,7 +55,7 @@ def read(video, first=0, side=None, models="embedded"):
 def clip_of(path, content=None):
     if content:
         path.write_bytes(content)
-    return store.StoredClip(path, weights_file())
+    return store.StoredClip(path, "parser")
 
 
 def test_a_second_edit_only_decodes_and_gives_the_same_bytes(video, tmp_path, work_of):
@@ -143,9 +143,9 @@ def test_a_store_that_cannot_be_written_is_done_without(video, work_of, monkeypa
     assert store.size() == 0
 
 
-def test_a_pipe_in_the_place_of_weights_is_not_waited_for(video, tmp_path):
+def test_a_pipe_in_the_place_of_the_video_is_not_waited_for(tmp_path):
     os.mkfifo(tmp_path / "pipe")
-    store.StoredClip(video, tmp_path / "pipe").save("key", VALUES)
+    clip_of(tmp_path / "pipe").save("key", VALUES)
     assert store.size() == 0
 
 

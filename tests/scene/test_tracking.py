@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.errors import MaskError
 from soundini.scene.tracking import dis_flow, move_mask, track_masks
 
 STEP = 2
@@ -116,14 +115,6 @@ def test_an_empty_last_mask_has_nothing_to_lose():
     frames = [make.texture(64, 96)] * 6
     list(track_masks(keys, keys.__getitem__, frames, strayed=strayed.append))
     assert not strayed
-
-
-@pytest.mark.usefixtures("with_known_flow")
-def test_a_mask_outside_the_part_is_refused():
-    with pytest.raises(MaskError, match="a mask for frame 3, but the frames edited are 5 and"):
-        list(track_masks([3], bar, numbered(4), first=5))
-    with pytest.raises(MaskError, match="a mask for frame 9, but the frames edited are 5 to 8"):
-        list(track_masks([5, 9], bar, numbered(4), first=5))
 
 
 @pytest.mark.usefixtures("with_known_flow")

@@ -1,5 +1,6 @@
 """Cue sheets and sound tracks, without a video."""
 
+import hashlib
 from copy import deepcopy
 from functools import cache
 
@@ -12,7 +13,7 @@ from soundini.drawing.stream import Frame
 from soundini.scene.camera import CameraPath
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.mattes import Mattes, ParsedMattes
-from soundini.scene.parser import load_parser
+from soundini.scene.parser import SceneParser, load_parser
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, listen
 
@@ -32,12 +33,16 @@ def _still_path(count):
     return path_of([GREY] * count)
 
 
-class Parser:
+class Parser(SceneParser):
     """Sees the same parts in every picture, and counts them."""
 
     def __init__(self, shares):
         self.shares = shares
+        self.fingerprint = hashlib.sha256(shares.tobytes()).hexdigest()
         self.count = 0
+
+    def output_size(self, picture):
+        return self.shares.shape[:0:-1]
 
     def parse_resized(self, picture):
         self.count += 1

@@ -1,15 +1,15 @@
 """Masks as other tools leave them, on the factory's media, and how they are read."""
 
-import itertools
-
 import numpy as np
 from PIL import Image
 
 import media_factory as make
-from soundini.config.recipe import RegionConfig
+from soundini.base.generators import finish
+from soundini.config.recipe import Recipe, RegionConfig
+from soundini.editing.inputs import making_masks
 from soundini.masks.masks import Masks
-from soundini.masks.requested import make_masks
-from soundini.request.edit import MaskRequest
+from soundini.media.video import Video
+from soundini.request.edit import EditRequest, MaskRequest
 
 SIZE = (64, 96)
 DISC = make.disc_mask(SIZE)
@@ -58,12 +58,18 @@ def write_numbered(folder, numbers, name="{:05d}.png"):
 
 def made(folder, clip, first=0, stop=None, track=False, **region):
     """The masks of a video's frames, and what was noted of them."""
+    recipe = Recipe(region=RegionConfig(track=track, feather=0, **region))
+    part = {"start": str(first), "end": stop and str(stop)}
+    mask = MaskRequest(paths=(str(folder),))
+    return masks_of(
+        EditRequest(video=clip.info.path, output="out.mp4", mask=mask, recipe=recipe, **part)
+    )
+
+
+def masks_of(request):
     notes = []
-    request = MaskRequest(paths=(str(folder),))
-    config = RegionConfig(track=track, feather=0, **region)
-    count = (12 if stop is None else stop) - first
-    frames = itertools.islice(frames_of(), first, first + count)
-    return list(make_masks(request, config, clip, frames, first, stop, notes)), notes
+    with Video(request.video) as video:
+        return list(finish(making_masks(request, video, notes))[1]), notes
 
 
 def mask_video(path, fps, count, shift_per_second):

@@ -7,10 +7,9 @@ import numpy as np
 import pytest
 
 import media_factory as make
+import strange_masks
 from soundini.config.presets import override
 from soundini.errors import ConfigError, MaskError
-from soundini.masks.requested import make_masks
-from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest, preset_for
 from soundini.request.record import Record, with_masks
 from soundini.web.uploads import film_with, recipe_box
@@ -43,11 +42,7 @@ def put(service, owner, kind, path):
 
 
 def masks_of(request):
-    with Video(request.video) as reader:
-        frames = (frame.rgb for frame in reader.frames(int(request.start or 0)))
-        first = int(request.start or 0)
-        made = make_masks(request.mask, request.recipe.region, reader, frames, first)
-        return np.stack([np.rint(mask * 255) for mask in made])
+    return np.rint(255 * np.stack(strange_masks.masks_of(request)[0]))
 
 
 @pytest.mark.parametrize(

@@ -40,7 +40,8 @@ _PACKS = (EMBEDDED, "debug", *PRESET_PACKS)
 _SLOT = re.compile(r"\{(\w*)\}")
 _JSON_LINES = {".jsonl", ".ndjson"}
 _NO_TABLES = {".yaml", ".yml", ".json"}
-_MASK_KEYS = [name for name in MaskRequest.model_fields if name != "paths"]
+_CORRECTIONS = ("keep", "add")
+_MASK_KEYS = [name for name in MaskRequest.model_fields if name not in ("paths", *_CORRECTIONS)]
 """Ways to say where, which may be keys of a row, as they are options of the command line."""
 _OTHER_VIDEOS = {".mov", ".webm", ".mkv", ".avi", ".m4v", ".wmv", ".gif"}
 """Suffixes of videos that are not written. A folder has no such name."""
@@ -70,6 +71,10 @@ class SoundSettings(Section):
     mask: OneOrMany[_Mask] = ()
     """Masks: an image, a video, a folder; or {region: sky}, {box: "x,y,w,h"}, {ellipse: ...}, {polygon: ...},
     {object: "x,y"}, {whole_frame: true}, {paths: [0=a.png, 48=b.png]}. Without one, effects go where they belong."""
+    keep: Any = ()
+    """What stays in front of the edit: a point, parts of the scene or a mask, as ``--keep`` takes them; or a list."""
+    add: Any = ()
+    """What joins the region, likewise."""
     heard_as: str | None = None
     """What the sound is, as ``sound.heard_as`` takes it: rain, rain=0.7,wind=0.3, 0s:fire,4.2s:rain."""
     driven_by: str | None = None
@@ -357,8 +362,7 @@ def _rows(where: str, settings: RowSettings | Message, place: Place, output: Pat
     for video in videos:
         try:
             sounds = _sounds(settings, place, video.stem, [start.recipe for start in starts])
-            asked = settings.mask or (MaskRequest(),)
-            masks = [m for mask in asked for m in _masks(mask, place, video.stem)]
+            masks = _masks(settings, place, video.stem)
         except ConfigError as error:
             yield Row(video.name, where, problem=error.message)
             continue
@@ -455,7 +459,7 @@ def _effect(more: str | dict[str, Any], recipe: Recipe, place: Place, video: str
     settings = settings_from(_normalized(keys, SoundSettings), SoundSettings)
     recipe = with_options(recipe_of_next_sound(recipe), _own_settings(settings, place))
     sounds = _sounds(settings, place, video, [recipe])
-    masks = [m for mask in settings.mask or (MaskRequest(),) for m in _masks(mask, place, video)]
+    masks = _masks(settings, place, video)
     if len(sounds) != 1 or len(masks) != 1:
         raise ConfigError("also: each entry takes one sound and one place; add an entry for others")
     return AddedSound(
@@ -518,15 +522,19 @@ def _matched(texts: Sequence[str], place: Place) -> list[Path]:
     return [path for path in dict.fromkeys(wanted) if path not in left_out]
 
 
-def _masks(mask: str | MaskRequest, place: Place, video: str) -> list[MaskRequest]:
-    if isinstance(mask, str):
-        paths = place.inputs(_of_video(mask, video))
-        return [MaskRequest(paths=(str(path),)) for path in paths]
-    paths = []
-    for text in mask.paths:
-        frame, file = keyed_path(text.replace("{video}", video))
-        paths.append(("" if frame is None else f"{frame}=") + str(place.input(str(file))))
-    return [mask.model_copy(update={"paths": tuple(paths)})]
+def _masks(settings: SoundSettings, place: Place, video: str) -> list[MaskRequest]:
+    def found(path: str) -> str:
+        return str(place.input(path.replace("{video}", video)))
+
+    masks = []
+    for mask in settings.mask or (MaskRequest(),):
+        if isinstance(mask, str):
+            paths = place.inputs(_of_video(mask, video))
+            masks += [MaskRequest(paths=(str(path),)) for path in paths]
+        else:
+            masks.append(mask.with_paths(found))
+    given = {name: getattr(settings, name) for name in _CORRECTIONS}
+    return [mask.corrected(settings_from(given, MaskRequest).with_paths(found)) for mask in masks]
 
 
 def _of_video(pattern: str, video: str) -> str:

@@ -27,9 +27,9 @@ _GROUPS = {
         "--prior MODEL; --method NAME; --strength NUMBER; --text-weight NUMBER; --noise KIND; --stride N",
     ),
     "place": (
-        "--region PARTS; --object X,Y|subject; --box X,Y,W,H; -m, --mask PATH; --whole-frame; --place X,Y; --invert",
+        "--region PARTS; --object X,Y|subject; --box X,Y,W,H; -m, --mask PATH; --whole-frame; --keep WHAT; --place X,Y; --invert",
         "--ellipse CX,CY,RX,RY; --polygon X1,Y1,...; --track; --dilate PIXELS; --feather SHARE; --spread; --mask-label N; "
-        "--mattes quick|fine",
+        "--add WHAT; --mattes quick|fine",
     ),
     "time": (
         "--start 48|2.0s; --end 96|4.0s; --during SPANS; --times SECONDS; --sound-at TIME; --loudest-at TIME",

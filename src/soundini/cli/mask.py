@@ -23,11 +23,16 @@ from soundini.cli.options import (
     print_warning,
 )
 from soundini.config.presets import load_preset, override
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, Message
+from soundini.events import MaskMade
 from soundini.request.edit import EditRequest
 
 if TYPE_CHECKING:
-    from soundini.masks.requested import ReadMasks
+    from soundini.masks.spool import MaskSpool
+    from soundini.media.video_info import VideoInfo
+    from soundini.scene.footage import FootageReader
+
+    _Made = tuple[VideoInfo, FootageReader, MaskSpool]
 
 
 @dataclass(frozen=True)
@@ -36,7 +41,7 @@ class _MaskCommand:
     mask: MaskOptions = field(default_factory=MaskOptions)
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
 
-    def request(self, output: Path | None, example: str, *defaults: str) -> EditRequest:
+    def request(self, output: Path | None, example: str) -> EditRequest:
         asked = self.mask.request()
         if self.clip.video is None or output is None or asked is None:
             raise ConfigError(
@@ -44,7 +49,8 @@ class _MaskCommand:
                 "--object, --region, --mask, --box, --ellipse, --polygon or --whole-frame",
                 example=example,
             )
-        recipe = override(load_preset("fast"), [*defaults, *assignments(self.mask_flags)])
+        edge = ["region.feather=0"] if asked.region else []  # as materials and sampling take parts
+        recipe = override(load_preset("fast"), [*edge, *assignments(self.mask_flags)])
         start, end = self.clip.start, self.clip.end
         return EditRequest(
             video=self.clip.video, output=output, mask=asked, recipe=recipe, start=start, end=end
@@ -52,15 +58,21 @@ class _MaskCommand:
 
 
 @contextmanager
-def _masks(request: EditRequest) -> Iterator[ReadMasks]:
+def _masks(request: EditRequest, notes: list[Message]) -> Iterator[_Made]:
+    """Make the masks, and print the notes at the end. A photograph has one mask."""
     from soundini.cli.progress import shown_preparation
-    from soundini.editing.inputs import reading_masks
+    from soundini.editing.inputs import making_masks
+    from soundini.masks.spool import MaskSpool
+    from soundini.media.photograph import open_pictures
 
-    with shown_preparation(Console()) as show:
-        read = finish(reading_masks(request), show)
-    with closing(read.masks):
-        yield read
-    for note in read.notes:
+    with closing(MaskSpool()) as spool:
+        with shown_preparation(Console()) as show, open_pictures(request.video) as video:
+            clip, masks = finish(making_masks(request, video, notes), show)
+            for mask in masks:
+                spool.add(mask)
+                show(MaskMade(len(spool), clip.length))
+        yield video.info, clip.reader, spool
+    for note in notes:
         print_warning(note)
 
 
@@ -83,14 +95,11 @@ class MaskPreview(_MaskCommand):
 
         request = self.request(self.output, "overlay.png")
         output = check_picture(request.output, request.inputs, force=self.force)
-        with _masks(request) as read:
-            rows = sorted(set(spread(len(read.masks), self.frames)))
-            pictures = (next(read.source.pictures(None, range(row, row + 1))) for row in rows)
-            drawn = [
-                overlay(each, read.masks[row]) for row, each in zip(rows, pictures, strict=True)
-            ]
-            write_png(output, strip([[*map(read.info.as_shown, drawn)]]))
-        numbers = ", ".join(str(read.footage.frames[row]) for row in rows)
+        with _masks(request, []) as (info, reader, masks):
+            rows = sorted(set(spread(len(masks), self.frames)))
+            drawn = [overlay(next(reader.pictures(None, range(n, n + 1))), masks[n]) for n in rows]
+            write_png(output, strip([[*map(info.as_shown, drawn)]]))
+        numbers = ", ".join(str(reader.read(None).frames[row]) for row in rows)
         print(f"{output}: the mask over frame {numbers} of {request.video}")
         return 0
 
@@ -109,25 +118,21 @@ class MaskExport(_MaskCommand):
     """Replace a file, or a folder with a layer or with the masks of other frames."""
 
     def run(self) -> int:
-        from soundini.masks.parts import has_alpha
         from soundini.media.mask_files import check_masks, write_masks
         from soundini.media.photograph import open_pictures
         from soundini.media.picture_folders import keep_pictures
         from soundini.request.part import part_frames
 
-        region = self.mask.region
-        edge = ["region.feather=0"] if region and has_alpha(region) else []
-        request = self.request(self.output, "masks/", *edge)
+        request = self.request(self.output, "masks/")
         check_masks(request.output, request.inputs, force=self.force)
         if request.output.is_dir() and not self.force:
             with open_pictures(request.video) as video:
                 part = part_frames(video, request.start, request.end)
                 keep_pictures(request.output, video, part, are_masks=True)
-        with _masks(request) as read:
-            masks = (read.masks[row] for row in range(len(read.masks)))
-            footage = read.footage
-            notes = write_masks(request.output, read.info, masks, footage.frames[0], footage.times)
-            read.notes.extend(notes)
+        notes: list[Message] = []
+        with _masks(request, notes) as (info, reader, spool):
+            masks, footage = (spool[row] for row in range(len(spool))), reader.read(None)
+            notes += write_masks(request.output, info, masks, footage.frames[0], footage.times)
         print(f"{request.output}: the masks of frames {footage.frames[0]} to {footage.frames[-1]}")
         return 0
 

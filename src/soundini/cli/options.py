@@ -163,12 +163,23 @@ class MaskOptions:
     By default, the effect goes where it belongs."""
     whole_frame: FlagCreatePairsOff[bool] = False
     """Edit everything."""
+    keep: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
+    """What stays in front of the edit, and takes only its light: an object as for --object, parts such as animal, or a mask.
+    FRAME=PATH is tracked through its shot. May be repeated."""
+    add: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
+    """What joins the region, named in the same way."""
 
-    def request(self) -> MaskRequest | None:
-        """Return the request for a mask, or None if no option was given."""
+    def request(self, stored: MaskRequest | None = None) -> MaskRequest | None:
+        """Return the request for a mask, or None if no option was given. Corrections alone go with a stored region."""
         shapes = {name: value for name, value in vars(self).items() if name != "mask"}
         asked = MaskRequest(paths=self.mask, **shapes)
-        return None if asked == MaskRequest() else asked
+        if asked == MaskRequest():
+            return None
+        return (
+            stored.corrected(asked)
+            if stored and not (asked.has_region or asked.whole_frame)
+            else asked
+        )
 
 
 @dataclass(frozen=True)
@@ -241,8 +252,8 @@ class EditOptions:
         from soundini.cli.fetching import offer_models
 
         options = self.recipe
-        mask = self.mask.request()
         stored = read_request(options.recipe) if options.recipe is not None else {}
+        mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))
         prior = options.prior or (None if options.models else stored.get("prior"))
         offer_models(prior, options.listener or stored.get("listener"))
         settings = starting_fields(options.models, options.preset, prior, options.listener, stored)
@@ -282,7 +293,7 @@ class EditOptions:
             return request
         if request.recipe.effect.name == record.request.recipe.effect.name:
             require_plugins(record.plugins)
-        return request if mask is not None else record.unpack_masks(request)
+        return record.unpack_masks(request)
 
 
 def _what_is_asked(request: EditRequest) -> list[object]:
@@ -311,7 +322,7 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
         given = {
             "sound": options.sound,
             "driven_by": options.driven_by,
-            "mask": command.mask.request(),
+            "mask": command.mask.request(effects[number].mask if number < len(effects) else None),
         }
         given = {name: value for name, value in given.items() if value is not None}
         if number < len(effects):

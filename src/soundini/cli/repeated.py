@@ -21,7 +21,7 @@ _ONCE = {
     "--polygon": "paint several places into one --mask",
 }
 """Options that people may give twice to get both, and the way to do that."""
-_REPEATABLE = {"object", "mask", "part"}
+_REPEATABLE = {"object", "mask", "part", "keep", "add"}
 _SHORT = {"s": "sound", "m": "mask", "o": "output"}
 _OF_ONE_SOUND = {field.name for field in (*fields(MaskOptions), *fields(RecipeOptions))}
 _SETTING_OF = {flag: setting for setting, flag in FLAG_OF.items()}

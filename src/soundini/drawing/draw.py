@@ -11,16 +11,14 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
 
-import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, roi_box
-from soundini.base.pixels import grey
 from soundini.base.threads import one_thread, thread_count
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
-from soundini.drawing.film import in_tones, keeps_tones
+from soundini.drawing.compositor import Compositor, EditLayer, Staged
 from soundini.drawing.flash_guard import FlashGuard
 from soundini.drawing.stream import Drawn, Frame, Stream, take
 from soundini.kit.compose import Composition, Take
@@ -42,8 +40,6 @@ LONGEST_SIDE = 1920
 SHORTEST_SIDE = 16
 LARGEST_ASPECT = 16
 """Limits of the picture that effects are drawn into. A thinner frame is stretched for drawing."""
-MOVED_DETAIL = 1.5
-"""Change of the fine structure, in grey levels, from which a place counts as moved."""
 SHUTTER = 0.5
 """Fraction of a frame's time for which the shutter is open, if several exposures are averaged."""
 PIXELS_AT_ONCE = 8_000_000
@@ -164,10 +160,8 @@ class Drawing:
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
         return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.any())
 
-    def _staged(self, picture: np.ndarray, stage: Stage) -> tuple[np.ndarray, np.ndarray]:
-        """Return a frame at the size at which effects are drawn, and as they see it."""
-        fitted = stage.fitted(picture, self._sizes(stage)[0])
-        return fitted, stage.unfaded(stage.levelled(fitted))
+    def _staged(self, picture: np.ndarray, stage: Stage) -> Staged:
+        return Staged.of(picture, stage, self._sizes(stage)[0])
 
     def spot(self, seen: Seen, cue: Cues) -> tuple[str, tuple[float, float], Edges] | None:
         """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
@@ -180,7 +174,7 @@ class Drawing:
         effect = cue.effects[strongest]
         stage = cue.stage(0)
         assert seen.mattes is not None
-        seen = Seen(self._staged(seen.picture, stage)[1], seen.mattes.levelled(stage))
+        seen = Seen(self._staged(seen.picture, stage).picture, seen.mattes.levelled(stage))
         moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
         take = Take(effect, self.settings[effect.name], 1.0, [moment])
         layout = cue.layouts[0] if cue.layouts else None
@@ -205,7 +199,7 @@ class Drawing:
         ]
         if not takes:
             return frame
-        begin = partial(_Pass, self, frame.seen, frame.mask, cue, takes, layout)
+        begin = partial(_Pass, self, replace(frame, history=None), cue, takes, layout)
         own = begin()
         before = frame.history or Drawn(frame.source, (), 0, frame.source)
         if before.top <= own.layer:
@@ -267,27 +261,26 @@ class _Pass:
     def __init__(
         self,
         drawing: Drawing,
-        seen: Seen,
-        mask: np.ndarray,
+        frame: Frame,
         cue: Cues,
         takes: Sequence[Take],
         layout: ShotLayout | None,
     ) -> None:
+        seen, mask = frame.seen, frame.mask
         assert seen.mattes is not None
         recipe = drawing.recipe
         stage = cue.stage(0)
         self._drawing = drawing
-        self._cue = cue
-        self._seen = seen.picture
         self._staged = drawing._staged(seen.picture, stage)
+        self._compositor = Compositor(stage, cue, recipe, self._staged.picture, frame.front)
         shown = min(float(cue.strength[0]), FADE_IN * drawing.fades.get(int(cue.frames[0]), 1))
         self._opacity = opacity(shown, stage.inside(mask), recipe)
         self._moves = any(each.effect.moves_picture for each in takes)
-        mask = stage.fitted(mask, self._staged[0].shape[:2])
+        mask = stage.fitted(mask, self._staged.fitted.shape[:2])
         mask = mask if mask.min() >= 1 else stage.levelled(mask)
         velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
         self._effects = Composition(
-            Seen(self._staged[1], seen.mattes.levelled(stage)),
+            Seen(self._staged.picture, seen.mattes.levelled(stage)),
             mask,
             takes,
             seed=recipe.seed,
@@ -295,6 +288,7 @@ class _Pass:
             layout=layout,
             is_cut_out=drawing.is_cut_out,
             thing=Thing(mask, velocity) if drawing.is_object else None,
+            holds_still=frame.front is not None,
         )
 
     @property
@@ -306,19 +300,11 @@ class _Pass:
         return self._effects.top
 
     def draw(self, frame: np.ndarray, until: int) -> np.ndarray:
-        cue = self._cue
-        stage = cue.stage(0)
-        fitted, staged = (
-            self._staged if frame is self._seen else self._drawing._staged(frame, stage)
-        )
-        drawn = stage.put_back(self._effects.draw(staged, until), staged, fitted)
-        if keeps_tones(cue, self._drawing.recipe):
-            drawn = in_tones(fitted, drawn, cue.tones[0])
-        source = stage.inside(frame)
-        if drawn.shape != source.shape:
-            kept = _without_moved_detail(source, fitted, drawn) if self._moves else source
-            drawn = _add_enlarged_change(kept, fitted, drawn)
-        return stage.framed(blend(source, drawn, self._opacity), frame)
+        below = self._staged
+        if frame is not below.frame:
+            below = self._drawing._staged(frame, self._compositor.stage)
+        drawn = self._effects.draw(below.picture, until)
+        return self._compositor.composite(EditLayer(below, drawn, self._opacity, moves=self._moves))
 
 
 def only_leaves_out(mask: np.ndarray, config: RegionConfig) -> bool:
@@ -366,32 +352,6 @@ def opacity(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
     if recipe.region.spread and mask.any():
         return np.broadcast_to(faded, mask.shape)
     return mask if faded == 1 else faded * mask
-
-
-def blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:
-    """Cross-fade from a frame to its edit. Where the weight is 0, the bytes are the source's.
-
-    Shape:
-        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``weight``: ``float32 [H, W]`` in [0, 1].
-    """
-    if weight.min() >= 1:
-        return edited
-    return cv2.blendLinear(edited, source, weight, 1 - weight)
-
-
-def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
-    """Remove the frame's finest detail where an effect has moved the picture. It would stay behind as a ghost."""
-    size = frame.shape[1::-1]
-    change = grey(after).astype(np.float32) - grey(before)
-    moved = cv2.blur(np.abs(change - cv2.blur(change, (3, 3))), (5, 5)) / MOVED_DETAIL
-    soft = cv2.resize(before, size, interpolation=cv2.INTER_CUBIC)
-    return blend(frame, soft, cv2.resize(np.minimum(moved, 1), size))
-
-
-def _add_enlarged_change(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:
-    change = cv2.subtract(after, before, dtype=cv2.CV_16S)
-    change = cv2.resize(change, frame.shape[1::-1], interpolation=cv2.INTER_CUBIC)
-    return cv2.add(frame, change, dtype=cv2.CV_8U)
 
 
 def _pair(values: np.ndarray) -> tuple[float, float]:

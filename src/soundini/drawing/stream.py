@@ -36,21 +36,23 @@ class Frame:
     Args:
         source: what the pass was given, which is the result of the one before.
         seen: the frame as it was filmed. Whatever is measured is measured in this one.
+        front: alpha of what stands in front of the whole edit, if anything does.
 
     Shape:
-        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``: ``float32 [H, W]`` in [0, 1].
+        ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
     """
 
     source: np.ndarray
     mask: np.ndarray
     edited: np.ndarray
     seen: Seen
+    front: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
-    def passed_on(self, mask: np.ndarray) -> "Frame":
+    def passed_on(self, mask: np.ndarray, front: np.ndarray | None) -> "Frame":
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
-        return Frame(self.edited, mask, self.edited, self.seen, history=history)
+        return Frame(self.edited, mask, self.edited, self.seen, front=front, history=history)
 
 
 Stream = Iterator[Frame | EditEvent]

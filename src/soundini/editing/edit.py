@@ -15,7 +15,7 @@ from soundini.editing.warnings import silences, surprises
 from soundini.errors import Message
 from soundini.events import EditDone, EditEvent, FrameDone, MasksReady
 from soundini.masks.objects import SUBJECT
-from soundini.masks.requested import MaskSpool
+from soundini.masks.spool import MaskSpool
 from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
@@ -23,7 +23,7 @@ from soundini.models.pack import Pack
 from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
-from soundini.request.record import Plugin, follower_versions, versions
+from soundini.request.record import PARSER, Plugin, follower_versions, versions
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -134,12 +134,13 @@ class FileEdit:
     def versions(self) -> dict[str, str]:
         """The versions of all that influences the output, with what makes the mattes if anything is followed."""
         follows = any(
-            alone.mask.object
+            alone.mask.follows_objects
             or one.region.chosen == SUBJECT
             or one.recipe.effect.figures == "followed"
             for alone, one in zip(self.request.each, self.passes, strict=True)
         )
-        return versions() | (follower_versions() if follows else {})
+        parser = {PARSER: self.passes[0].footage.mattes.parser.fingerprint}
+        return versions() | parser | (follower_versions() if follows else {})
 
     @property
     def surprises(self) -> tuple[Message, ...]:

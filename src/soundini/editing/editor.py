@@ -15,18 +15,19 @@ from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arguments import checked
-from soundini.editing.arrays import array_reader, reading_region
+from soundini.editing.arrays import array_clip, as_sound, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.inputs import wants_exact_figures
 from soundini.editing.models import load_with_objects
 from soundini.editing.passes import plan_pass
-from soundini.editing.regions import SuitedRegions, suited_regions
+from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.source import open_source
 from soundini.editing.warnings import misses
 from soundini.editing.way import choose_ways, with_names_resolved
-from soundini.errors import ConfigError, MediaError, needing_torch
+from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
-from soundini.media.loudness import full_level
+from soundini.masks.requested import MaskMaker
 from soundini.media.sound import Sound
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
@@ -44,9 +45,9 @@ from soundini.request.edit import (
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.request.starting import named_models, starting_fields
+from soundini.scene.objects.followed import follow_figures
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
-from soundini.soundtrack.timeline import plays_of
 
 if TYPE_CHECKING:
     from soundini.paper.packs.pack import ModelPack
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
 
 Place = str | Sequence[int | float | str]
 Marks = str | Sequence[int | float | str | Sequence[int | float]]
+Corrections = str | Path | Sequence[int | float] | Sequence[Marks | Path]
 During = str | Sequence[float] | Sequence[Sequence[float]]
 Times = str | Sequence[float]
 _OF_ONE_SOUND = (
@@ -175,6 +177,7 @@ class SoundEditor:
         mask: np.ndarray | None = None,
         region: str | None = None,
         object: Marks | None = None,
+        keep: Corrections = (),
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -200,6 +203,7 @@ class SoundEditor:
             mask=mask,
             region=region,
             object=object,
+            keep=keep,
             frame_rate=frame_rate,
             sample_rate=sample_rate,
             recipe=recipe,
@@ -227,6 +231,7 @@ class SoundEditor:
         mask: np.ndarray | None = None,
         region: str | None = None,
         object: Marks | None = None,
+        keep: Corrections = (),
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -248,6 +253,7 @@ class SoundEditor:
                 dilates, feathers and tracks it. None, and the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             object: what is followed instead, as in :func:`soundini.edit_file`.
+            keep: what stays in front, likewise.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
             recipe: settings, or the name of a preset.
@@ -279,30 +285,30 @@ class SoundEditor:
             during=during,
         )
         settings = with_names_resolved(settings, models, has_sound=sound is not None)
-        _check_frames(frames)
-        heard = None if sound is None else _as_sound(sound, sample_rate)
-        placed = _placed(heard, settings, len(frames), frame_rate)
+        clip = array_clip(frames, frame_rate, models)
+        heard = None if sound is None else as_sound(sound, sample_rate)
+        placed = placed_sound(heard, settings, len(frames), frame_rate)
         pack = (
             self.pack
             if self.terms or settings.guidance.words or is_sampled(settings, models)
             else self._pack
         )
-        reader = array_reader(frames, frame_rate, models)
-        asked = settings_from({"region": region, "object": object}, MaskRequest)
+        asked = settings_from({"region": region, "object": object, "keep": keep}, MaskRequest)
         suited = SuitedRegions()
         if mask is None and not asked.has_region:
             span = 0, len(frames) / frame_rate
-            suited = suited_regions(pack, settings, placed, span, reader)
-            asked = suited.mask
-        if asked.has_region:
+            suited = suited_regions(pack, settings, placed, span, clip.reader)
+        if asked.has_region or suited.names:
             settings = settings.replace(region__spread=True)
-        device = self._device if settings.compute.device == "auto" else settings.compute.device
-        where = yield from reading_region(
-            frames, mask, asked, settings, reader, device, suited.by_frame
-        )
-        where = replace(where, chosen=" or ".join(suited.names))
-        planned = plan_pass(pack, settings, reader.read(None), where, placed, terms=self.terms)
-        for note in misses(planned):
+        if settings.compute.device == "auto":
+            settings = settings.replace(compute__device=self._device)
+        if wants_exact_figures(settings, suited.request(asked)):
+            yield from follow_figures(clip.reader, settings.compute.device)
+        notes: list[Message] = []
+        maker, array = MaskMaker(clip, settings, notes), None if mask is None else np.asarray(mask)
+        where = yield from reading_region(maker, asked, suited, array)
+        planned = plan_pass(pack, settings, clip.reader.read(None), where, placed, terms=self.terms)
+        for note in (*(notes if suited.request(asked).follows_objects else ()), *misses(planned)):
             warnings.warn(str(note), stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
@@ -335,7 +341,7 @@ class SoundEditor:
         Raises:
             MediaError: the sound is silent.
         """
-        heard = _as_sound(sound, sample_rate)
+        heard = as_sound(sound, sample_rate)
         settings = _recipe(self._pack.models, recipe).sound
         middles = (np.arange(max(1, round(heard.duration * frame_rate))) + 0.5) / frame_rate
         aligned = PlacedSound.alone(heard, settings).along(middles, (0, heard.duration))
@@ -347,7 +353,7 @@ class SoundEditor:
 
         The text is empty for speech and silence, and if the models have no words.
         """
-        return hear(_as_sound(sound, sample_rate), self._pack.listener, SoundConfig()).phrase
+        return hear(as_sound(sound, sample_rate), self._pack.listener, SoundConfig()).phrase
 
 
 def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: str) -> ModelPack:
@@ -360,34 +366,6 @@ def _load_pack(name: str | Path, device: str, dtype: str, flow: str, encoder: st
         check_sampling(chosen)
         arithmetic = pick_dtype(dtype, chosen)
         return load_pack(name, device=chosen, dtype=arithmetic, flow=flow, sound_encoder=encoder)
-
-
-def _placed(sound: Sound | None, recipe: Recipe, count: int, frame_rate: float) -> PlacedSound:
-    config = recipe.sound
-    used = sound and sound.within(*config.part)
-    loudest = full_level(used).loudest if used and config.loudest_at else 0.0
-    plays = plays_of(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
-    return PlacedSound.playing(used, config, plays, count / frame_rate)
-
-
-def _check_frames(frames: np.ndarray) -> None:
-    if frames.ndim != 4 or frames.shape[-1] != 3 or frames.dtype != np.uint8 or not len(frames):
-        raise MediaError(
-            "frames must be uint8 [T, H, W, 3], not {dtype} {shape}",
-            dtype=frames.dtype,
-            shape=list(frames.shape),
-        )
-
-
-def _as_sound(sound: Sound | np.ndarray, sample_rate: int | None) -> Sound:
-    if isinstance(sound, Sound):
-        return sound
-    if sample_rate is None:
-        raise MediaError("a sound given as an array needs its sample_rate in Hz")
-    samples = np.atleast_2d(np.asarray(sound, np.float32))
-    if not np.isfinite(samples).all():
-        raise MediaError("the sound has values that are not finite; correct or cut them")
-    return Sound(samples, sample_rate)
 
 
 @checked
@@ -404,6 +382,8 @@ def edit_file(
     whole_frame: bool = False,
     region: str | Sequence[str] | None = None,
     object: Marks | None = None,
+    keep: Corrections = (),
+    add: Corrections = (),
     start: int | float | str | None = None,
     end: int | float | str | None = None,
     preset: str | None = None,
@@ -447,6 +427,9 @@ def edit_file(
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
         object: what is followed through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
             frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to take away, or ``"subject"``; several in a list.
+        keep: what stays in front of the edit and takes only its light: an object as ``object`` takes it, parts of the scene
+            such as ``"animal"``, or a mask file; several in a list.
+        add: what joins the region, named in the same way.
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
             (``"48"``, ``"2.0s"``). None: at the first frame.
         end: where it ends, in the same form; that frame is not included. None: at the last frame.
@@ -532,6 +515,8 @@ def edit_file(
         whole_frame=whole_frame,
         region=region,
         object=object,
+        keep=keep,
+        add=add,
         driven_by=driven_by,
         paths=paths,
     )

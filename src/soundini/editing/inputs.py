@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping
-from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cache
-from itertools import islice, repeat
+from itertools import islice
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -16,25 +15,18 @@ import numpy as np
 from soundini.base.resize import size_within
 from soundini.config.recipe import Recipe
 from soundini.editing.edit import FileEdit
-from soundini.editing.passes import Pass, Region, plan_pass
-from soundini.editing.regions import SuitedRegions, suited_regions
+from soundini.editing.passes import Pass, plan_pass
+from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.warnings import misses
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
-from soundini.masks.objects import following_marks
-from soundini.masks.requested import (
-    MaskSpool,
-    ReadMasks,
-    check_one_way,
-    is_thing,
-    make_masks,
-    takes_outlines,
-)
+from soundini.masks.clip import ClipToMask
+from soundini.masks.requested import MaskMaker
 from soundini.media.color import COMMON, RGB
 from soundini.media.notes import input_notes
-from soundini.media.photograph import Photograph, open_pictures
+from soundini.media.photograph import Photograph
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
@@ -84,21 +76,15 @@ def reading_edit(
     reading = reading or Reading()
     load = cache(load)
     passes = []
-    spools = []
-    with ExitStack() as unless_done, open_source(request) as reader:
+    with open_source(request) as reader:
         part = _Part.of(request, reader, reading)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
         plain = yield from _follow_figures(request, part)
         for alone in request.each:
-            spools.append(MaskSpool())
-            unless_done.callback(spools[-1].close)
-            reading_pass = _read_pass(
-                alone, part, load, spools[-1], notes, bool(request.also), terms
-            )
+            reading_pass = _read_pass(alone, part, load, notes, bool(request.also), terms)
             passes.append((yield from reading_pass))
             notes += misses(passes[-1]) if reading.excerpt is None else ()
-        unless_done.pop_all()
     reading.known[part.key] = plain or passes[0].footage
     times = [Fraction(time) for time in passes[0].footage.times]
     return FileEdit(
@@ -108,21 +94,25 @@ def reading_edit(
         passes=tuple(passes),
         times=tuple(time - times[0] for time in times),
         began=times[0],
-        spools=tuple(spools),
+        spools=tuple(spool for one in passes for spool in one.region.spools),
         side=reading.side,
         notes=tuple(dict.fromkeys(notes)),
     )
 
 
-def reading_masks(request: EditRequest) -> Generator[MaskMade, None, ReadMasks]:
-    """Make the masks of a request as its edit would, and read no sound. A photograph has one."""
-    notes: list[Message] = []
-    with ExitStack() as unless_done, open_pictures(request.video) as reader:
-        part = _Part.of(request, reader, Reading())
-        spool = unless_done.enter_context(closing(MaskSpool()))
-        yield from _spool_masks(request.mask, request.recipe, part, spool, notes)
-        unless_done.pop_all()
-    return ReadMasks(reader.info, part.source, part.source.read(FLOW_SIDE), spool, notes)
+def making_masks(
+    request: EditRequest, reader: Video, notes: list[Message], side: int | None = None
+) -> Generator[MaskMade, None, tuple[ClipToMask, Iterator[np.ndarray]]]:
+    """Return what the first sound of a request edits in each frame, and read no sound. The video has to stay open.
+
+    Args:
+        side: most pixels of a side of the masks.
+    """
+    part = _Part.of(request, reader, Reading(side=side))
+    yield from _follow_figures(request, part)
+    clip = part.clip(request.mask)
+    masks = yield from MaskMaker(clip, request.recipe, notes).making(request.mask)
+    return clip, (each.edited for each in masks)
 
 
 @dataclass(frozen=True)
@@ -154,25 +144,24 @@ class _Part:
         source = footage_reader(reader.info, *key[1:], request.models, reading.known.get(key))
         return cls(reader, reading, key, source, span, whole[0], bounds)
 
-    @property
-    def frame_size(self) -> tuple[int, int]:
-        info = self.reader.info
-        return size_within((info.height, info.width), self.reading.side or math.inf)
-
-    @property
-    def length(self) -> int | None:
-        """The number of its frames, if that is known before they are read."""
-        _, first, stop = self.key
-        ends = [end for end in (self.reader.info.frame_count, stop) if end is not None]
-        return max(1, min(ends) - first) if ends else None
-
-    def frames_for_masks(self, *, is_fitted: bool, is_tracked: bool) -> Iterator[np.ndarray]:
-        """Decode the frames at the size that masks need. Masks that only count them get empty ones, once the footage is known."""
-        side = self.reading.side if is_fitted else FLOW_SIDE
-        footage = self.source.recall(side)
-        if footage is not None and not is_fitted and not is_tracked:
-            return repeat(np.empty(0), len(footage.frames))
-        return (frame.rgb for frame in self.source.frames(side))
+    def clip(self, mask: MaskRequest) -> ClipToMask:
+        """Describe it for some masks. Those of a photograph refer to the size at which it was taken."""
+        info, (_, first, stop) = self.reader.info, self.key
+        given = self.reader
+        if isinstance(given, Photograph) and (mask.has_region or mask.corrections):
+            given = given.as_taken()
+        ends = [end for end in (info.frame_count, stop) if end is not None]
+        return ClipToMask(
+            reader=self.source,
+            given_size=(given.info.height, given.info.width),
+            frame_size=size_within((info.height, info.width), self.reading.side or math.inf),
+            side=self.reading.side,
+            video=given,
+            first=first,
+            stop=stop,
+            whole=self.whole,
+            length=max(1, min(ends) - first) if ends else None,
+        )
 
 
 def _follow_figures(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
@@ -193,7 +182,6 @@ def _read_pass(
     request: EditRequest,
     part: _Part,
     load: Callable[[], Pack],
-    spool: MaskSpool,
     notes: list[Message],
     has_others: bool,
     terms: tuple[OwnTerm, ...],
@@ -206,14 +194,11 @@ def _read_pass(
     suited = SuitedRegions()
     if not (mask.has_region or mask.whole_frame):
         suited = suited_regions(load(), recipe, sound, part.span, part.source)
-        mask = suited.mask
-    yield from _spool_masks(mask, recipe, part, spool, notes, suited.by_frame)
-    chosen = " or ".join(suited.names)
-    is_object = mask.object is not None and not recipe.region.invert
-    if mask.paths and takes_outlines(recipe):
-        is_object = is_thing(spool.bounds, part.frame_size[1])
-    named = "" if recipe.region.invert else mask.region or ""
-    region = Region(spool, spool.bounds, part.frame_size, chosen, is_object, named)
+    if (excerpt := part.reading.excerpt) is not None and recipe.region.track:
+        inside = [text for text in mask.paths if keyed_path(text)[0] in (None, *excerpt)]
+        mask = mask.model_copy(update={"paths": tuple(inside) or mask.paths})
+    maker = MaskMaker(part.clip(suited.request(mask)), recipe, notes)
+    region = yield from reading_region(maker, mask, suited)
     try:
         return plan_pass(
             load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver, terms=terms
@@ -224,52 +209,6 @@ def _read_pass(
         elif has_others and request.sound:
             error.add_note(f"the sound is {request.sound_path}")
         raise
-
-
-def _spool_masks(
-    mask: MaskRequest,
-    recipe: Recipe,
-    part: _Part,
-    spool: MaskSpool,
-    notes: list[Message],
-    by_frame: tuple[str, ...] = (),
-) -> Generator[MaskMade, None, None]:
-    if (excerpt := part.reading.excerpt) is not None and recipe.region.track:
-        inside = [text for text in mask.paths if keyed_path(text)[0] in (None, *excerpt)]
-        mask = mask.model_copy(update={"paths": tuple(inside) or mask.paths})
-    check_one_way(mask)
-    reader = part.reader
-    if isinstance(reader, Photograph) and mask.has_region:
-        reader = reader.as_taken()
-    objects = None
-    if mask.object is not None:
-        size = reader.info.height, reader.info.width
-        device = recipe.compute.device
-        objects = yield from following_marks(
-            mask.object, part.source, size, device, notes, during=recipe.sound.during
-        )
-    is_fitted = bool(mask.region or mask.object)
-    frames = part.frames_for_masks(is_fitted=is_fitted, is_tracked=recipe.region.track)
-    how = *part.key[1:], notes, part.frame_size, part.source.mattes, objects
-    if reader.info.is_photograph and is_fitted:
-        picture, *others = frames
-        (one,) = make_masks(mask, recipe.region, reader, [picture], *how)
-        masks = repeat(one, 1 + len(others))
-    else:
-        outlines = bool(mask.paths) and takes_outlines(recipe)
-        masks = make_masks(
-            mask,
-            recipe.region,
-            reader,
-            frames,
-            *how,
-            whole=part.whole,
-            may_be_thing=outlines,
-            by_frame=by_frame,
-        )
-    for made in masks:
-        spool.add(made)
-        yield MaskMade(len(spool), part.length)
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

@@ -85,7 +85,7 @@ class Overview:
         An object is followed through all of its shot, which the edit then finds stored.
         """
         requests = self.request.each
-        if any(alone.mask.object for alone in requests):
+        if any(alone.mask.object or alone.mask.corrections for alone in requests):
             return None
         tracked = [alone.mask.paths for alone in requests if alone.recipe.region.track]
         seconds = self.edges[-1] - self.edges[0]

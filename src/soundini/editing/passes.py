@@ -19,15 +19,17 @@ from soundini.cues.layouts import spot_finder
 from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
+from soundini.drawing.compositor import composited
 from soundini.drawing.draw import Drawing, only_leaves_out, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
-from soundini.editing.film import like_the_film
 from soundini.editing.method import PassMethod, choose_method
 from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
+from soundini.masks.parts import BACKGROUND
+from soundini.masks.spool import MaskSpool
 from soundini.materials.painting import PaintedRegion, Painting
 from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
@@ -35,7 +37,7 @@ from soundini.paper.packs import with_prior
 from soundini.paper.sampling.plan import within_shots
 from soundini.paper.sampling.store import Progress
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, SoundTrack, listen
 from soundini.soundtrack.names import described_kind
@@ -70,6 +72,7 @@ class Region:
         chosen: the parts of the scene that were chosen for the sound, if the user named no region.
         is_object: whether the masks are the matte of one thing.
         named: the parts of the scene that the masks show, as the user wrote them.
+        kept: the alpha of what stays in front in each frame, if anything does.
     """
 
     masks: Indexed[np.ndarray]
@@ -78,6 +81,21 @@ class Region:
     chosen: str = ""
     is_object: bool = False
     named: str = ""
+    kept: Indexed[np.ndarray] | None = None
+
+    @property
+    def spools(self) -> list[MaskSpool]:
+        return [each for each in (self.masks, self.kept) if isinstance(each, MaskSpool)]
+
+    def picked(self, frames: list[int]) -> Region:
+        kept = None if self.kept is None else Picked(self.kept, frames)
+        bounds = [self.bounds[row] for row in frames]
+        return replace(self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept)
+
+    def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
+        """Return the mask of a frame, and what is kept in it."""
+        kept = None if self.kept is None else shrink(self.kept[row], self.frame_size[::-1])
+        return self.masks[row], kept
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -177,12 +195,13 @@ class Pass:
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
         """Give its masks to the frames of the source, or to the results of the pass before."""
-        masks = map(self.region.masks.__getitem__, count())
+        masks = map(self.region.of_frame, count())
         for item in stream:
             if isinstance(item, Seen):
-                yield Frame(item.picture, next(masks), item.picture, item)
+                mask, kept = next(masks)
+                yield Frame(item.picture, mask, item.picture, item, front=kept)
             elif isinstance(item, Frame):
-                yield item.passed_on(next(masks))
+                yield item.passed_on(*next(masks))
             else:
                 yield item
 
@@ -193,17 +212,21 @@ class Pass:
         spent = None if self.sampler else progress.spend
         if self.drawing is not None:
             frames = self.drawing.run(frames, self.cues, spent)
-        if self.sampler is not None:
-            frames = self.sampler.run(frames, progress, first_window)
-        if self.painting is not None:
-            frames = self.painting.run(frames, self.cues, spent)
-        if self.sampler or self.painting:
-            frames = like_the_film(frames, self.cues, self.recipe, is_drawn=bool(self.drawing))
-        return frames
+        if not (self.sampler or self.painting):
+            return frames
+
+        def edit(frames: Stream) -> Stream:
+            if self.sampler is not None:
+                frames = self.sampler.run(frames, progress, first_window)
+            return self.painting.run(frames, self.cues, spent) if self.painting else frames
+
+        # The published method and its baselines are measured as they are sampled.
+        is_filmed = self.painting is not None or self.recipe.window.chained
+        return composited(frames, edit, self.cues, self.recipe, is_filmed=is_filmed)
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Look at the source of its frames, and find the mattes of those that are wanted."""
-        return seen_along(self.footage, pictures, self.cues.slates(is_wanted.tolist()))
+        return seen_along(self.footage.mattes, pictures, self.cues.slates(is_wanted.tolist()))
 
     def cued(self, cues: Cues) -> Pass:
         """Return the same pass by another cue sheet of its frames."""
@@ -231,13 +254,13 @@ class Pass:
         """
         cues = self.cues[frames]
         span = np.array([cues.times[0], cues.times[-1] + cues.durations[-1]]) - self.cues.times[0]
-        bounds = [self.region.bounds[i] for i in frames]
-        sampler = self.sampler.picked(frames) if self.sampler and any(bounds) else None
+        region = self.region.picked(frames)
+        sampler = self.sampler.picked(frames) if self.sampler and any(region.bounds) else None
         few = replace(
             self,
             track=self.track.picked(frames, tuple(span.tolist())),
             cues=cues,
-            region=replace(self.region, masks=Picked(self.region.masks, frames), bounds=bounds),
+            region=region,
             sampler=sampler,
             painting=self.painting and self.painting.picked(frames, neighbours=neighbours),
         )
@@ -333,17 +356,23 @@ def _place_of(region: Region, footage: Footage, recipe: Recipe) -> PaintedRegion
     return PaintedRegion(
         region.is_object,
         spills,
-        lambda: islice(_glimpses(region, footage), GLIMPSES),
+        lambda shot: islice(_glimpses(region, footage, shot), GLIMPSES),
         spot=spot_finder(footage) if region.chosen and not region.is_object else None,
+        names_figures=bool(region.named) and BACKGROUND not in region.named.lower(),
+        is_inverted=recipe.region.invert,
     )
 
 
-def _glimpses(region: Region, footage: Footage) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-    """Yield the shares of the parts in some frames that have a mask, the earliest first, each with that mask."""
-    for shot in footage.camera.shots:
+def _glimpses(
+    region: Region, footage: Footage, only: int | None = None
+) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    """Yield the parts and the mask between the bars of some frames, the earliest first. They may be of only one shot."""
+    shots = footage.camera.shots
+    for shot in shots if only is None else shots[only : only + 1]:
         for frame in sorted(shot.copies):
             if region.bounds[shot.first + frame] is not None:
-                yield footage.mattes.parts(shot.copy(frame)), region.masks[shot.first + frame]
+                mask = shot.stage(frame).inside(region.masks[shot.first + frame])
+                yield footage.mattes.parts(shot.picture(frame)), mask
 
 
 def _zone_of(region: Region, footage: Footage) -> tuple[str, ...]:

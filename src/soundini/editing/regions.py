@@ -1,24 +1,27 @@
-"""Choose the region of each shot for a description, if the user names none."""
+"""The region of a sound. If the user names none for a description, one is chosen for each shot."""
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from itertools import takewhile
 
 import numpy as np
 
 from soundini.config.recipe import Recipe
-from soundini.editing.passes import track_of
+from soundini.editing.passes import Region, track_of
+from soundini.events import MaskMade
 from soundini.hearing.table import SAMPLED
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
+from soundini.masks.requested import MaskMaker, is_thing, takes_outlines
+from soundini.masks.spool import MaskSpool
 from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
-from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import SoundTrack
@@ -45,10 +48,33 @@ class SuitedRegions:
         """The different regions, the most frequent first."""
         return [name for name, _ in Counter(filter(None, self.by_frame)).most_common()]
 
-    @property
-    def mask(self) -> MaskRequest:
-        main = next(iter(self.names), None)
-        return MaskRequest(object=main) if main == SUBJECT else MaskRequest(region=main)
+    def request(self, asked: MaskRequest) -> MaskRequest:
+        """Return a request with the most frequent region in it, if there is one."""
+        if not (main := next(iter(self.names), None)):
+            return asked
+        return asked.model_copy(update={"object" if main == SUBJECT else "region": main})
+
+
+def reading_region(
+    maker: MaskMaker, asked: MaskRequest, suited: SuitedRegions, array: np.ndarray | None = None
+) -> Generator[MaskMade, None, Region]:
+    """Make the masks of a sound, and keep them on disk. Stop iterating to cancel.
+
+    Args:
+        array: masks in place of those that are asked for.
+    """
+    request, clip, is_inverted = suited.request(asked), maker.clip, maker.recipe.region.invert
+    masks, kept = MaskSpool(), MaskSpool() if request.keep else None
+    for made in (yield from maker.making(request, suited.by_frame, array)):
+        masks.add(made.region)
+        if kept is not None and made.kept is not None:
+            kept.add(made.kept)
+        yield MaskMade(len(masks), clip.length)
+    is_object = request.object is not None and not is_inverted
+    if (request.paths or array is not None) and takes_outlines(maker.recipe):
+        is_object = is_thing(masks.bounds, clip.frame_size[1])
+    chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
+    return Region(masks, masks.bounds, clip.frame_size, chosen, is_object, named, kept)
 
 
 def suited_regions(
@@ -67,14 +93,14 @@ def suited_regions(
     shots = reader.read(FLOW_SIDE).camera.shots
     ranks, regions = [], []
     for shot in shots:
-        parts = map(reader.mattes.parts, shot.glimpses(GLIMPSES).values())
+        parts = (reader.mattes.parts(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES))
         shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
         region = _suited(track, pack, recipe.guidance.words, dict(zip(PARTS, shares, strict=True)))
         has_figure = region == SUBJECT or (region != BACKGROUND and has_alpha(region))
         ranks.append(0 if shot.is_card and not has_figure else 1 if region == BACKGROUND else 2)
         regions.append(region)
     by_frame = [
-        region * (rank == max(ranks))
+        region if rank == max(ranks) else ""
         for shot, rank, region in zip(shots, ranks, regions, strict=True)
         for _ in range(len(shot))
     ]

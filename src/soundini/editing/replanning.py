@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import weakref
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -24,12 +23,11 @@ _Sounds = tuple[PlacedSound, PlacedSound | None]
 
 
 class ReadEdit:
-    """A prepared edit whose masks are deleted with this object."""
+    """A prepared edit, whose masks are deleted when nothing refers to them any more."""
 
     def __init__(self, edit: FileEdit) -> None:
         self._edit = edit
         self._sounds: dict[int, tuple[object, _Sounds]] = {}
-        weakref.finalize(self, edit.close)
 
     def planned(self, request: EditRequest, pack: Pack) -> FileEdit:
         """Plan a request with the same part and the same masks. The result need not be closed."""

@@ -18,8 +18,6 @@ from soundini.kit.region import with_ground, with_thing
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
-from soundini.scene.layers import Layers
-from soundini.scene.stock import Stock
 
 FULL_MASK = 3.0
 """Effects are drawn in full from a third of the mask's feather on, because blending makes the soft edge."""
@@ -45,12 +43,13 @@ class Composition:
     """The effects of one sound in one picture, ``uint8 [H, W, 3]``: a :class:`~soundini.kit.order.Work`.
 
     Args:
-        seen: that picture as the source has it, and its mattes. Edges, grain and levels are measured in it.
+        seen: that picture as the source has it, and its mattes. Edges are measured in it.
         mask: the region, ``float32 [H, W]`` in [0, 1].
         spread: whether effects that spread may leave the region.
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
         thing: the object whose matte the mask is.
+        holds_still: whether the camera must not shake, because the caller puts some of the source back.
     """
 
     def __init__(
@@ -64,16 +63,15 @@ class Composition:
         layout: ShotLayout | None,
         is_cut_out: bool = False,
         thing: Thing | None = None,
+        holds_still: bool = False,
     ) -> None:
         is_masked = FULL_MASK * mask.min() < 1
         whole = is_cut_out or not is_masked or thing is not None
-        matte = np.full_like(mask, NEARLY_ALL if is_masked else 1)
+        matte = np.full_like(mask, NEARLY_ALL if is_masked or holds_still else 1)
         assert seen.mattes is not None
         self._seen = seen.picture
         self._filmed = np.multiply(seen.picture, np.float32(1 / 255))
-        self._stock = Stock.of(seen.picture)
-        self._time = takes[0].moments[0].time
-        layers = Layers(seen.mattes.parts, self._filmed, figures=seen.mattes.figures)
+        layers = seen.mattes.layers(self._filmed)
         if not whole:
             matte = matte_of(np.minimum(1, FULL_MASK * mask), seed, layers)
         if thing is not None:
@@ -112,8 +110,7 @@ class Composition:
 
     def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
         drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))
-        drawn = cv2.convertScaleAbs(in_order(self._works, drawn, until), alpha=255)
-        return self._stock.filmed(picture, drawn, self._time)
+        return cv2.convertScaleAbs(in_order(self._works, drawn, until), alpha=255)
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from soundini.base.pixels import distance_inside, smoothstep
 from soundini.base.resize import shrink
 from soundini.kit.scene import Scene, to_outlines
 from soundini.scene.layers import PARTS, Layers, bystanders
+from soundini.scene.outlines import FittedOutlines
 
 Edge = Literal["parts", "wide", "narrow", "none"]
 
@@ -24,8 +25,8 @@ class _WithThing(Layers):
 
     matte: np.ndarray
 
-    def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
-        fitted = super()._fit(coarse, names)
+    def _enlarged(self, names: tuple[str, ...]) -> np.ndarray:
+        fitted = super()._enlarged(names)
         return np.maximum(fitted, self.matte) if "animal" in names else fitted * (1 - self.matte)
 
 
@@ -34,7 +35,7 @@ def with_thing(layers: Layers, matte: np.ndarray) -> Layers:
     inside = shrink(matte, layers.shares.shape[:0:-1])
     shares = layers.shares * (1 - inside)
     shares[PARTS.index("animal")] += inside
-    return _WithThing(shares, layers.picture, layers.figures, matte=matte)
+    return _WithThing(shares, layers.picture, layers.figures, layers.outlines, matte=matte)
 
 
 def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
@@ -47,7 +48,14 @@ def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
     shares = layers.shares.astype(np.float32)
     shares[is_taken] -= taken
     shares[PARTS.index("ground")] += taken.sum(0)
-    return replace(layers, shares=shares)
+    flooded = FittedOutlines(shares, layers.picture, layers.figures or ())
+    steady = layers.outlines or flooded
+
+    def outlines(names: tuple[str, ...]) -> np.ndarray | None:
+        is_changed = np.isin(PARTS, names) & (is_taken | is_level)
+        return flooded(names) if is_changed.any() else steady(names)
+
+    return replace(layers, shares=shares, outlines=outlines)
 
 
 def region_mean(scene: Scene, field: np.ndarray) -> float:

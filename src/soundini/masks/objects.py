@@ -91,6 +91,7 @@ def following_marks(
     begun: Begun = lambda *_: None,
     *,
     during: str = "",
+    option: str = "object",
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
 
@@ -98,6 +99,7 @@ def following_marks(
         size: see :func:`parse_marks`.
         notes: a list to which doubts are added, one line each.
         during: ``sound.during`` of the effect on it.
+        option: by which the marks were given, for messages.
 
     Raises:
         MaskError: a mark cannot be read, is outside the frames, or is on nothing.
@@ -115,7 +117,7 @@ def following_marks(
     if not any(prompts.values()):
         raise MaskError(
             "the video has no clear subject; point at one, such as {option}",
-            option=Option("object", "0.5,0.5"),
+            option=Option(option, "0.5,0.5"),
         )
     if (network := load_network(device)) is None:
         notes.append(
@@ -142,7 +144,7 @@ def following_marks(
                 )
                 raise MaskError("{problems}", problems=(missed, *doubts)) from None
         raise
-    notes += [*doubts, *_losses(objects, footage), *_swaps(objects, footage)]
+    notes += [*doubts, *_losses(objects, option), *_swaps(objects, option)]
     return objects
 
 
@@ -177,8 +179,9 @@ def _row_of(mark: Mark, footage: Footage) -> int:
     return row
 
 
-def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
+def _losses(objects: FollowedObjects, option: str) -> list[Message]:
     """Say when the object is missing."""
+    footage = objects.footage
     count = 1 if footage.is_still else len(footage.frames)
     missing = runs(~np.isin(np.arange(count), objects.rows(Followed.seen)))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
@@ -186,7 +189,7 @@ def _losses(objects: FollowedObjects, footage: Footage) -> list[Message]:
     if not spans:
         return []
     shown = [f"{begin:.1f}-{end:.1f}" for begin, end in spans]
-    again = Option("object", f"X,Y@{sum(spans[0]) / 2:.1f}s")
+    again = Option(option, f"X,Y@{sum(spans[0]) / 2:.1f}s")
     return [
         Message(
             "the object is not seen at {times} s; if it is there, mark it again: {option}",
@@ -204,8 +207,9 @@ def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
     return spans
 
 
-def _swaps(objects: FollowedObjects, footage: Footage) -> list[Message]:
+def _swaps(objects: FollowedObjects, option: str) -> list[Message]:
     """Say when a look-alike may have taken the object's place."""
+    footage = objects.footage
     spans = jump_spans(objects.rows(Followed.jumps), footage)
     times = [f"{float(footage.times[span.start]):.1f}" for span in spans]
     if not times:
@@ -213,6 +217,6 @@ def _swaps(objects: FollowedObjects, footage: Footage) -> list[Message]:
     return [
         Message(
             "the object jumps at {times} s, perhaps to a look-alike; if so, draw a box around it there: {option}",
-            {"times": first_few(times), "option": Option("object", f"X,Y,W,H@{times[0]}s")},
+            {"times": first_few(times), "option": Option(option, f"X,Y,W,H@{times[0]}s")},
         )
     ]

@@ -1,15 +1,17 @@
 """Makes masks of the parts of a scene, such as its sky, its ground and its people."""
 
 import re
-from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import count
 
 import cv2
 import numpy as np
 
 from soundini.errors import MaskError
-from soundini.scene.layers import FOREGROUND, PARTS, Layers
-from soundini.scene.mattes import Mattes, MatteSource, matte_source
+from soundini.scene.footage import Seen, Slate, seen_along
+from soundini.scene.layers import Layers
+from soundini.scene.mattes import MatteSource, matte_source
+from soundini.scene.parts import FOREGROUND, PARTS
 
 _NAMEABLE = PARTS[:-1]
 """Parts that users can name."""
@@ -45,8 +47,7 @@ def _names_in(text: str) -> list[str]:
     return [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
 
 
-def _mask_of(frame: np.ndarray, mattes: Mattes, names: list[str], *, tight: bool) -> np.ndarray:
-    layers = Layers(mattes.parts, frame.astype(np.float32) / 255, figures=mattes.figures)
+def _mask_of(layers: Layers, names: list[str], *, tight: bool) -> np.ndarray:
     share = _share_of(layers, names)
     if has_alpha(",".join(names)):
         return share
@@ -99,6 +100,14 @@ def masks_of_parts(
     Raises:
         MaskError: a part is unknown, or no frame shows any of them.
     """
+    seen = seen_along(mattes or matte_source(), frames, map(Slate, count(first)))
+    return named_masks(names, seen, tight=tight, by_frame=by_frame)
+
+
+def named_masks(
+    names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
+) -> Iterator[np.ndarray]:
+    """Yield the view of each frame's mattes that :func:`masks_of_parts` describes."""
     wanted = _names_in(names)
     unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not wanted:
@@ -107,29 +116,21 @@ def masks_of_parts(
             name=", ".join(unknown) or names,
             parts=", ".join(_NAMEABLE),
         )
-    waiting: deque[np.ndarray] = deque()
-
-    def passed() -> Iterator[np.ndarray]:
-        for frame in frames:
-            waiting.append(frame)
-            yield frame
-
     shown = False
     found = np.zeros(len(PARTS))
-    count = 0
-    for each in (mattes or matte_source()).follow(passed(), first):
-        shares = each.parts
-        own = _names_in(by_frame[count] or names) if by_frame else wanted
-        mask = _mask_of(waiting.popleft(), each, own, tight=tight)
+    done = 0
+    for seen in frames:
+        own = _names_in(by_frame[done] or names) if by_frame else wanted
+        mask = _mask_of(seen.layers, own, tight=tight)
         shown = shown or bool((mask > 0.5).any())
-        found += (shares > 0.5).mean((1, 2))
-        count += 1
-        yield mask
+        found += (seen.layers.shares > 0.5).mean((1, 2))
+        done += 1
+        yield seen.in_frame(mask)
     if not shown:
-        largest = [PARTS[i] for i in np.argsort(-found) if found[i] > _LEAST_NAMED * count]
-        seen = [part for part in largest if part in _NAMEABLE and part not in wanted]
+        largest = [PARTS[i] for i in np.argsort(-found) if found[i] > _LEAST_NAMED * done]
+        others = [part for part in largest if part in _NAMEABLE and part not in wanted]
         raise MaskError(
             "no {region} is seen in the video; there is {parts}",
             region=" or ".join(wanted),
-            parts=", ".join(seen) or "nothing that is known",
+            parts=", ".join(others) or "nothing that is known",
         )

@@ -1,109 +1,180 @@
-"""Make the finished mask of each frame from the user's request."""
+"""Make the finished masks that a user asks for. Edits, exports, previews and the page's outline all do it here."""
 
-import tempfile
-import zlib
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import get_args
+from functools import reduce
+from itertools import repeat
 
+import cv2
 import numpy as np
 
 from soundini.base.boxes import Box, bounds
-from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.errors import MaskError, Message, Option
-from soundini.masks.masks import Masks, listed
-from soundini.masks.parts import masks_of_parts
-from soundini.masks.shapes import ShapeKind, box_doubts, dilate, feather, shape_mask
-from soundini.media.video import Video
-from soundini.media.video_info import VideoInfo
+from soundini.events import MaskMade
+from soundini.masks.clip import ClipToMask
+from soundini.masks.given import GivenMasks, Making, shapes_in
+from soundini.masks.objects import following_marks
+from soundini.masks.parts import has_alpha, named_masks
+from soundini.masks.shapes import dilate, feather
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
-from soundini.scene.footage import Footage, FootageReader
-from soundini.scene.mattes import MatteSource
-from soundini.scene.objects.followed import FollowedObjects
-from soundini.scene.tracking import track_masks
+from soundini.scene.footage import seen_along
 
 WEAK_MASK = 0.5
 """A mask that is nowhere brighter than this gives a warning."""
 WIDEST_THING = 0.9
 """Share of the frame's width from which an outline is scenery, such as the sky or the ground."""
-SMALL_SHAPE = 8
-"""Side of a shape, in pixels, below which there is a warning."""
+TIGHT_FEATHER = 0.05
+"""The feather of the presets of materials, which have tight parts."""
+SLIVER = 0.012
+"""Half the width of what two mattes of one figure differ by, as a fraction of the frame's shorter side."""
+
+_OWN_EDGE = RegionConfig(feather=0)
 
 
-def make_masks(
-    request: MaskRequest,
-    region: RegionConfig,
-    video: Video,
-    frames: Iterable[np.ndarray],
-    first: int = 0,
-    stop: int | None = None,
-    notes: list[Message] | None = None,
-    size: tuple[int, int] | None = None,
-    mattes: MatteSource | None = None,
-    objects: FollowedObjects | None = None,
-    *,
-    whole: tuple[int, int | None] | None = None,
-    may_be_thing: bool = False,
-    by_frame: Sequence[str] = (),
-) -> Iterator[np.ndarray]:
-    """Read or draw the masks, track and refine them.
+@dataclass(frozen=True, eq=False)
+class FrameMasks:
+    """The masks of one frame, ``float32 [H, W]`` in [0, 1].
 
     Args:
-        frames: the frames of the part, from number ``first`` on.
-        stop: one past the last frame, or None for the end of the video.
-        notes: a list to which assumptions about the mask are added, one line each.
-        size: height and width of the masks, if they are smaller than the video.
-        mattes: finds the parts of the scene; by default the embedded parser.
-        objects: what was followed for ``request.object``.
-        whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
-        may_be_thing: see :func:`refine_masks`.
-        by_frame: the region that was chosen for each frame, see :func:`only_chosen`.
-
-    Yields:
-        float32 ``[H, W]`` in [0, 1], one for each frame.
-
-    Raises:
-        MaskError: several masks, an empty one, one of another size.
+        region: where the sound acts. A surface goes on behind what is kept.
+        kept: alpha of what stays in front; None if nothing is to be kept.
     """
-    notes = [] if notes is None else notes
-    scale = 1.0 if size is None else size[0] / video.info.height
 
-    def fit(mask: np.ndarray) -> np.ndarray:
-        return mask if size is None else shrink(mask, (size[1], size[0]))
+    region: np.ndarray
+    kept: np.ndarray | None = None
 
-    check_one_way(request)
-    if objects is not None:
-        masks = objects.masks(frames)
-    elif request.region is not None:
-        masks = masks_of_parts(
-            request.region,
-            frames,
-            tight=region.tight,
-            mattes=mattes,
-            first=first,
-            by_frame=by_frame,
+    @property
+    def edited(self) -> np.ndarray:
+        return self.region if self.kept is None else self.region * (1 - self.kept)
+
+
+@dataclass(frozen=True)
+class MaskMaker:
+    """Makes the masks of a clip.
+
+    Args:
+        notes: a list to which assumptions and doubts are added, one line each.
+    """
+
+    clip: ClipToMask
+    recipe: Recipe
+    notes: list[Message]
+
+    def making(
+        self, request: MaskRequest, by_frame: Sequence[str] = (), array: np.ndarray | None = None
+    ) -> Generator[MaskMade, None, Iterator[FrameMasks]]:
+        """Follow what has to be followed, and return the masks, which are made as they are asked for. Stop iterating to cancel.
+
+        Args:
+            by_frame: the region that was chosen for each frame, if the user named none; empty where nothing is edited.
+            array: masks in place of those of the request, ``[H, W]`` or ``[T, H, W]``.
+
+        Raises:
+            MaskError: several masks, an empty one, one of another size, or a mark on nothing.
+        """
+        _check_one_way(request)
+        if array is not None and request.has_region:
+            raise MaskError("give either a mask or a region, not both")
+        masks = yield from self._masks(request, self.recipe.region, by_frame, array)
+        if by_frame:
+            masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
+        if request.add:
+            added = yield from self._corrections(request.add, "add")
+            masks = map(cv2.max, masks, added)
+        if not request.keep:
+            return map(FrameMasks, masks)
+        kept = yield from self._corrections(request.keep, "keep")
+        is_matte = request.object or (request.region and has_alpha(request.region))
+        return (
+            FrameMasks(_without(mask, alpha) if is_matte else mask, alpha)
+            for mask, alpha in zip(masks, kept, strict=True)
         )
-    else:
-        begin, end = whole or (first, stop)
-        full = video.info.height, video.info.width
-        files = [
-            (number, Masks(path, full, video, region.label, region.invert, end, begin))
-            for number, path in map(keyed_path, request.paths)
-        ]
+
+    def _corrections(self, items: Sequence[str], option: str) -> Making:
+        """Unite what is added, or what is kept. Each has its own outline, and a mask of one frame is tracked."""
+        each = []
+        for request in map(MaskRequest.of_correction, items):
+            is_keyed = any(keyed_path(text)[0] is not None for text in request.paths)
+            region = _OWN_EDGE.replace(track=is_keyed or self.recipe.region.track)
+            # It is no fault that a correction ends with its shot.
+            maker = MaskMaker(self.clip, self.recipe, []) if is_keyed else self
+            each.append((yield from maker._masks(request, region, option=option)))
+        return (reduce(cv2.max, masks) for masks in zip(*each, strict=True))
+
+    def _masks(
+        self,
+        request: MaskRequest,
+        region: RegionConfig,
+        by_frame: Sequence[str] = (),
+        array: np.ndarray | None = None,
+        option: str = "object",
+    ) -> Making:
+        clip = self.clip
+        given = GivenMasks(clip, region, self.notes)
+        files = given.files(request)
+        is_painted = bool(files) or array is not None
+        if request.object is not None or request.region is not None:
+            masks = yield from self._found(request, by_frame, option)
+        elif files:
+            masks = yield from given.of_files(files)
+        elif array is not None:
+            masks = yield from given.of_array(array)
+        elif shapes := shapes_in(request):
+            masks = yield from given.of_shape(shapes[0], getattr(request, shapes[0]))
+        else:  # the whole frame, also if nothing is named: effects find their places by themselves
+            masks = given.held({clip.first: np.ones(clip.frame_size, np.float32)})
         if files and all(read.is_exported for _, read in files):
             region = _with_own_edge(region)
-        masks = _given(request, files, region, video, frames, first, stop, notes, fit)
-    edge = edge_settings(request, region)
-    masks = refine_masks(masks, edge, notes, fit, scale, may_be_thing=may_be_thing)
-    return only_chosen(masks, by_frame)
+        return refine_masks(
+            self._fitted(masks),
+            edge_settings(request, region),
+            self.notes,
+            clip.frame_size[0] / clip.given_size[0],
+            may_be_thing=is_painted and takes_outlines(self.recipe),
+            spares=_has_usual_feather(region) and (is_painted or region.invert),
+        )
+
+    def _found(self, request: MaskRequest, by_frame: Sequence[str], option: str) -> Making:
+        """Find an object, or parts of the scene."""
+        clip = self.clip
+        if request.object is not None:
+            objects = yield from following_marks(
+                request.object,
+                clip.reader,
+                clip.given_size,
+                self.recipe.compute.device,
+                self.notes,
+                during=self.recipe.sound.during,
+                option=option,
+            )
+            footage, masks = objects.footage, objects.masks(clip.pictures())
+        else:
+            footage = yield from clip.reading()
+            seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
+            masks = named_masks(request.region or "", seen, by_frame=by_frame)
+        if not footage.is_still:
+            return masks
+        (mask,) = masks
+        return repeat(mask, len(footage.frames))
+
+    def _fitted(self, masks: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
+        """Bring masks to their size. One that serves many frames stays one."""
+        before, fitted = None, np.empty(0)
+        for mask in masks:
+            if mask is not before:
+                before, fitted = mask, self.clip.fit(mask)
+            yield fitted
 
 
-def only_chosen(masks: Iterator[np.ndarray], by_frame: Sequence[str]) -> Iterator[np.ndarray]:
-    """Empty the masks of the frames for which no region was chosen, if one was for others."""
-    for row, mask in enumerate(masks):
-        yield np.zeros_like(mask) if by_frame and not by_frame[row] else mask
+def _without(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
+    """Take what is kept out of a matte of figures, with the slivers by which that matte of it is larger."""
+    side = 1 + 2 * max(1, round(SLIVER * min(matte.shape)))
+    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side))
+    rest = matte * (1 - kept)
+    solid = cv2.dilate(cv2.morphologyEx(rest, cv2.MORPH_OPEN, disc), disc)
+    return np.where(cv2.dilate(kept, disc, iterations=2) > 0.5, np.minimum(rest, solid), rest)
 
 
 def takes_outlines(recipe: Recipe) -> bool:
@@ -116,9 +187,12 @@ def is_thing(covered: Iterable[Box | None], width: int) -> bool:
     return next((box.width < WIDEST_THING * width for box in covered if box is not None), False)
 
 
+def _has_usual_feather(region: RegionConfig) -> bool:
+    return region.feather in (RegionConfig().feather, TIGHT_FEATHER if region.tight else None)
+
+
 def _with_own_edge(region: RegionConfig) -> RegionConfig:
-    is_usual = region.feather == RegionConfig().feather
-    return region.model_copy(update={"feather": 0.0}) if is_usual else region
+    return region.model_copy(update={"feather": 0.0}) if _has_usual_feather(region) else region
 
 
 def edge_settings(request: MaskRequest, region: RegionConfig) -> RegionConfig:
@@ -132,15 +206,16 @@ def refine_masks(
     masks: Iterable[np.ndarray],
     region: RegionConfig,
     notes: list[Message],
-    fit: Callable[[np.ndarray], np.ndarray] = lambda mask: mask,
     scale: float = 1.0,
     *,
     may_be_thing: bool = False,
+    spares: bool = False,
 ) -> Iterator[np.ndarray]:
-    """Invert, dilate and feather masks. ``fit`` brings one to its final size, which is ``scale`` times the video's.
+    """Invert, dilate and feather masks, which are ``scale`` times as large as the video.
 
     Args:
         may_be_thing: whether the outline of a thing keeps its own edge, as an object does.
+        spares: see :func:`~soundini.masks.shapes.feather`.
     """
     radius = None
     empty = True
@@ -151,14 +226,14 @@ def refine_masks(
         if mask is not before or finished is None:  # one mask often serves many frames
             before = mask
             highest = max(highest, float(mask.max()))
-            refined = dilate(fit(1 - mask if region.invert else mask), scale * region.dilate)
+            refined = dilate(1 - mask if region.invert else mask, scale * region.dilate)
             covered = bounds(refined)
             empty = empty and covered is None
             if radius is None and covered is not None:
                 if may_be_thing and is_thing([covered], refined.shape[1]):
                     region = _with_own_edge(region)
                 radius = region.feather * min(covered.width, covered.height)
-            finished = feather(refined, radius or 0.0)
+            finished = feather(refined, radius or 0.0, spares=spares)
         yield finished
     if empty:
         raise MaskError(
@@ -175,9 +250,9 @@ def refine_masks(
         )
 
 
-def check_one_way(request: MaskRequest) -> None:
+def _check_one_way(request: MaskRequest) -> None:
     ways = bool(request.paths) + request.whole_frame + (request.region is not None)
-    if ways + len(_shapes(request)) + (request.object is not None) > 1:
+    if ways + len(shapes_in(request)) + (request.object is not None) > 1:
         raise MaskError(
             "say what to edit in exactly one way: {mask}, {region}, {box}, {ellipse}, {polygon} or {whole}",
             mask=Option("mask"),
@@ -187,174 +262,3 @@ def check_one_way(request: MaskRequest) -> None:
             polygon=Option("polygon"),
             whole=Option("whole_frame"),
         )
-
-
-def _shapes(request: MaskRequest) -> list[ShapeKind]:
-    return [kind for kind in get_args(ShapeKind) if getattr(request, kind) is not None]
-
-
-def _given(
-    request: MaskRequest,
-    files: Iterable[tuple[int | None, Masks]],
-    region: RegionConfig,
-    video: Video,
-    frames: Iterable[np.ndarray],
-    first: int,
-    stop: int | None,
-    notes: list[Message],
-    fit: Callable[[np.ndarray], np.ndarray],
-) -> Iterator[np.ndarray]:
-    """Read or track the masks. ``fit`` brings one to the size at which it is tracked."""
-
-    def report_drift(frame: int) -> None:
-        notes.append(
-            Message(
-                "from frame {frame} on, counted from 0, the tracked region holds other colours than at first; "
-                "if it has lost its object, give a mask for that frame too: {option}",
-                {"frame": frame, "option": Option("mask", f"{frame}=mask.png")},
-            )
-        )
-
-    size = video.info.height, video.info.width
-    shapes = _shapes(request)
-    stills: dict[int, np.ndarray] = {}
-    for number, masks in files:
-        notes.extend(masks.notes)
-        if number in stills:
-            notes.append(
-                Message(
-                    "frame {frame} has several masks, and only {file} is used; paint them into one",
-                    {"frame": number, "file": masks.path},
-                )
-            )
-        if masks.still is not None and (number is not None or len(request.paths) == 1):
-            stills[first if number is None else number] = masks.still
-        elif number is None and len(request.paths) == 1:
-            part = range(first, min(stop or len(video), len(video)))
-            if not masks.files or all(frame in masks.files for frame in part):
-                # Frames come first: when they end, no mask is asked for.
-                return (mask for _, mask in zip(frames, masks.frames(first), strict=False))
-            known = _carried(masks, part, region.track, notes)
-            return track_masks(
-                known, lambda n, at=masks.at: fit(at(n)), frames, first, strayed=report_drift
-            )
-        else:
-            raise MaskError(
-                "{file}: with several masks, each is a still image at a frame, such as {option}",
-                file=masks.path,
-                option=Option("mask", f"{number or 0}=mask.png"),
-            )
-    if shapes:
-        stills[first] = _draw_shape(shapes[0], getattr(request, shapes[0]), size, notes)
-    elif (
-        not stills
-    ):  # the whole frame, also if nothing is named: effects find their places by themselves
-        stills[first] = np.ones(size, np.float32)
-    if region.track:
-        return track_masks(stills, lambda n: fit(stills[n]), frames, first, strayed=report_drift)
-    return _held(stills, frames, first)
-
-
-def _held(
-    stills: dict[int, np.ndarray], frames: Iterable[np.ndarray], first: int
-) -> Iterator[np.ndarray]:
-    """Yield for each frame the last mask at or before it; before all of them, the first."""
-    current = stills[max((number for number in stills if number <= first), default=min(stills))]
-    for number, _ in enumerate(frames, first):
-        current = stills.get(number, current)
-        yield current
-
-
-def _draw_shape(
-    kind: ShapeKind, text: str, size: tuple[int, int], notes: list[Message]
-) -> np.ndarray:
-    """Draw a shape, and add a note if it is very small or may be misread."""
-    mask = shape_mask(kind, text, size)
-    notes += box_doubts(text, size) if kind == "box" else ()
-    covered = bounds(mask)
-    if covered is not None and min(covered.width, covered.height) < SMALL_SHAPE:
-        notes.append(
-            Message(
-                "the {kind} {numbers} covers only {width}x{height} pixels; "
-                "numbers are shares of the frame where none is above 1 and one has a decimal point",
-                {"kind": kind, "numbers": text, "width": covered.width, "height": covered.height},
-            )
-        )
-    return mask
-
-
-def _carried(masks: Masks, part: range, track: bool, notes: list[Message]) -> Collection[int]:
-    """Return the frames that have an image in a mask folder; it is carried to those without one.
-
-    Raises:
-        MaskError: masks are not tracked, or the part has no image at all.
-    """
-    known = masks.files.keys() & set(part)
-    gaps = [frame for frame in part if frame not in known]
-    if not track or not known:
-        raise masks.lacking(gaps, lacks_all=not known)
-    notes.append(
-        Message(
-            "the mask folder {folder} has no image for frames {frames}, counted from 0; the others are carried there",
-            {"folder": masks.path, "frames": listed(gaps)},
-        )
-    )
-    return known
-
-
-class MaskSpool:
-    """Masks as compressed bytes in a temporary file: memory does not grow with the length of the video.
-
-    Levels are rounded to 1/255, and 0 stays 0. A mask that serves successive frames is stored once.
-
-    Attributes:
-        bounds: what each mask covers, None where it is empty.
-    """
-
-    def __init__(self) -> None:
-        self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
-        self._places: list[tuple[int, int]] = []
-        self._last: np.ndarray | None = None
-        self._read = (-1, 0), np.empty(0)
-        self.bounds: list[Box | None] = []
-
-    def add(self, mask: np.ndarray) -> None:
-        """Add the mask of the next frame."""
-        if mask is self._last:
-            self._places.append(self._places[-1])
-            self.bounds.append(self.bounds[-1])
-            return
-        data = zlib.compress(np.rint(mask * 255).astype(np.uint8).tobytes(), 1)
-        start = sum(self._places[-1]) if self._places else 0
-        self._file.seek(start)
-        self._file.write(data)
-        self._places.append((start, len(data)))
-        self.bounds.append(bounds(mask))
-        self._last = mask
-
-    def __len__(self) -> int:
-        return len(self._places)
-
-    def __getitem__(self, frame: int) -> np.ndarray:
-        place = self._places[frame]
-        if place != self._read[0]:
-            assert self._last is not None
-            self._file.seek(place[0])
-            levels = np.frombuffer(zlib.decompress(self._file.read(place[1])), np.uint8)
-            self._read = place, levels.reshape(self._last.shape).astype(np.float32) / 255
-        return self._read[1]
-
-    def close(self) -> None:
-        """Free the disk space."""
-        self._file.close()
-
-
-@dataclass(frozen=True, eq=False)
-class ReadMasks:
-    """The masks of an edit, and the part that they lie on. Close ``masks`` to free their space on disk."""
-
-    info: VideoInfo
-    source: FootageReader
-    footage: Footage
-    masks: MaskSpool
-    notes: list[Message]

@@ -158,12 +158,15 @@ def dilate(mask: np.ndarray, pixels: float) -> np.ndarray:
     return np.asarray(operation(np.ascontiguousarray(mask), disc), np.float32)
 
 
-def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
+def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndarray:
     """Soften a mask's edge outwards: 1 inside, falling to exactly 0 at ``pixels`` outside.
 
     The ramp is a raised cosine of the distance to the region, so the effect keeps its full strength inside, and nothing farther
     away is touched. A level between 0 and 1 stays where it is higher than the ramp. In a small hole the ramp is shorter, so
     that what was left out stays as it is.
+
+    Args:
+        spares: whether there is no ramp at all in a hole, nor in a dent at the border. These are the outlines of things.
     """
     margin = round(pixels / _HOLE_RAMP) + 2  # a hole that is deeper has the whole ramp
     if pixels < _MIN_RAMP or (box := box_above(mask >= 0.5, 0, margin)) is None:
@@ -175,6 +178,11 @@ def feather(mask: np.ndarray, pixels: float) -> np.ndarray:
     depths = np.full(count, distance.max() if count == 2 else 0, np.float32)
     if count > 2:
         np.maximum.at(depths, holes.ravel(), distance.ravel())
+    if spares:
+        across = np.intersect1d(holes[:, 0], holes[:, -1])
+        down = np.intersect1d(holes[0], holes[-1])
+        is_small = np.bincount(holes.ravel()) < np.count_nonzero(holes == 0)
+        depths[is_small & ~np.isin(np.arange(count), [*across, *down])] = 0
     reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
     near = (distance > 0) & (distance < pixels)
     ramp = (distance == 0).astype(np.float32)

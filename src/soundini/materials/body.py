@@ -138,7 +138,7 @@ class Follower:
         if (around := box_above(mask, 0, 2)) is None:
             return None
         if seen.mattes is not None:
-            self._is_person = _is_person(seen.mattes.parts, mask)
+            self._is_person = _is_person(seen.mattes.parts, seen.stage.inside(mask))
         solid = np.zeros(mask.shape, np.uint8)
         solid[around] = _solid(mask[around])
         box = Box(*cv2.boundingRect(solid))
@@ -225,9 +225,10 @@ class Body:
         fine_relief: the slope of its finest details, as if brighter were nearer.
         relief: the same of its folds.
         place: in its square, from -1 to 1.
+        exposure: see :func:`~soundini.scene.stock.exposure_of`.
 
     Shape:
-        from ``points`` on: ``[rows, ROW]``, or ``[C, rows, ROW]`` with several channels.
+        ``points`` to ``place``: ``[rows, ROW]``, or ``[C, rows, ROW]`` with several channels.
     """
 
     pose: Pose
@@ -244,9 +245,18 @@ class Body:
     fine_relief: np.ndarray
     relief: np.ndarray
     place: np.ndarray
+    exposure: float
 
     @classmethod
-    def of(cls, pose: Pose, source: np.ndarray, mask: np.ndarray, *, spills: bool) -> Body:
+    def of(
+        cls,
+        pose: Pose,
+        source: np.ndarray,
+        mask: np.ndarray,
+        *,
+        spills: bool,
+        exposure: float = 1.0,
+    ) -> Body:
         """Measure a thing in its view.
 
         Args:
@@ -297,6 +307,7 @@ class Body:
             fine_relief=slope(finest, sigma) + slope(fine, 1.5 * sigma),
             relief=slope(middle, BANDS[1] * cells) + slope(wide, BANDS[2] * cells),
             place=(at + 0.5) * (2 / GRID) - 1,
+            exposure=exposure,
         )
 
     @property

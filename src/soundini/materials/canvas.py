@@ -38,8 +38,6 @@ RADIANCE = 0.73
 """How much the light of a material changes its surroundings, 0 to 1."""
 LIGHT_RANGE = (0.4, 1.5)
 """Least and largest factor by which a material changes the light around it."""
-DARK = 0.3
-"""Brightest part of a frame below which the material dims with the picture, as in a fade."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,12 +49,14 @@ class Tile:
         blurred: the colours for places that are far away.
         fine: the ratio of the two in brightness, less 1.
         light: the colour of the light that it gives off, in which its bright texels count most.
+        exposure: factor on its colours, by the light of the scene.
     """
 
     sharp: np.ndarray
     blurred: np.ndarray
     fine: np.ndarray
     light: np.ndarray
+    exposure: float = 1.0
 
     @classmethod
     def of(cls, colours: np.ndarray) -> Tile:
@@ -69,8 +69,8 @@ class Tile:
         return cls(np.dstack([*colours, order]), np.dstack([*blurred]), fine, light)
 
     def towards(self, other: Tile, share: float) -> Tile:
-        ours, theirs = vars(self), vars(other)
-        return Tile(**{name: lerp(ours[name], theirs[name], share) for name in ours})
+        tables = ("sharp", "blurred", "fine", "light")
+        return Tile(*(lerp(getattr(self, name), getattr(other, name), share) for name in tables))
 
 
 def tiled(
@@ -92,13 +92,12 @@ def tiled(
     height, width = mask.shape
     facing = plane.orientation
     step, grid = _coarse_grid(mask)
-    small, weights = (shrink(each, (grid[1], grid[0])) for each in (source, mask))
+    weights = shrink(mask, (grid[1], grid[0]))
     brightness = _brightness(source, mask, step)
-    dimming = min(1.0, float(shrink(small, (16, 16)).mean(2).max()) / 255 / DARK)
     levels = np.arange(766, dtype=np.float32) / 765 + 0.06
-    shades = 255 * dimming * np.minimum((levels / brightness) ** facing.shading, 1.6)
+    shades = 255 * tile.exposure * np.minimum((levels / brightness) ** facing.shading, 1.6)
     if spills:
-        tint = (tile.light / brightness).clip(*LIGHT_RANGE) - 1
+        tint = (tile.exposure * tile.light / brightness).clip(*LIGHT_RANGE) - 1
         spill = lerp(_spill(weights), 1, facing.ambient)
         gain = cv2.resize(1 + strength * RADIANCE * tint * spill[..., None], (width, height))
         painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)

@@ -5,26 +5,28 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property, reduce
 from itertools import count, pairwise
 
 import cv2
 import numpy as np
 
+from soundini.base.pixels import lerp
 from soundini.base.threads import one_thread
 from soundini.cues.layouts import SpotFinder
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream
 from soundini.hearing.table import Look
-from soundini.materials.body import Body, Follower
+from soundini.materials.body import Body, Follower, outlines_thing
 from soundini.materials.canvas import Tile, tiled
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.course import MaterialCourse
 from soundini.materials.looks import SKY
 from soundini.materials.plane import FLOOR, VEIL, Facing, PlaneFollower, region_size, survey
 from soundini.materials.shader import Material, shade
-from soundini.scene.layers import Layers
-from soundini.scene.stage import Stage
+from soundini.scene.layers import bystanders
+from soundini.scene.parts import LIVING
+from soundini.scene.stock import exposure_of
 
 BRIDGED = 9
 """Frames of a pause through which a region is still followed, so that a texture stays in place from beat to beat."""
@@ -43,18 +45,35 @@ class PaintedRegion:
     Args:
         is_thing: whether it is known to be a thing.
         spills: whether a material may reach beyond it, and light what is around it.
-        glimpses: yields the shares of the parts in a few early frames, each with its mask.
+        glimpses: yields the probabilities of the parts in a few early frames, each with its mask: of one shot, or of any.
         spot: if the user gave no region, finds where an effect would stand, by its name and the number of the frame.
+        names_figures: whether the user's words settle which figures belong to it.
+        is_inverted: whether it is all but something, which then stands in front.
     """
 
     is_thing: bool
     spills: bool
-    glimpses: Callable[[], Iterable[tuple[np.ndarray, np.ndarray]]]
+    glimpses: Callable[[int | None], Iterable[tuple[np.ndarray, np.ndarray]]]
     spot: SpotFinder | None = None
+    names_figures: bool = False
+    is_inverted: bool = False
 
     def is_a(self, test: Callable[[np.ndarray, np.ndarray], bool]) -> bool:
         """Return whether it is a thing, or any glimpse passes a test. The parser loses a figure in some frames."""
-        return self.is_thing or any(test(*glimpse) for glimpse in self.glimpses())
+        return self.is_thing or any(test(*glimpse) for glimpse in self.glimpses(None))
+
+    @cached_property
+    def bystanders(self) -> Callable[[int], tuple[str, ...]]:
+        """The kinds of figure that stand in front of it in a shot, whenever they enter. It is not meant for them."""
+
+        @cache
+        def of_shot(shot: int) -> tuple[str, ...]:
+            if self.is_thing or self.names_figures:
+                return ()
+            are_meant = (outlines_thing(*x) or not bystanders(*x) for x in self.glimpses(shot))
+            return () if any(are_meant) else LIVING
+
+        return of_shot
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -73,7 +92,7 @@ class Painting:
     name: str
     look: Look
     is_shaded: bool
-    spills: bool
+    place: PaintedRegion
     is_continuous: bool = True
 
     def picked(self, frames: list[int], *, neighbours: bool) -> Painting:
@@ -82,9 +101,9 @@ class Painting:
     def needs_mattes(self, cues: Cues, is_masked: np.ndarray) -> np.ndarray:
         """Return whether it reads the mattes of each frame."""
         is_read = is_masked & self._is_followed()
-        if not (self.is_shaded and self.is_continuous):
+        if not self.is_continuous:
             return is_read
-        few = np.zeros_like(is_read)
+        few = is_read & [bool(self.place.bystanders(shot)) for shot in cues.shots.tolist()]
         for start, stop in pairwise(self._borders(cues)):
             few[start + np.flatnonzero(is_read[start:stop])[::PARSED_STEP]] = True
         return few
@@ -106,11 +125,20 @@ class Painting:
                 if isinstance(item, Frame) and is_followed[row := next(rows)]:
                     began = time.perf_counter()
                     if brush is None or row in borders:
-                        brush = _Coater(self) if self.is_shaded else _Tiler(self, cues, tiles)
-                    item = replace(item, edited=brush.painted(item, row))
+                        brush = _Coater(self) if self.is_shaded else _Tiler(self, tiles)
+                    if (edited := brush.painted(item, row)) is not item.source:
+                        front = self._front(item, int(cues.shots[row]))
+                        item = replace(item, edited=edited, front=front)
                     if spent is not None:
                         spent(time.perf_counter() - began)
                 yield item
+
+    def _front(self, frame: Frame, shot: int) -> np.ndarray | None:
+        seen, kinds = frame.seen, self.place.bystanders(shot)
+        alphas = [] if frame.front is None else [frame.front]
+        alphas += [seen.in_frame(seen.layers.hiding(0, kinds))] if kinds else []
+        alphas += [1 - frame.mask] if self.place.is_inverted else []
+        return reduce(cv2.max, alphas) if alphas else None
 
     def _is_followed(self) -> np.ndarray:
         is_shown = (self.course.strength > 0).view(np.uint8)[None]
@@ -140,7 +168,8 @@ class _Coater:
         old, new, turned = course.turns[row]
         shares = (old, turned < 1), (new, turned)
         layers = [(painting.materials[name], cover * share) for name, share in shares if share]
-        body = Body.of(pose, frame.source, frame.mask, spills=painting.spills)
+        spills = painting.place.spills
+        body = Body.of(pose, frame.source, frame.mask, spills=spills, exposure=_exposure(frame))
         seconds, rings = float(course.seconds[row]), ripple(body, float(course.ages[row]))
         shaded = [(shade(each, body, seconds=seconds, ripple=rings), up) for each, up in layers]
         view = pose.view
@@ -150,9 +179,9 @@ class _Coater:
             return edited
         glow = 0.0
         for material, share in layers:
-            glow += share * (painting.spills * material.finish.glows - glow)
+            glow += share * (spills * material.finish.glows - glow)
         shining = lit(edited, body.scattered(emitted), body.scattered(body.matte[None]), pose, glow)
-        if painting.spills:
+        if spills:
             return shining
         return cv2.blendLinear(shining, edited, frame.mask, 1 - frame.mask)
 
@@ -160,46 +189,36 @@ class _Coater:
 class _Tiler:
     """Follows a surface through successive frames, and lays tiles on it."""
 
-    def __init__(self, painting: Painting, cues: Cues, tiles: Callable[[str, float], Tile]) -> None:
+    def __init__(self, painting: Painting, tiles: Callable[[str, float], Tile]) -> None:
         self._painting = painting
-        self._cues = cues
         self._tiles = tiles
         self._follower = PlaneFollower(self._facing)
-        self._spared: tuple[str, ...] = ()
 
     def painted(self, frame: Frame, row: int) -> np.ndarray:
         painting, course = self._painting, self._painting.course
-        stage = self._cues.stage(row)
-        plane = self._follower(frame.seen, frame.mask, stage)
+        plane = self._follower(frame.seen, frame.mask)
         strength = float(course.strength[row])
         if plane is None or not strength or not frame.mask.any():
             return frame.source
-        mask = _behind(frame, stage, self._spared) if self._spared else frame.mask
-        facing = plane.orientation
-        if painting.spills:
+        mask, facing, spills = frame.mask, plane.orientation, painting.place.spills
+        if spills:
             mask = _risen(mask, painting.look.motion.rises * facing.far)
         old, new, turned = course.turns[row]
         tile = self._tiles(new, facing.grain)
         if turned < 1:
             tile = self._tiles(old, facing.grain).towards(tile, turned)
-        flowing = course.flowing[row]
-        return tiled(frame.source, mask, tile, plane, flowing, strength, spills=painting.spills)
+        glow = lerp(*(painting.materials[name].finish.glows for name in (old, new)), turned)
+        tile = replace(tile, exposure=float(lerp(_exposure(frame), 1, glow)))
+        return tiled(frame.source, mask, tile, plane, course.flowing[row], strength, spills=spills)
 
     def _facing(self, parts: np.ndarray, mask: np.ndarray) -> Facing:
-        facing, self._spared = survey(parts, mask)
+        facing = survey(parts, mask)
         is_sky = self._painting.look.parts[:1] == SKY
         return VEIL if facing is FLOOR and is_sky else facing  # clouds do not lie on the ground
 
 
-def _behind(frame: Frame, stage: Stage, figures: tuple[str, ...]) -> np.ndarray:
-    """Return the mask of a frame without some kinds of figure, which stand in front of all that is painted."""
-    mattes = frame.seen.mattes
-    assert mattes is not None
-    picture = stage.inside(frame.seen.picture).astype(np.float32) / 255
-    mask = frame.mask.copy()
-    layers = Layers(mattes.parts, picture, figures=mattes.figures)
-    stage.inside(mask)[:] *= 1 - layers.hiding(0, figures)
-    return mask
+def _exposure(frame: Frame) -> float:
+    return exposure_of(*map(frame.seen.stage.inside, (frame.source, frame.mask)))
 
 
 def _risen(mask: np.ndarray, share: float) -> np.ndarray:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import cv2
@@ -11,8 +11,7 @@ import numpy as np
 from soundini.base.pixels import grey
 from soundini.base.resize import shrink, size_within
 from soundini.scene.footage import Seen
-from soundini.scene.layers import PARTS, bystanders
-from soundini.scene.stage import Stage
+from soundini.scene.parts import PARTS
 from soundini.scene.tracking import dis_flow
 
 TRACKED_SIDE = 320
@@ -64,26 +63,16 @@ VEIL = Facing(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68,
 """For a region that is most of a scene, which has to stay visible."""
 
 
-def survey(shares: np.ndarray, mask: np.ndarray) -> tuple[Facing, tuple[str, ...]]:
-    """Tell ground, sky, an object and a whole scene apart by the parts that a mask mostly covers.
-
-    Returns:
-        Its orientation, and the kinds of figure that it takes in although it is not about them.
-    """
-    weights = cv2.resize(mask, shares.shape[:0:-1], interpolation=cv2.INTER_AREA)
-    inside = (shares * weights).sum((1, 2))
-    parts: dict[str, float] = dict(zip(PARTS, inside / (weights.sum() + 1e-6), strict=True))
-    seen: dict[str, bool] = dict(zip(PARTS, inside > 0.5 * shares.sum((1, 2)), strict=True))
-    spared = tuple(name for name in bystanders(shares, mask) if seen[name] and parts[name] > 0.005)
-    return _orientation(parts, float(weights.mean())), spared
-
-
-def _orientation(parts: Mapping[str, float], area: float) -> Facing:
+def survey(probabilities: np.ndarray, mask: np.ndarray) -> Facing:
+    """Tell ground, sky, an object and a whole scene apart by the parts that a mask mostly covers."""
+    weights = cv2.resize(mask, probabilities.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    inside = (probabilities * weights).sum((1, 2)) / (weights.sum() + 1e-6)
+    parts: dict[str, float] = dict(zip(PARTS, inside, strict=True))
     if parts["ground"] + parts["water"] > 0.7 and parts["animal"] + parts["vehicle"] < 0.07:
         return FLOOR
     if parts["sky"] > 0.7:
         return CEILING
-    return VEIL if area > 0.55 else UPRIGHT
+    return VEIL if weights.mean() > 0.55 else UPRIGHT
 
 
 @dataclass(frozen=True)
@@ -153,7 +142,7 @@ class PlaneFollower:
         self._facing = facing
         self._before: tuple[TiledPlane, np.ndarray] | None = None
 
-    def __call__(self, seen: Seen, mask: np.ndarray, stage: Stage) -> TiledPlane | None:
+    def __call__(self, seen: Seen, mask: np.ndarray) -> TiledPlane | None:
         """Return the surface's plane in the next frame, or None until it has been seen."""
         height, width = size_within(mask.shape, TRACKED_SIDE)
         mask, picture = (shrink(x, (width, height)) for x in (mask, seen.picture))
@@ -164,7 +153,7 @@ class PlaneFollower:
             flow = cv2.resize(dis_flow(small, earlier), (width, height))
             plane = plane.followed(flow * (width / half[0], height / half[1]), grey(picture), mask)
         elif seen.mattes is not None and mask.any():
-            plane = TiledPlane.of(mask, self._facing(seen.mattes.parts, stage.inside(mask)))
+            plane = TiledPlane.of(mask, self._facing(seen.mattes.parts, seen.stage.inside(mask)))
         else:
             return None
         self._before = plane, small

@@ -46,7 +46,7 @@ def plan_ready(
         name=main,
         look=shown.looks[main],
         is_shaded=not ready_material(main).look or place.is_a(covers_figures),
-        spills=place.spills,
+        place=place,
     )
 
 

@@ -161,6 +161,8 @@ class Unlit:
 
     def shaded(self, light: np.ndarray, emitted: np.ndarray | None = None) -> Shaded:
         """Expose the light that it reflects, with any that it gives off. As in a camera, the brightest parts fade to white."""
+        if not self.finish.is_clear:  # or it shows the scene, which is dim already
+            light = light * self.body.exposure**2
         light = light if emitted is None else light + emitted
         light = light + 0.08 * np.maximum(light.max(0) - 1, 0)
         colours = np.sqrt(np.tanh(light) + 1e-5)

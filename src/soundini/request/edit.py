@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -21,7 +22,13 @@ from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, PACKS, SMALL_PACK
-from soundini.request.paths import keyed_path, sidecar_path, spelled_on_disk
+from soundini.request.paths import (
+    changed_mask,
+    is_mask_file,
+    keyed_path,
+    sidecar_path,
+    spelled_on_disk,
+)
 
 Way = Literal["effect", "material", "paper"]
 """``paper`` is all that samples frames, the baselines too."""
@@ -49,6 +56,7 @@ SELF = "self"
 """Names the audio track of the edited video as the sound."""
 NO_SOUND = ""
 """Stands for the sound of an edit that names its effect and has none."""
+_MARKS = re.compile(r"\s*(subject\b|not:|[-+(\[.\d])", re.IGNORECASE)
 
 
 class MaskRequest(Section):
@@ -63,6 +71,9 @@ class MaskRequest(Section):
         region: parts of the scene, such as ``sky`` or ``person,animal``.
         object: what is followed: ``x,y`` or ``x,y,w,h``, at a time as in ``x,y@2s``; ``not:x,y`` to take away;
             ``subject``; or several of these, joined by semicolons.
+        keep: what stays in front of the edit, and takes only its light. Each is an object as ``object`` takes it, parts
+            of the scene, or a mask. ``48=mask.png`` is tracked through its shot.
+        add: what joins the region, named in the same way.
     """
 
     paths: tuple[str, ...] = ()
@@ -72,6 +83,35 @@ class MaskRequest(Section):
     whole_frame: bool = False
     region: str | None = None
     object: str | None = None
+    keep: tuple[str, ...] = ()
+    add: tuple[str, ...] = ()
+
+    @classmethod
+    def of_correction(cls, text: str) -> MaskRequest:
+        """Return the request for one thing that is kept or added."""
+        if is_mask_file(text):
+            return cls(paths=(text,))
+        return cls(object=text) if _MARKS.match(text) else cls(region=text)
+
+    @property
+    def corrections(self) -> list[MaskRequest]:
+        return [self.of_correction(text) for text in (*self.keep, *self.add)]
+
+    @property
+    def files(self) -> list[Path]:
+        return [keyed_path(text)[1] for each in (self, *self.corrections) for text in each.paths]
+
+    @property
+    def follows_objects(self) -> bool:
+        return any(each.object for each in (self, *self.corrections))
+
+    def corrected(self, other: MaskRequest) -> MaskRequest:
+        """Return the same region, which also keeps and adds what another request does."""
+        keep, add = (dict.fromkeys(x) for x in (self.keep + other.keep, self.add + other.add))
+        return self.model_copy(update={"keep": tuple(keep), "add": tuple(add)})
+
+    def with_paths(self, change: Callable[[str], str]) -> MaskRequest:
+        return MaskRequest.model_validate(_changed_masks(self.model_dump(), change))
 
     @property
     def has_region(self) -> bool:
@@ -92,6 +132,18 @@ class MaskRequest(Section):
         if all(isinstance(each, int | float) for each in marks):
             return ",".join(map(str, marks)) or None
         return ";".join(str(cls._as_marks(each)) for each in marks)
+
+    @field_validator("keep", "add", mode="before")
+    @classmethod
+    def _as_corrections(cls, given: Any) -> Any:
+        """Take one for several, and join a point that takes away to the object before it."""
+        is_many = isinstance(given, list | tuple)
+        if not is_many or (given and all(isinstance(each, int | float) for each in given)):
+            given = [given] if given else []
+        texts: list[str] = []
+        for text in (str(cls._as_marks(each)) for each in given):
+            texts.append(f"{texts.pop()};{text}" if texts and text.startswith("not:") else text)
+        return texts
 
     @field_validator("paths")
     @classmethod
@@ -177,7 +229,14 @@ class EditRequest(Section):
     def each(self) -> tuple[EditRequest, ...]:
         """The requests for an edit by each sound alone, in their order."""
         alone = self.model_copy(update={"also": ()})
-        return (alone, *(EditRequest(**{**dict(alone), **dict(more)}) for more in self.also))
+        return (alone, *(EditRequest(**dict(alone) | dict(self._keeping(m))) for m in self.also))
+
+    def _keeping(self, more: AddedSound) -> AddedSound:
+        """Let a later sound keep what the first one keeps, unless that is its own region."""
+        mask = more.mask
+        own = (mask.object, mask.region, *mask.paths, *mask.keep)
+        keep = (*(text for text in self.mask.keep if text not in own), *mask.keep)
+        return more.model_copy(update={"mask": mask.model_copy(update={"keep": keep})})
 
     @property
     def recipes(self) -> tuple[Recipe, ...]:
@@ -202,7 +261,7 @@ class EditRequest(Section):
         for effect in (self, *self.also):
             sounds = (effect.sound, effect.driven_by)
             paths += [Path(name) for name in sounds if name and name != SELF]
-            paths += [keyed_path(text)[1] for text in effect.mask.paths]
+            paths += effect.mask.files
         return paths
 
     def completes(self, drawn: EditRequest) -> bool:
@@ -323,9 +382,20 @@ def change_paths(settings: dict[str, Any], change: Callable[[str], str]) -> dict
     for name in ("prior", "listener"):
         if settings.get(name) and not is_pinned(settings[name]):
             changed[name] = change(settings[name])
-    mask = settings.get("mask", {})
-    masks = [keyed_path(text) for text in mask.get("paths", ())]
-    paths = [("" if n is None else f"{n}=") + change(str(file)) for n, file in masks]
     if "also" in settings:
         changed["also"] = [change_paths(effect, change) for effect in settings["also"]]
-    return {**settings, **changed, "mask": {**mask, "paths": paths}}
+    return {**settings, **changed, "mask": _changed_masks(settings.get("mask", {}), change)}
+
+
+def _changed_masks(mask: dict[str, Any], change: Callable[[str], str]) -> dict[str, Any]:
+    def correction(text: str) -> str:
+        if not is_mask_file(text):
+            return text
+        text = changed_mask(text, change)
+        return text if is_mask_file(text) else f"{text}/"
+
+    valid = MaskRequest.model_validate(mask)
+    changed = {name: list(map(correction, getattr(valid, name))) for name in ("keep", "add")}
+    return (
+        mask | changed | {"paths": [changed_mask(text, change) for text in mask.get("paths", ())]}
+    )

@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import re
 import unicodedata
+from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import unquote
 
 from soundini.base.settings_files import read_json
 
 _FRAME = re.compile("[0-9]{1,9}")
+_PATH = re.compile(r"[/\\]|\.[^\W\d]\w*$")
 
 
 _RECORD = ".recipe.json"
@@ -96,6 +98,17 @@ def keyed_path(text: str) -> tuple[int | None, Path]:
     if equals and _FRAME.fullmatch(head) and not os.path.lexists(text):
         return int(head), Path(tail)
     return None, Path(text)
+
+
+def is_mask_file(text: str) -> bool:
+    """Return whether something to keep or to add is a path. That has a suffix, or a slash as in ``masks/``."""
+    return _PATH.search(text) is not None
+
+
+def changed_mask(text: str, change: Callable[[str], str]) -> str:
+    """Change the path in ``mask.png`` or ``48=mask.png``."""
+    frame, path = keyed_path(text)
+    return ("" if frame is None else f"{frame}=") + change(str(path))
 
 
 def relative_path(folder: Path, name: str) -> str:

@@ -26,10 +26,9 @@ from soundini.config.stored import FORMAT, completed
 from soundini.errors import ConfigError, MediaError
 from soundini.media.file_cache import once_per_file
 from soundini.models.store import OBJECTS, converted_file
-from soundini.request.edit import EditRequest, change_paths
+from soundini.request.edit import EditRequest, MaskRequest, change_paths
 from soundini.request.paths import (
     find_named,
-    keyed_path,
     relative_path,
     resolve_named,
     sidecar_path,
@@ -40,6 +39,8 @@ _WHOLE = {"sampling", "guidance", "sound", "region", "window", "compute", "outpu
 """Sections of every recipe that a program wrote; people only write the settings that they change."""
 MATTES = "mattes"
 """Key of what made the mattes, among the versions of a record."""
+PARSER = "parser"
+"""Key of the fingerprint of the scene parser, likewise."""
 _version = cache(version)
 _PACKAGES = (
     *("torch", "torchvision", "diffusers", "numpy", "av"),
@@ -142,30 +143,28 @@ class Record(BaseModel):
 
     def unpack_masks(self, request: EditRequest) -> EditRequest:
         """Write embedded masks whose files are missing, and return the request with their new paths."""
-        if all(keyed_path(text)[1].exists() for text in request.mask.paths):
+        if all(file.exists() for file in request.mask.files):
             return request
         carried = self.masks
 
-        def unpacked(text: str) -> str:
-            frame, path = keyed_path(text)
-            sha256 = self.inputs.get(str(path), "")
-            if path.exists() or sha256 not in carried:
-                return text
+        def unpacked(path: str) -> str:
+            sha256 = self.inputs.get(path, "")
+            if Path(path).exists() or sha256 not in carried:
+                return path
             copy = request.output.with_suffix(f".mask-{sha256[:8]}.png")
             if not copy.is_file() or copy.read_bytes() != carried[sha256]:
                 check_target(copy, request.inputs)
                 write_whole(copy, carried[sha256])
-            return str(copy) if frame is None else f"{frame}={copy}"
+            return str(copy)
 
-        paths = tuple(map(unpacked, request.mask.paths))
-        return request.model_copy(update={"mask": request.mask.model_copy(update={"paths": paths})})
+        return request.model_copy(update={"mask": request.mask.with_paths(unpacked)})
 
 
 def with_masks(path: Path) -> str:
     """Return a record as JSON that includes its mask pictures, for use on another machine."""
     content: dict[str, Any] = read_json(path)
     masks = {}
-    for _, mask in map(keyed_path, content["request"]["mask"].get("paths", ())):
+    for mask in MaskRequest.model_validate(content["request"]["mask"]).files:
         file = Path(resolve_named(path.parent, str(mask)))
         if file.is_file():
             data = file.read_bytes()

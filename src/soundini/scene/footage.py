@@ -7,11 +7,14 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import groupby, islice
+from functools import cached_property
+from itertools import chain, count, groupby, islice
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.errors import MediaError, Message, Option
 from soundini.media.limits import FRAMES, SOUND_SECONDS, VIDEO_SECONDS
 from soundini.media.photograph import open_again
@@ -19,11 +22,13 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
+from soundini.scene.layers import Layers
 from soundini.scene.mattes import Mattes, MatteSource, matte_source
-from soundini.scene.parser import weights_file
+from soundini.scene.outlines import FittedOutlines, SteadyOutlines
 from soundini.scene.shot import ShotFootage, pack_shots, unpack_shots
-from soundini.scene.stage import Stage
+from soundini.scene.stage import AS_FILMED, Stage
 from soundini.scene.store import StoredClip
+from soundini.scene.tracking import inverse_flow
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,6 +52,12 @@ class Footage:
         """Return the shot of a frame that is counted from the first."""
         shots = self.camera.shots
         return shots[bisect_right(shots, row, key=lambda shot: shot.first) - 1]
+
+    def slates(self) -> Iterator[Slate]:
+        numbers = iter(self.frames)
+        for index, shot in enumerate(self.camera.shots):
+            for frame, is_hidden in enumerate(shot.is_hidden.tolist()):
+                yield Slate(next(numbers), index, shot.stage(frame), is_hidden)
 
 
 def moments_of(
@@ -145,6 +156,11 @@ class FootageReader:
         """Decode some of the frames, which are counted from the first."""
         return (frame.rgb for frame in self._decode(side, rows))
 
+    def scenes(self, side: int | None, rows: range) -> Iterator[np.ndarray]:
+        """Decode some frames to follow something through them: without their fades and flashes."""
+        slates = islice(self.read(side).slates(), rows.start, None)
+        return _unspoilt(zip(slates, self.pictures(side, rows), strict=False))
+
     def read(self, side: int | None) -> Footage:
         """Return the footage, and decode it first unless that was done."""
         if self.recall(side) is None:
@@ -172,10 +188,11 @@ def footage_reader(
             what = Message("the part to edit lasts {seconds:.0f} s", {"seconds": seconds})
             raise SOUND_SECONDS.exceeded(info.path, what)  # a damaged file may claim that
 
-    clip = StoredClip(info.path, weights_file(models))
+    mattes = matte_source(models, info.path)
+    clip = StoredClip(info.path, mattes.parser.fingerprint)
     return FootageReader(
         decode,
-        matte_source(models, clip),
+        mattes,
         pixel_aspect=float(info.sample_aspect_ratio),
         is_still=info.is_photograph,
         footage=known,
@@ -197,10 +214,10 @@ class Slate:
     """A frame of the video before it is looked at. It is hidden if a flash spoils it, and wanted if its mattes are."""
 
     number: int
-    shot: int
-    stage: Stage
-    is_hidden: bool
-    is_wanted: bool
+    shot: int = 0
+    stage: Stage = AS_FILMED
+    is_hidden: bool = False
+    is_wanted: bool = True
 
 
 @dataclass(frozen=True, eq=False)
@@ -209,35 +226,91 @@ class Seen:
 
     picture: np.ndarray
     mattes: Mattes | None = None
+    stage: Stage = AS_FILMED
+
+    @cached_property
+    def layers(self) -> Layers:
+        """The mattes at the size of the picture between the bars."""
+        assert self.mattes is not None
+        scene = self.stage.unfaded(self.stage.inside(self.picture))
+        return self.mattes.layers(np.multiply(scene, np.float32(1 / 255)))
+
+    def in_frame(self, matte: np.ndarray) -> np.ndarray:
+        """Return a matte of any size in the pixels of the frame. It is 0 in the bars."""
+        height, width = self.stage.inside(self.picture).shape[:2]
+        nothing = np.zeros(self.picture.shape[:2], np.float32)
+        return self.stage.framed(shrink(matte, (width, height)), nothing)
 
 
 def seen_along(
-    footage: Footage, pictures: Iterable[np.ndarray], slates: Sequence[Slate]
+    source: MatteSource, pictures: Iterable[np.ndarray], slates: Iterable[Slate] | None = None
 ) -> Iterator[Seen]:
-    """Find the mattes of some frames of the footage, once for all that is done to them. A few frames are read ahead."""
-    stream = iter(pictures)
+    """Give frames their mattes, shot by shot: parse, propagate, fit the outlines, and steady them. A few are read ahead.
+
+    Args:
+        slates: by default the pictures are one shot, without bars.
+    """
+    frames = zip(map(Slate, count()) if slates is None else slates, pictures, strict=False)
     trackers: dict[int, FigureTracker] = {}
-    runs = groupby(enumerate(slates), lambda t: (t[1].shot, t[1].is_wanted, t[1].number - t[0]))
-    for (shot, is_wanted, _), run in runs:
-        own = [slate for _, slate in run]
-        frames = islice(stream, len(own))
-        if not is_wanted:
-            yield from map(Seen, frames)
-            continue
-        trackers = {shot: trackers.get(shot) or FigureTracker()}
-        waiting: deque[np.ndarray] = deque()
-        shown = _shown(frames, own, waiting)
-        for mattes in footage.mattes.follow(shown, own[0].number, trackers[shot]):
-            yield Seen(waiting.popleft(), mattes)
+    for (shot, is_wanted, _), run in groupby(enumerate(frames), _run_of):
+        own = (frame for _, frame in run)
+        if is_wanted:
+            trackers = {shot: trackers.get(shot) or FigureTracker()}
+            yield from _steadied(_parsed(source, own, trackers[shot]))
+        else:
+            yield from (Seen(picture, None, slate.stage) for slate, picture in own)
 
 
-def _shown(
-    frames: Iterable[np.ndarray], slates: Sequence[Slate], waiting: deque[np.ndarray]
-) -> Iterator[np.ndarray]:
-    """Yield the scene in each frame, without bars and fades. Behind a flash, things are where they were."""
-    scene = None
-    for frame, slate in zip(frames, slates, strict=False):
-        waiting.append(frame)
-        if scene is None or not slate.is_hidden:
-            scene = slate.stage.unfaded(slate.stage.inside(frame))
+def _run_of(frame: tuple[int, tuple[Slate, np.ndarray]]) -> tuple[int, bool, int]:
+    """Return what successive frames share if their mattes are found together."""
+    row, (slate, _) = frame
+    return slate.shot, slate.is_wanted, slate.number - row
+
+
+def _unspoilt(frames: Iterable[tuple[Slate, np.ndarray]]) -> Iterator[np.ndarray]:
+    """Yield each frame without its fade. Behind a flash, things are where they were."""
+    scene, shot = None, None
+    for slate, picture in frames:
+        if scene is None or slate.shot != shot or not slate.is_hidden:
+            scene, shot = slate.stage.unfaded(picture), slate.shot
         yield scene
+
+
+class _Parsed(NamedTuple):
+    picture: np.ndarray
+    stage: Stage
+    mattes: Mattes
+    outlines: FittedOutlines
+
+
+def _parsed(
+    source: MatteSource, frames: Iterator[tuple[Slate, np.ndarray]], tracker: FigureTracker
+) -> Iterator[_Parsed]:
+    waiting: deque[tuple[Slate, np.ndarray]] = deque()
+    scenes: deque[np.ndarray] = deque()
+
+    def read() -> Iterator[np.ndarray]:
+        for scene in _unspoilt(waiting.append(frame) or frame for frame in chain([first], frames)):
+            scenes.append(waiting[-1][0].stage.inside(scene))
+            yield scenes[-1]
+
+    first = next(frames)
+    for mattes in source.follow(read(), first[0].number, tracker):
+        slate, picture = waiting.popleft()
+        outlines = FittedOutlines(mattes.parts, scenes.popleft(), mattes.figures or ())
+        yield _Parsed(picture, slate.stage, mattes, outlines)
+
+
+def _steadied(frames: Iterator[_Parsed]) -> Iterator[Seen]:
+    before = None
+    now = next(frames, None)
+    while now is not None:
+        after = next(frames, None)
+        neighbours = []
+        if before and now.mattes.flow is not None:
+            neighbours.append((before, now.mattes.flow))
+        if after and after.mattes.flow is not None:
+            neighbours.append((after.outlines, inverse_flow(after.mattes.flow)))
+        outlines = SteadyOutlines(now.outlines, neighbours)
+        yield Seen(now.picture, replace(now.mattes, outlines=outlines), now.stage)
+        before, now = now.outlines, after

@@ -6,28 +6,18 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blur, box_above, smoothstep
+from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import Pyramid, shrink, size_within
 from soundini.scene.figures import FIGURE_SHARE, Figure
-
-PARTS = (
-    "sky",
-    "ground",
-    "water",
-    "plants",
-    "building",
-    "mountain",
-    "person",
-    "animal",
-    "vehicle",
-    "other",
+from soundini.scene.outlines import (
+    ABSENT,
+    FIT_SIDE,
+    FittedOutlines,
+    Outlines,
+    are_figures,
+    surroundings,
 )
-"""Parts of a scene. Ground includes floors and roads, and plants are trees and bushes."""
-
-LIVING = ("person", "animal")
-
-FOREGROUND = (*LIVING, "vehicle")
-"""Parts that move by themselves, and stand in front of effects."""
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS, total_share
 
 FOREGROUND_COLUMNS = 480
 """Approximate number of columns of :attr:`Layers.foreground`."""
@@ -40,11 +30,8 @@ SPECK = (0.015, 0.04)
 
 SQUARE = np.ones((5, 5), np.uint8)
 
-FIT_SIDE = 320
-"""Longer side of the small picture in which edges are fitted. The sizes below are in its pixels."""
-
 FILTER_SIDE = 9
-"""Side of the guided filter's window."""
+"""Side of the guided filter's window, in the pixels of fitted outlines."""
 
 FIGURE_FILTER_SIDE = 3
 """The same for figures, whose hands and feet a wider window would blur."""
@@ -52,41 +39,8 @@ FIGURE_FILTER_SIDE = 3
 FLAT_VARIANCE = 1e-3
 """Variance of the luminance below which the guided filter sees no edge."""
 
-SAMPLE_STEP = 2
-"""Distance between the pixels whose colours are compared."""
-
-MAX_EDGE_SHIFT = 17
-"""Side of the squares within which an edge can move."""
-
-LIGHT_BINS = 6
-CHROMA_BINS = 20
-"""Steps of each of the two chroma channels in which colours are counted."""
-
-CHROMA_RANGE = 0.4
-"""Range of the chroma around grey that these steps cover."""
-
-RARE_COLOUR = 3e-4
-"""Frequency that is added to every colour, so that rare colours hardly move an edge."""
-
-EVIDENCE = (-6.0, 2.5)
-"""Least and most log odds that a colour adds. A part of the scenery shrinks more easily than it grows."""
-
-FIT_ROUNDS = 3
-
-FIGURE_EVIDENCE = (-3.0, 3.0)
-"""The same for figures, whose outlines the parser knows better."""
-
-SHARE_CONTRAST = 1.3
-"""Gain on a figure's share before colours are compared, so that a white shirt in front of a white wall is no hole."""
-
 MATTE_RAMP = (0.33, 0.67)
-"""Fitted shares between which a figure's alpha rises from 0 to 1."""
-
-ABSENT = 0.01
-"""Largest share of a part that the frame does not show at all."""
-
-LEAST_SHARE = 0.1
-"""Share of a part below which its edges are not fitted by colour."""
+"""Fitted probabilities between which a figure's alpha rises from 0 to 1."""
 
 
 @dataclass(frozen=True)
@@ -115,6 +69,7 @@ class Layers:
         shares: share of each of :data:`PARTS` at each pixel, in [0, 1]. The shares of a pixel sum to 1.
         picture: the frame, in [0, 1].
         figures: those of the shot. Without them, each connected piece stands on its own lowest row.
+        outlines: those of the shot. Without them, they are fitted to this picture alone.
 
     Shape:
         ``shares``: ``[10, h, w]``, of any size; ``picture``: ``[H, W, 3]``; fields are ``[H, W]``.
@@ -123,6 +78,7 @@ class Layers:
     shares: np.ndarray
     picture: np.ndarray
     figures: tuple[Figure, ...] | None = None
+    outlines: Outlines | None = None
     _fitted: dict[tuple[str, ...], np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
     def of(self, *names: str) -> np.ndarray:
@@ -223,13 +179,8 @@ class Layers:
     def _parsed(self, names: tuple[str, ...]) -> np.ndarray:
         """Return the fitted share of some parts, without the exact figures."""
         if names not in self._fitted:
-            coarse = total_share(self.shares, *names)
-            for each, alpha in self._exact:
-                if each.exact_part in names:
-                    coarse = np.maximum(coarse - shrink(alpha, self.shares.shape[:0:-1]), 0)
-            fitted = self._fit(np.asarray(coarse, np.float32), names)
             others = (1 - alpha for each, alpha in self._exact if each.exact_part not in names)
-            self._fitted[names] = reduce(cv2.min, others, fitted)
+            self._fitted[names] = reduce(cv2.min, others, self._enlarged(names))
         return self._fitted[names]
 
     @cached_property
@@ -244,27 +195,23 @@ class Layers:
         return self.pyramid.shrunk((width, height))
 
     @cached_property
-    def _bins(self) -> np.ndarray:
-        return _colour_bins(self._small)
+    def _outlines(self) -> Outlines:
+        return self.outlines or FittedOutlines(self.shares, self._small, self.figures or ())
 
     @cached_property
     def _light(self) -> np.ndarray:
         return cv2.cvtColor(self.picture, cv2.COLOR_RGB2GRAY)
 
-    def _fit(self, coarse: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
-        """Fit parts to the picture's edges by colour, and enlarge them along those edges."""
-        is_solid = set(names) <= set(FOREGROUND)
-        if coarse.max() < (MATTE_RAMP[0] if is_solid else ABSENT):
+    def _enlarged(self, names: tuple[str, ...]) -> np.ndarray:
+        """Enlarge the outlines of some parts along the edges of the picture."""
+        if (part := self._outlines(names)) is None:
             return np.zeros(self.picture.shape[:2], np.float32)
-        part = cv2.resize(coarse, self._bins.shape[::-1])
-        box = _surroundings(part)
-        if not is_solid:
-            for _ in range(FIT_ROUNDS):
-                part[box] = _fit_colours(part[box], self._bins[box], EVIDENCE)
+        part = shrink(part, self._small.shape[1::-1])
+        if not are_figures(names):
             return guided(part, self._small, self._light, FILTER_SIDE)
-        likely = np.clip(SHARE_CONTRAST * (part[box] - 0.5) + 0.5, 0, 1)
+        box = surroundings(part)
         low, high = MATTE_RAMP
-        solid = (_fit_colours(likely, self._bins[box], FIGURE_EVIDENCE) - low) / (high - low)
+        solid = (part[box] - low) / (high - low)
         matte = np.zeros(self.picture.shape[:2], np.float32)
         large = tuple(
             slice(round(each.start * scale), round(each.stop * scale))
@@ -290,46 +237,8 @@ def guided(
     return np.clip(fitted, 0, 1, out=fitted)
 
 
-def _local_mean(values: np.ndarray, side: int = FILTER_SIDE) -> np.ndarray:
+def _local_mean(values: np.ndarray, side: int) -> np.ndarray:
     return cv2.blur(values, (side, side))
-
-
-def _surroundings(part: np.ndarray) -> tuple[slice, ...]:
-    """Return the rows and columns within which the edges of a part can move."""
-    box = box_above(part, LEAST_SHARE, MAX_EDGE_SHIFT) or (slice(0, MAX_EDGE_SHIFT),) * 2
-    # The same pixels are sampled wherever the part is, or its edges would flicker.
-    return tuple(slice(each.start // SAMPLE_STEP * SAMPLE_STEP, each.stop) for each in box)
-
-
-def _colour_bins(picture: np.ndarray) -> np.ndarray:
-    """Return the bin of each colour of a picture in [0, 1]. The bins are coarse enough to be counted."""
-    light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
-    bins = np.floor(LIGHT_BINS * light).clip(0, LIGHT_BINS - 1)
-    for channel in chroma:
-        steps = np.rint(CHROMA_BINS * ((channel - 0.5) / CHROMA_RANGE + 0.5))
-        bins = CHROMA_BINS * bins + steps.clip(0, CHROMA_BINS - 1)
-    return bins.astype(np.intp)
-
-
-def _fit_colours(part: np.ndarray, bins: np.ndarray, evidence: tuple[float, float]) -> np.ndarray:
-    """Move the edges of a part, by how often each colour is seen inside it and around it."""
-    if part.min() > 0.5 or part.max() < 0.5:
-        return part
-    samples = np.s_[::SAMPLE_STEP, ::SAMPLE_STEP]
-    sampled = bins[samples].ravel()
-
-    def frequencies(weights: np.ndarray) -> np.ndarray:
-        counts = np.bincount(sampled, weights.ravel(), LIGHT_BINS * CHROMA_BINS**2)
-        return counts / (counts.sum() + 1) + RARE_COLOUR
-
-    nearby = cv2.blur(part, (MAX_EDGE_SHIFT, MAX_EDGE_SHIFT))
-    inside = frequencies(np.square(np.square(_local_mean(part)[samples])))
-    around = frequencies(np.square(1 - part[samples]) * np.clip(8 * nearby[samples], 0, 1))
-    odds = np.clip(2 * np.log(inside / around), *evidence).astype(np.float32)
-    odds = cv2.blur(odds.take(bins), (3, 3))
-    odds *= np.clip(6 * nearby * (1 - nearby), 0, 1)
-    likely = np.clip(part, 4e-3, 1 - 4e-3)
-    return likely / (likely + (1 - likely) * cv2.exp(-odds))
 
 
 def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]:
@@ -342,11 +251,6 @@ def bystanders(shares: np.ndarray, region: np.ndarray | None) -> tuple[str, ...]
     inside = shrink(region, (shares.shape[2], shares.shape[1]))
     living = (total_share(shares, *LIVING) * inside).sum()
     return () if living > 0.5 * inside.sum() else LIVING
-
-
-def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
-    """Add up some parts, ``[10, h, w]`` -> ``float32 [h, w]``."""
-    return shares[[PARTS.index(name) for name in names]].sum(0, np.float32)
 
 
 def unknown(picture: np.ndarray) -> Layers:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache
 from itertools import islice, pairwise
+from pathlib import Path
 from threading import Lock
 from typing import Protocol, TypeVar
 
@@ -15,13 +16,16 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds, roi_box
-from soundini.base.pixels import flow_ends, lerp, read
+from soundini.base.pixels import flow_ends, grey, lerp, read
 from soundini.base.resize import shrink
 from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
-from soundini.scene.layers import FOREGROUND, total_share
-from soundini.scene.parser import SceneParser, input_size, load_parser
+from soundini.scene.layers import Layers
+from soundini.scene.outlines import Outlines
+from soundini.scene.parser import Parser, load_parser
+from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.propagation import Carried, Guesses, carried_to_last, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
 from soundini.scene.tracking import inverse_flow
@@ -35,7 +39,7 @@ READ_AHEAD = 2 * KEYFRAME_STEP
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
 
-LEAST_TRUST = 0.15
+LEAST_CONFIDENCE = 0.15
 """Confidence in the worst flow of one frame, so that a place does not flip between two keyframes that both match it badly."""
 
 SAME_SHOT = 0.5
@@ -45,7 +49,7 @@ SMALL_FIGURES = 0.2
 """Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
 
 MEMORY = 0.55
-"""Weight of the keyframe before in a keyframe's shares, where the flow is trusted. It bridges the parser's lapses."""
+"""Weight of the keyframe before in a keyframe's probabilities, where the flow is trusted. It bridges the parser's lapses."""
 
 AGREEMENT = 0.6
 """Overlap of the figures that the flow carries from two keyframes to their middle, below which that is parsed too."""
@@ -53,25 +57,32 @@ AGREEMENT = 0.6
 FEW_CELLS = 150
 """Added to both sides of that overlap, so that specks cost no parsing."""
 
-KEPT_KEYFRAMES = 48
-"""Parsed frames that are remembered, so that a region and the effects in it parse a short clip once."""
+KEPT_ARRAYS = 96
+"""Parsed frames and flows between them that stay in memory, so that a region and its edit find them once without a store."""
 
 FrameT = TypeVar("FrameT")
-_Carried = tuple[np.ndarray, np.ndarray]
-"""Shares that the flow has carried to another frame, and the confidence in them, in [0, 1]."""
+_Found = tuple[np.ndarray, np.ndarray | None]
+"""The parts and the flow of :class:`Mattes`."""
 
 
 @dataclass(frozen=True, eq=False)
 class Mattes:
-    """What a frame shows.
+    """What a picture shows.
 
     Args:
-        parts: share of each of :data:`~soundini.scene.layers.PARTS` at each place, ``[10, h, w]``.
-        figures: None where nothing is known of the other frames.
+        parts: probability of each of :data:`~soundini.scene.parts.PARTS` at each place, ``[10, h, w]``.
+        figures: None where nothing is known of the other frames; and so are ``outlines``.
+        flow: from each place to where it was in the frame before (right, down), ``[h, w, 2]``, if that is known.
     """
 
     parts: np.ndarray
     figures: tuple[Figure, ...] | None = None
+    outlines: Outlines | None = None
+    flow: np.ndarray | None = None
+
+    def layers(self, picture: np.ndarray) -> Layers:
+        """Enlarge them to their picture, which is in [0, 1] and of any size."""
+        return Layers(self.parts, picture, self.figures, self.outlines)
 
     def levelled(self, stage: Stage) -> Mattes:
         """Turn them as the picture is turned for drawing."""
@@ -84,12 +95,20 @@ class Mattes:
                 figure, alpha=alpha, foot=figure.foot + lowest_row(alpha) - lowest_row(figure.alpha)
             )
 
-        parts = np.stack([stage.levelled(share) for share in self.parts])
-        return Mattes(parts, self.figures and tuple(map(turned, self.figures)))
+        def outlines(names: tuple[str, ...]) -> np.ndarray | None:
+            upright = self.outlines and self.outlines(names)
+            return None if upright is None else stage.levelled(upright)
+
+        parts = np.stack([stage.levelled(part) for part in self.parts])
+        figures = self.figures and tuple(map(turned, self.figures))
+        return Mattes(parts, figures, self.outlines and outlines)
 
 
 class MatteSource(Protocol):
     """Finds what pictures show. They are ``uint8 [H, W, 3]``."""
+
+    @property
+    def parser(self) -> Parser: ...
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
         """Return :attr:`Mattes.parts` of one picture."""
@@ -114,104 +133,113 @@ class _Frame:
     picture: np.ndarray
     light: np.ndarray
 
-    @classmethod
-    def of(cls, picture: np.ndarray) -> _Frame:
-        width, height = input_size(picture)
-        small = shrink(picture, (width, height))
-        light = cv2.cvtColor(shrink(small, (width // 2, height // 2)), cv2.COLOR_RGB2GRAY)
-        return cls(small, light)
-
 
 class ParsedMattes:
     """The default :class:`MatteSource`, which needs no torch.
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
-    their shares to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
+    their probabilities to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
     """
 
-    def __init__(self, parser: SceneParser, stored: StoredClip | None = None) -> None:
-        self._parser = parser
+    def __init__(self, parser: Parser, stored: StoredClip | None = None) -> None:
+        self.parser = parser
         self._stored = stored
-        self._parsed: dict[bytes, np.ndarray] = {}
+        self._known: dict[bytes, np.ndarray] = {}
         self._lock = Lock()
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
-        return self._parse(_Frame.of(picture))
+        return self._parse(self._frame(picture))
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
     ) -> Iterator[Mattes]:
-        for parts in self._along(pictures, first):
-            yield Mattes(parts, tracker and tracker.figures(total_share(parts, *FOREGROUND)))
+        for parts, flow in self._along(pictures, first):
+            figures = tracker and tracker.figures(total_share(parts, *FOREGROUND))
+            yield Mattes(parts, figures, flow=flow)
+
+    def _frame(self, picture: np.ndarray) -> _Frame:
+        small = shrink(picture, self.parser.input_size(picture))
+        return _Frame(small, grey(shrink(small, self.parser.output_size(picture))))
 
     def _parse(self, frame: _Frame) -> np.ndarray:
-        key = hashlib.blake2b(frame.picture.tobytes()).digest()
         with self._lock:
-            if key not in self._parsed:
-                name = key, frame.picture.shape
-                if found := self._stored and self._stored.load(name):
-                    shares = found[0]["shares"]
-                else:
-                    shares = self._parser.parse_resized(frame.picture).astype(np.float16)
-                    if self._stored:
-                        self._stored.save(name, {"shares": shares})
-                self._parsed = dict([*self._parsed.items(), (key, shares)][-KEPT_KEYFRAMES:])
-            return self._parsed[key].astype(np.float32)
+            return self._once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
 
-    def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[np.ndarray]:
-        """Find the shares of one group of frames in other threads, while the caller works on the group before."""
+    def _once(self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]) -> np.ndarray:
+        """Compute an array, unless it is known for the same inputs. It is rounded to half precision either way."""
+        digest = hashlib.blake2b()
+        for each in inputs:
+            digest.update(repr(each.shape).encode() + each.tobytes())
+        key = digest.digest()
+        if (values := self._known.get(key)) is None:
+            if found := self._stored and self._stored.load(key):
+                values = found[0]["values"]
+            else:
+                values = compute().astype(np.float16)
+                if self._stored:
+                    self._stored.save(key, {"values": values})
+            self._known = dict([*self._known.items(), (key, values)][-KEPT_ARRAYS:])
+        return values.astype(np.float32)
+
+    def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[_Found]:
+        """Work on one group of frames in other threads, while the caller works on the group before."""
         with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
-            groups = groups_of(map(_Frame.of, pictures), first)
+            groups = groups_of(map(self._frame, pictures), first)
             if not (frames := next(groups, None)):
                 return
             parsed = pool.submit(self._parse, frames[0])
-            yield (shares := parsed.result())
-            begun: Future[list[np.ndarray]] | None = None
+            yield (parts := parsed.result()), None
+            begun: Future[list[_Found]] | None = None
             for group in groups:
                 frames = [frames[-1], *group]
                 before, parsed = parsed, pool.submit(self._parse, frames[-1])
-                window = pool.submit(_small_figures, before, parsed)
-                flows = [pool.submit(_flow, *pair, window) for pair in pairwise(frames)]
+                flows = pool.submit(self._flows, frames, before, parsed)
                 ready = begun.result() if begun else []
-                shares = ready[-1] if ready else shares
-                begun = pool.submit(self._after, shares, parsed.result, frames, flows)
+                parts = ready[-1][0] if ready else parts
+                begun = pool.submit(self._after, parts, frames, parsed, flows)
                 yield from ready
             yield from begun.result() if begun else ()
+
+    def _flows(self, frames: list[_Frame], *keyframes: Future[np.ndarray]) -> np.ndarray | None:
+        """Return the flow from each frame to the one before; None if all are the same, as in the film of a photograph."""
+        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
+            return None
+        lights = [frame.light for frame in frames]
+        figures = np.any([total_share(each.result(), *FOREGROUND) > 0.5 for each in keyframes], 0)
+        return self._once([*lights, figures], lambda: _flows(lights, figures))
 
     def _after(
         self,
         first: np.ndarray,
-        parsed: Callable[[], np.ndarray],
         frames: list[_Frame],
-        flows: list[Future[np.ndarray]],
-    ) -> list[np.ndarray]:
-        """Return the shares of the frames after one keyframe, up to and including the next.
+        parsed: Future[np.ndarray],
+        flowing: Future[np.ndarray | None],
+    ) -> list[_Found]:
+        """Return what is found in the frames after one keyframe, up to and including the next.
 
         Args:
-            parsed: gives what the parser sees in the next.
             frames: begin and end with the two.
         """
-        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
-            return [first] * len(flows)  # as in the film of a photograph
-        *earlier, (known, trust) = _carried(first, frames, [each.result() for each in flows])
-        last = lerp(parsed(), known, MEMORY * trust)
-        backwards = [inverse_flow(each.result()) for each in flows[:0:-1]]
-        later = list(_carried(last, frames[:0:-1], backwards))[::-1]
-        half = len(frames) // 2
-        if len(earlier) >= 3 and not _agree(earlier[half - 1][0], later[half - 1][0]):
-            middle = partial(self._parse, frames[half])
-            head = self._after(first, middle, frames[: half + 1], flows[:half])
-            return head + self._after(head[-1], parsed, frames[half:], flows[half:])
-        pairs = enumerate(zip(earlier, later, strict=True), 1)
-        return [*(self._mixed(*pair, frames[n], n / len(flows)) for n, pair in pairs), last]
+        if (flows := flowing.result()) is None:
+            return [(first, None)] * (len(frames) - 1)
 
-    def _mixed(self, before: _Carried, after: _Carried, frame: _Frame, time: float) -> np.ndarray:
-        """Mix the shares from two keyframes. A frame that resembles neither, as after a cut, is parsed itself."""
-        (earlier, earlier_trust), (later, later_trust) = before, after
-        early, late = (1 - time) * earlier_trust, time * later_trust
-        if not (early + late).all():
-            return self._parse(frame)
-        return lerp(earlier, later, late / (early + late))
+        @cache
+        def warp(here: int, there: int) -> _Warp:
+            flow = flows[here] if there > here else inverse_flow(flows[there])
+            return _Warp(frames[here].light, frames[there].light, flow)
+
+        def move(carried: Carried, here: int, there: int) -> Carried:
+            return warp(here, there)(carried)
+
+        def find_keyframe(rows: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
+            place = _doubtful(guesses)
+            parts = self._parse(frames[rows[place]]) if place else None
+            return None if parts is None else (place, _remembering(parts, guesses[place - 1][0]))
+
+        rows = range(len(frames))
+        last = _remembering(parsed.result(), carried_to_last(first, rows, move))
+        between = propagate(first, last, rows, move, find_keyframe)
+        return list(zip([*between, last], flows, strict=True))
 
 
 def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
@@ -224,49 +252,57 @@ def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
         count = KEYFRAME_STEP - first % KEYFRAME_STEP
 
 
-def _agree(earlier: np.ndarray, later: np.ndarray) -> bool:
-    """Check that the flow has lost no heads and legs on its ways from two keyframes."""
-    one, other = (total_share(each, *FOREGROUND) > 0.5 for each in (earlier, later))
-    return (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS)
+def _remembering(parsed: np.ndarray, known: Carried) -> np.ndarray:
+    return lerp(parsed, known.matte, MEMORY * known.confidence)
 
 
-def _small_figures(*keyframes: Future[np.ndarray]) -> tuple[slice, slice] | None:
-    """Return the rows and columns around the figures of some keyframes, if they are small."""
-    seen = np.any([total_share(each.result(), *FOREGROUND) > 0.5 for each in keyframes], 0)
-    box = bounds(seen) if seen.mean() < SMALL_FIGURES else None
-    return box and roi_box(box, seen.shape, pad=0.15, min_size=32).within(seen.shape)
+def _doubtful(guesses: Guesses) -> int:
+    """Return the place of a frame between two keyframes that has to be parsed too, or 0.
+
+    That is one which resembles neither, or else the middle one if the flow has lost heads and legs on its ways there.
+    """
+    for place, (earlier, later) in enumerate(guesses, 1):
+        if not np.all(earlier.confidence + later.confidence):
+            return place
+    middle = len(guesses) // 2
+    one, other = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses[middle])
+    agree = (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS)
+    return 0 if agree or len(guesses) < 3 else middle + 1
 
 
-def _flow(before: _Frame, frame: _Frame, window: Future[tuple[slice, slice] | None]) -> np.ndarray:
-    """Return the way (right, down) from each place of a frame to where it was in the one before. It is finer in a window."""
-    flow = np.zeros((*frame.light.shape, 2), np.float32)
-    for halvings, part in ((1, np.s_[:, :]), (0, window.result())):
-        if part and not np.array_equal(before.light, frame.light):
-            engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
-            engine.setFinestScale(halvings)
-            flow[part] = engine.calc(frame.light[part].copy(), before.light[part].copy(), None)  # pyright: ignore[reportCallIssue, reportArgumentType]
-    return flow
+def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
+    """Return the flow from each frame to the one before. It is finer around figures, if they are small."""
+    box = bounds(figures) if figures.mean() < SMALL_FIGURES else None
+    window = box and roi_box(box, figures.shape, pad=0.15, min_size=32).within(figures.shape)
+    flows = np.zeros((len(lights) - 1, *lights[0].shape, 2), np.float32)
+    for flow, (before, light) in zip(flows, pairwise(lights), strict=True):
+        for halvings, part in ((1, np.s_[:, :]), (0, window)):
+            if part and not np.array_equal(before, light):
+                engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
+                engine.setFinestScale(halvings)
+                flow[part] = engine.calc(light[part].copy(), before[part].copy(), None)  # pyright: ignore[reportCallIssue, reportArgumentType]
+    return flows
 
 
-def _carried(
-    shares: np.ndarray, frames: list[_Frame], flows: list[np.ndarray]
-) -> Iterator[_Carried]:
-    """Warp the shares of the first of some frames to each of the others. Beyond a cut, the confidence is 0."""
-    fields = [np.ones_like(shares[0]), *shares]
-    # OpenCV warps four channels nearly as fast as one.
-    packs = [cv2.merge(fields[start : start + 4]) for start in range(0, len(fields), 4)]
-    height, width = shares.shape[1:]
-    for (before, frame), flow in zip(pairwise(frames), flows, strict=True):
-        y, x = flow_ends(flow)
-        difference = cv2.absdiff(read(before.light, y, x), frame.light).astype(np.float32) / 255
-        trust = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
-        trust[(x < -0.5) | (y < -0.5) | (x > width - 0.5) | (y > height - 0.5)] = 0
-        packs = [read(pack, y, x) for pack in packs]
-        packs[0][..., 0] *= lerp(LEAST_TRUST, 1, trust) * (trust.mean() > SAME_SHOT)
-        carried = np.stack([field for pack in packs for field in cv2.split(pack)])
-        yield carried[1:], carried[0]
+class _Warp:
+    """Moves probabilities from one frame to its neighbour, by the flow back from there. Across a cut, the confidence is 0."""
+
+    def __init__(self, here: np.ndarray, there: np.ndarray, flow: np.ndarray) -> None:
+        self._places = y, x = flow_ends(flow)
+        difference = cv2.absdiff(read(here, y, x), there).astype(np.float32) / 255
+        match = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
+        match[(x < -0.5) | (y < -0.5) | (x > here.shape[1] - 0.5) | (y > len(here) - 0.5)] = 0
+        self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * (match.mean() > SAME_SHOT)
+
+    def __call__(self, carried: Carried) -> Carried:
+        fields = [np.full_like(self._confidence, carried.confidence), *carried.matte]
+        # OpenCV warps four channels nearly as fast as one.
+        packs = (cv2.merge(fields[start : start + 4]) for start in range(0, len(fields), 4))
+        moved = [field for pack in packs for field in cv2.split(read(pack, *self._places))]
+        return Carried(np.stack(moved[1:]), moved[0] * self._confidence)
 
 
-def matte_source(models: str = EMBEDDED, stored: StoredClip | None = None) -> ParsedMattes:
-    """Return the mattes by the parser of a pack, see :func:`~soundini.scene.parser.load_parser`."""
-    return ParsedMattes(load_parser(models), stored)
+def matte_source(models: str = EMBEDDED, video: Path | None = None) -> ParsedMattes:
+    """Return the mattes by the parser of a pack. What is found in the frames of a file is kept in the store."""
+    parser = load_parser(models)
+    return ParsedMattes(parser, video and StoredClip(video, parser.fingerprint))

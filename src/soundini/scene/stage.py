@@ -106,3 +106,6 @@ class Stage:
         way = cv2.getRotationMatrix2D(middle, -np.degrees(self.roll), self.room)
         flags |= cv2.INTER_LINEAR
         return cv2.warpAffine(picture, way, (width, height), None, flags, cv2.BORDER_REPLICATE)
+
+
+AS_FILMED = Stage()

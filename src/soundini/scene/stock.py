@@ -9,7 +9,8 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import smoothstep
+from soundini.base.pixels import grey, smoothstep
+from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 
 ROW_STEP = 24  # between the rows that are measured
@@ -28,6 +29,10 @@ FLATTEST = 0.01  # fraction of the patches that show nothing but grain
 GRAIN = (1.0, 6.0)  # deviation below which grain is not seen, and above which it is texture
 COVERED = 60  # change in grey levels from which the footage's own grain counts as hidden
 GRAIN_TILE = 256
+WELL_LIT = (
+    150  # grey level of the highlights from which a scene has all the light that a material needs
+)
+DIMMEST = 0.12  # exposure in the dark
 
 
 @dataclass(frozen=True)
@@ -91,6 +96,14 @@ class Stock:
             )
             drawn = cv2.add(drawn, cv2.merge([noise] * 3), dtype=cv2.CV_8U)
         return drawn
+
+
+def exposure_of(picture: np.ndarray, mask: np.ndarray) -> float:
+    """Return how much light there is for something new in a mask, up to 1, by the highlights there or else in the picture."""
+    light = grey(shrink(picture, (32, 32)))
+    weights = shrink(mask, (32, 32))
+    highlights = (np.quantile(each, 0.9) for each in (light, light[weights >= weights.max() / 2]))
+    return float(np.clip(max(highlights) / WELL_LIT, DIMMEST, 1))
 
 
 def _steepness(light: np.ndarray, short: int, long: int) -> float:

@@ -100,11 +100,12 @@ class StoredClip:
     It only saves time, so nothing here fails: what is damaged is missing, and what cannot be written is not kept.
 
     Args:
-        weights: of the scene parser.
+        parser: the fingerprint of the one that looks at it.
     """
 
-    def __init__(self, video: Path, weights: Path) -> None:
-        self._files = video, weights
+    def __init__(self, video: Path, parser: str) -> None:
+        self._video = video
+        self._parser = parser
         self._store = folder()
         self._name = self._present_name()
         self._room = 0.0
@@ -121,7 +122,7 @@ class StoredClip:
         return None
 
     def save(self, key: object, arrays: Mapping[str, np.ndarray], facts: object = None) -> None:
-        """Keep something, unless a file has changed or gone since the reading began."""
+        """Keep something, unless the file has changed or gone since the reading began."""
         if not self._name or self._name != self._present_name():
             return
         path = self._path(key)
@@ -134,13 +135,13 @@ class StoredClip:
                     rename_over(file.partial, path)
 
     def _present_name(self) -> str:
-        """Name the folder by all that its content depends on, or return nothing if a file cannot be read."""
+        """Name the folder by all that its content depends on, or return nothing if the file cannot be read."""
         try:
-            video, weights = map(_fingerprint, self._files)
+            video = _fingerprint(self._video)
         except OSError:
             return ""
         versions = _METHOD, __version__, av.__version__, cv2.__version__, np.__version__
-        return f"{_CLIP}{video}-{_digest(weights, versions)}"
+        return f"{_CLIP}{video}-{_digest(self._parser, versions)}"
 
     def _path(self, key: object) -> Path:
         return self._store / self._name / f"{_digest(self._name, key)}.safetensors"

@@ -12,10 +12,10 @@ import numpy as np
 
 from soundini.base.boxes import bounds
 from soundini.base.files import write_error
-from soundini.base.pixels import box_above, flow_ends, lerp, read
+from soundini.base.pixels import box_above, flow_ends, read
 from soundini.base.resize import size_within
 from soundini.base.threads import one_thread
-from soundini.errors import MaskError
+from soundini.scene.propagation import Carried, carry, propagate
 
 FLOW_SIDE = 640
 """Pixels of the longer side of the frames on which flow is measured. Masks do not need more."""
@@ -101,29 +101,21 @@ def track_masks(
     first: int = 0,
     strayed: Callable[[int], None] | None = None,
 ) -> Iterator[np.ndarray]:
-    """Make a mask for every frame from a few keyframes.
+    """Make a mask for every frame of a shot from a few keyframes.
 
     After the last keyframe its mask is moved forward, frame by frame. Between two keyframes, the earlier mask is moved forward
     and the later one backward, and they are mixed by their distance in time. Before the first keyframe, its mask is moved
     backward. The frames between two keyframes wait on disk, so memory does not grow with their number.
 
     Args:
-        keyframes: numbers of the frames that have a mask, at least one.
+        keyframes: numbers of those of the frames that have a mask, at least one.
         frames: the frames from number ``first`` on.
         strayed: called with the first frame in which the last keyframe's mask no longer covers the same colours.
     """
-    if not keyframes or min(keyframes) < first:
-        raise MaskError(
-            "there is a mask for frame {frame}, but the frames edited are {first} and later; move "
-            "the mask to one of them",
-            frame=min(keyframes, default=0),
-            first=first,
-        )
     last = max(keyframes)
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
     held = np.zeros(0)
-    number = first - 1
     with tempfile.TemporaryFile() as file:
         stretch = Reel(file)
         for number, frame in enumerate(map(_shrunk, frames), first):
@@ -148,14 +140,6 @@ def track_masks(
                     strayed = None
                 yield mask
             previous = frame
-    if number < last:
-        raise MaskError(
-            "there is a mask for frame {frame}, but the frames edited are {first} to {last}; move the "
-            "mask to one of them",
-            frame=last,
-            first=first,
-            last=number,
-        )
 
 
 def _colours(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
@@ -176,18 +160,22 @@ def _shrunk(frame: np.ndarray) -> np.ndarray:
 
 def _between(reel: Reel, before: np.ndarray | None, after: np.ndarray) -> Iterator[np.ndarray]:
     """Yield the masks of the frames between the first and the last. Without a mask ``before``, the first gets one too."""
-    last = len(reel) - 1
-    numbers = range(before is not None, last)
+
+    def move(carried: Carried, here: int, there: int) -> Carried:
+        return Carried(move_mask(carried.matte, reel[here], reel[there]))
+
+    frames = range(len(reel))
+    if before is not None:
+        return propagate(before, after, frames, move, reverse=_reversed_on_disk)
+    return (each.matte for each in _reversed_on_disk(carry(after, frames[::-1], move)))
+
+
+def _reversed_on_disk(masks: Iterable[Carried]) -> Iterator[Carried]:
     with tempfile.TemporaryFile() as file:
-        backwards = Reel(file)
-        for number in reversed(numbers):
-            after = move_mask(after, reel[number + 1], reel[number])
-            backwards.append(np.rint(after * 255).astype(np.uint8))
-        for number in numbers:
-            mask = backwards[last - 1 - number] / np.float32(255)
-            if before is not None:
-                before = move_mask(before, reel[number - 1], reel[number])
-            yield mask if before is None else lerp(before, mask, number / last)
+        reel = Reel(file)
+        for mask, _ in masks:
+            reel.append(np.rint(mask * 255).astype(np.uint8))
+        yield from (Carried(reel[n] / np.float32(255)) for n in reversed(range(len(reel))))
 
 
 class Reel:

@@ -18,8 +18,10 @@ from soundini.request.part import FootageKey
 from soundini.scene.camera import JPEG, VIEW_SIDE, VIEW_STEP, CameraPath
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage, FootageReader, footage_reader
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.mattes import Mattes, MatteSource, groups_of
+from soundini.scene.parser import Parser
+from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.propagation import propagate
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -107,6 +109,10 @@ class FadedMattes:
 
     exact: MatteSource
 
+    @property
+    def parser(self) -> Parser:
+        return self.exact.parser
+
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self.exact.parts(picture)
 
@@ -116,8 +122,8 @@ class FadedMattes:
         before = None
         for group in groups_of(pictures, first):
             after = self.parts(group[-1])
-            for share in np.linspace(0, 1, len(group) + 1, dtype=np.float32)[1:]:
-                parts = after if before is None else before + share * (after - before)
-                front = parts[np.isin(PARTS, FOREGROUND)].sum(0)
-                yield Mattes(parts, tracker and tracker.figures(front))
+            frames = range(len(group) + 1)
+            between = () if before is None else propagate(before, after, frames, lambda c, *_: c)
+            for parts in (*between, after):
+                yield Mattes(parts, tracker and tracker.figures(total_share(parts, *FOREGROUND)))
             before = after

@@ -1,7 +1,6 @@
 """Films that show the mask of an edit before it is made."""
 
 import hashlib
-from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -14,17 +13,14 @@ from PIL import Image
 from soundini.base.files import delete_own
 from soundini.base.generators import finish
 from soundini.config.recipe import RegionConfig
+from soundini.editing.inputs import making_masks
 from soundini.editing.source import open_source
 from soundini.errors import MaskError
-from soundini.masks.objects import following_marks
-from soundini.masks.requested import make_masks
 from soundini.masks.shapes import overlay
-from soundini.media.photograph import Photograph
-from soundini.media.video import VideoFrame
+from soundini.media.photograph import open_again
 from soundini.media.writer import VideoWriter
 from soundini.request.edit import EditRequest
 from soundini.request.part import part_bounds
-from soundini.scene.footage import footage_reader
 from soundini.web.form import EditForm
 from soundini.web.uploads import OVERLAY
 from soundini.web.views import OverlayProgress
@@ -91,32 +87,23 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
         info = reader.info
         scale = min(1.0, _LONGEST_SIDE / max(info.width, info.height))
         width, height = (2 * max(8, round(side * scale / 2)) for side in (info.width, info.height))
-        waiting: dict[int, VideoFrame] = {}
 
         def shrunk(picture: np.ndarray) -> np.ndarray:
             return cv2.resize(picture, (width, height), interpolation=cv2.INTER_AREA)
 
-        def frames() -> Iterator[np.ndarray]:
-            for number, frame in enumerate(reader.frames(first, stop)):
-                waiting[number] = replace(frame, rgb=shrunk(frame.rgb))
-                yield frame.rgb
-
-        of_masks = reader.as_taken() if isinstance(reader, Photograph) else reader
-        source = footage_reader(info, first, stop, request.models)
-        objects = None
-        if marks := request.mask.object:
-            size = of_masks.info.height, of_masks.info.width
-            work = following_marks(marks, source, size, request.recipe.compute.device, [])
-            objects = finish(work, lambda _: state.check())
-        how = first, stop, None, None, source.mattes, objects
-        masks = make_masks(request.mask, request.recipe.region, of_masks, frames(), *how)
+        making = making_masks(request, reader, [], _LONGEST_SIDE)
+        _, masks = finish(making, lambda _: state.check())
         like = replace(info, width=width, height=height, sample_aspect_ratio=Fraction(1))
         began: Fraction | None = None
-        with VideoWriter(path, like.without_location(), crf=23, preset="veryfast") as writer:
-            for number, mask in enumerate(masks):
-                frame = waiting.pop(number)
+        with (
+            open_again(info, side=_LONGEST_SIDE) as small,
+            VideoWriter(path, like.without_location(), crf=23, preset="veryfast") as writer,
+        ):
+            for number, (mask, frame) in enumerate(
+                zip(masks, small.frames(first, stop), strict=True)
+            ):
                 began = frame.time if began is None else began
-                drawn = overlay(frame.rgb, shrunk(mask))
+                drawn = overlay(shrunk(frame.rgb), shrunk(mask))
                 writer.write(drawn, frame.time - began, frame.duration)
                 if number < _MAX_PICTURES:
                     Image.fromarray(drawn).save(state.folder / f"{first + number}.jpg", quality=80)

@@ -122,8 +122,8 @@ def test_a_figure_wades_and_is_mirrored(pack, asked, monkeypatch, figure, is_cut
     parts[PARTS.index("ground"), 40:] = parts[PARTS.index("building"), :40] = 1
     parts[:, 20:75, 55:70] = np.eye(len(PARTS))[PARTS.index(figure), :, None, None]
     monkeypatch.setattr(
-        "soundini.paper.compositing.backdrop.Layers",
-        lambda _, picture, figures: Layers(parts, picture),
+        "soundini.scene.mattes.Mattes.layers",
+        lambda _, picture: Layers(parts, picture),
     )
     mask = np.zeros((192, 256), np.float32)
     mask[80:] = 1

@@ -2,6 +2,7 @@ import cv2
 import numpy as np
 import pytest
 
+from cue_factory import Parser
 from soundini.scene.layers import PARTS
 
 
@@ -53,4 +54,4 @@ def parse():
     """A parser that sees nothing but ground."""
     shares = np.zeros((len(PARTS), 6, 10), np.float32)
     shares[PARTS.index("ground")] = 1
-    return lambda picture: shares
+    return Parser(shares)

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from soundini.base.generators import finish
-from soundini.editing.arrays import array_reader
+from soundini.editing.arrays import array_clip
 from soundini.errors import MaskError
 from soundini.masks.objects import following_marks
 from soundini.scene import store
@@ -90,7 +90,7 @@ def test_a_change_to_a_look_alike_is_reported_with_its_time_until_it_is_marked(m
 
     def notes(more):
         said = []
-        reader = array_reader(pictures, 10, "embedded")
+        reader = array_clip(pictures, 10, "embedded").reader
         finish(following_marks(f"10,16,28,28{more}", reader, (96, 160), "cpu", said))
         return " ".join(map(str, said))
 

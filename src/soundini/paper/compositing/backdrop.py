@@ -12,9 +12,7 @@ from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame
 from soundini.kit.scene import Moment, Scene
 from soundini.materials.looks import Flowing
-from soundini.scene.layers import Layers
 from soundini.scene.stage import Stage
-from soundini.scene.stock import Stock
 
 
 @dataclass(frozen=True, eq=False)
@@ -39,31 +37,26 @@ class Backdrop:
 
     @property
     def stage(self) -> Stage:
-        return self.cue.stage(0)
+        return self.frame.seen.stage
 
     @cached_property
     def scene(self) -> Scene:
         """The picture between the bars, with the mask as its matte."""
         frame, inside = self.frame, self.stage.inside
-        mattes = frame.seen.mattes
-        assert mattes is not None
-        filmed = np.multiply(inside(frame.seen.picture), np.float32(1 / 255))
         picture = np.multiply(inside(frame.source), np.float32(1 / 255))
-        layers = Layers(mattes.parts, filmed, figures=mattes.figures)
         right, down = (len(picture) * self.cue.camera[0]).tolist()
         moment = Moment(self.seconds, strike=int(self.cue.frames[0]), camera=(right, down))
         matte = np.ascontiguousarray(inside(frame.mask))
-        return Scene(picture, layers, matte, 1.0, self.seed, moment)
+        return Scene(picture, frame.seen.layers, matte, 1.0, self.seed, moment)
 
-    def filmed(self, picture: np.ndarray, allowed: np.ndarray | None) -> np.ndarray:
-        """Return the frame with an edit of :attr:`scene`, as sharp and as grainy as the footage.
+    def framed(self, picture: np.ndarray, allowed: np.ndarray | None) -> np.ndarray:
+        """Return the frame with an edit of :attr:`scene`.
 
         Args:
             allowed: above 0 where anything may change; None for everywhere.
         """
         source = self.stage.inside(self.frame.source)
         edited = cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
-        edited = Stock.of(source).filmed(source, edited, float(self.cue.times[0]))
         if allowed is not None:
             edited = cv2.copyTo(source, (allowed == 0).view(np.uint8), edited)
         return self.stage.framed(edited, self.frame.source)

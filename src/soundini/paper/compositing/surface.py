@@ -70,7 +70,7 @@ class TileCompositor:
         self._follower = PlaneFollower(self._facing)
 
     def _facing(self, parts: np.ndarray, mask: np.ndarray) -> Facing:
-        facing, _ = survey(parts, mask)
+        facing = survey(parts, mask)
         if self._look.parts[:1] == SKY:
             return CEILING
         return FLOOR if self._look.parts[:1] in (("ground",), ("water",)) else facing
@@ -78,7 +78,7 @@ class TileCompositor:
     def shown(self, at: Backdrop, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the scene of the next frame with a picture on the surface, and where that may have changed it."""
         scene = at.scene
-        plane = self._follower(at.frame.seen, at.frame.mask, at.stage)
+        plane = self._follower(at.frame.seen, at.frame.mask)
         if plane is None or not scene.matte.any():
             return scene.picture, scene.matte
         is_wet = plane.orientation is FLOOR and is_water(self._look)

@@ -10,7 +10,6 @@ from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.hearing.table import MOTIONS, Look
-from soundini.materials.canvas import DARK
 from soundini.paper.compositing.elements import GROWTH
 from soundini.paper.compositing.surface import ALIKE, DIMMEST, FADE
 from soundini.paper.geometry import blurred, pooled
@@ -27,6 +26,8 @@ BACKDROP_GUIDANCE = 0.65
 PERSPECTIVE = 0.6
 SHADING = 0.6
 """Exponent of the old ground's brightness in that of the new."""
+DARK = 0.3
+"""Brightest part of a frame below which that ground dims with the picture."""
 CALMEST = 0.12
 """Share of its contrast that a surface keeps in silence."""
 STRUCTURE = 0.25

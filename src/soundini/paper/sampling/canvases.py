@@ -342,7 +342,7 @@ class _Chain:
         edited, allowed = self._compositor.shown(at, _array(picture))
         if self._bolt is not None:
             edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
-        return at.filmed(edited, allowed)
+        return at.framed(edited, allowed)
 
     def _recipe(self, window: Window) -> Recipe:
         recipe = self._sampler.recipe_of(window)

@@ -62,7 +62,6 @@ from soundini.paper.sampling.stages import ANEW, LEAP
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
 from soundini.scene.layers import FOREGROUND, total_share
-from soundini.scene.stock import Stock
 
 OPAQUE_FROM = 0.3
 """Level below which an edit fades out, if only guidance follows the loudness."""
@@ -244,7 +243,7 @@ def _figures_of(frame: Frame) -> np.ndarray:
     """Return the coarse share of people, animals and vehicles at the size of a frame, or zeros if it was not parsed."""
     if frame.seen.mattes is None:
         return np.zeros_like(frame.mask)
-    return cv2.resize(total_share(frame.seen.mattes.parts, *FOREGROUND), frame.mask.shape[::-1])
+    return frame.seen.in_frame(total_share(frame.seen.mattes.parts, *FOREGROUND))
 
 
 def core_of(mask: np.ndarray) -> np.ndarray:
@@ -461,7 +460,7 @@ class _ChainWindow:
         return inbetween(keys, self._source, self._motion, self._sampler.pack.flow)
 
     def _pasted(self, i: int, picture: Tensor) -> Frame:
-        """Put a picture into its native frame, with the light, the sharpness and the grain of the footage."""
+        """Put a picture into its native frame."""
         frame = self._frames[i]
         opaque_from = FULL_FROM if self._sampler.is_composited else OPAQUE_FROM
         weight = np.float32(min(self._dynamics.level[i] / opaque_from, 1)) * frame.mask
@@ -476,6 +475,4 @@ class _ChainWindow:
             if not self._sampler.pack.denoiser.is_latent:
                 picture = sharpened(picture, seen)
             pasted = paste_change(frame.source, picture, seen, weight, self._box)
-        second = float(self._sampler.cues.times[self._window.start + i])
-        filmed = Stock.of(frame.source).filmed(frame.source, pasted, second)
-        return replace(frame, edited=cv2.copyTo(frame.source, (weight == 0).view(np.uint8), filmed))
+        return replace(frame, edited=pasted)

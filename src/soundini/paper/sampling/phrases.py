@@ -35,7 +35,7 @@ def phrases_of(
 
 def _wording(track: SoundTrack, place: PaintedRegion) -> str:
     """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
-    if (glimpse := next(iter(place.glimpses()), None)) is None:
+    if (glimpse := next(iter(place.glimpses(None)), None)) is None:
         return "{}"
     parts, mask = glimpse
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))

@@ -182,7 +182,7 @@ def plan_textures(
         name=(words or look.thing or look.phrases[0]) if is_shaded else main,
         look=look,
         is_shaded=is_shaded,
-        spills=place.spills,
+        place=place,
     )
     sampler = TextureSampler(
         pack=pack,

@@ -17,7 +17,6 @@ from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.scene.figures import FIGURE_SHARE, Figure, FigureTracker, lowest_row
 from soundini.scene.footage import Footage, FootageReader
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.mattes import Mattes, MatteSource
 from soundini.scene.objects.following import (
     READ_SIDE,
@@ -27,6 +26,8 @@ from soundini.scene.objects.following import (
     load_network,
 )
 from soundini.scene.objects.prompts import Prompt, subjects
+from soundini.scene.parser import Parser
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.shot import ShotFootage
 
 GLIMPSES = 5
@@ -79,7 +80,13 @@ class FollowedObjects:
 
 def subjects_of(shot: ShotFootage, mattes: MatteSource, most: int = 1) -> list[Prompt]:
     """Return prompts for the main subjects of a shot, the best first."""
-    return subjects(shot.glimpses(GLIMPSES), mattes.parts, most)
+    pictures = {n: shot.stage(n).inside(copy) for n, copy in shot.glimpses(GLIMPSES).items()}
+    left, top, right, bottom = shot.edges
+    wide, high = right - left, bottom - top
+    return [
+        Prompt(p.frame, left + wide * p.x, top + high * p.y, wide * p.width, high * p.height)
+        for p in subjects(pictures, mattes.parts, most)
+    ]
 
 
 def following(
@@ -103,10 +110,10 @@ def following(
     found: dict[ShotFootage, list[Followed]] = {shot: [] for shot in prompts}
     for shot, objects in prompts.items():
         rows = range(shot.first, shot.first + lengths[shot])
-        pictures = partial(reader.pictures, READ_SIDE, rows)
+        pictures = partial(reader.scenes, READ_SIDE, rows)
         for own in objects:
             own = [replace(prompt, frame=min(prompt.frame, len(rows) - 1)) for prompt in own]
-            work = follow(pictures, own, footage.mattes.parts, network, partial(begun, rows))
+            work = follow(pictures, own, footage.mattes.parser, network, partial(begun, rows))
             events = map_events(work, lambda n, done=done: progress(done + n))
             try:
                 found[shot].append((yield from events))
@@ -137,6 +144,10 @@ class FollowedMattes:
     others: MatteSource
     objects: FollowedObjects
 
+    @property
+    def parser(self) -> Parser:
+        return self.others.parser
+
     def parts(self, picture: np.ndarray) -> np.ndarray:
         return self.others.parts(picture)
 
@@ -154,7 +165,8 @@ class FollowedMattes:
             stage = shot.stage(row - shot.first)
             framed = stage.with_bars(fit_within(waiting.pop(0), READ_SIDE))
             alphas = [stage.inside(alpha) for alpha in self.objects.mattes(row, framed)]
-            yield _with_exact(parsed.parts, alphas, tracker, close_up(shot))
+            mattes = _with_exact(parsed.parts, alphas, tracker, close_up(shot))
+            yield replace(mattes, flow=parsed.flow)
 
 
 def _with_exact(

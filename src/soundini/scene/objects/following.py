@@ -14,7 +14,6 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, fields
 from functools import cached_property
-from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
@@ -35,6 +34,8 @@ from soundini.scene.objects.library import fitting_library
 from soundini.scene.objects.odds import AGREED, SURE, Sighting, Step, nowhere, overlap, unexplained
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
+from soundini.scene.parser import Parser
+from soundini.scene.propagation import Carried, Guesses, carried_to_last, propagate
 from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ READ_SIDE = 960
 FOLLOWING_SECONDS = 0.5
 """Usual processor time in which the network follows an object through a frame."""
 
-_METHOD = 6
+_METHOD = 7
 """Part of the name of stored mattes. Raise it when a change would give other ones."""
 _LEAPS = (4, 8)
 """Frames from one keyframe to the next: usually, and while the flow agrees with the seeker."""
@@ -147,7 +148,7 @@ class Followed:
 def follow(
     pictures: Callable[[], Iterable[np.ndarray]],
     prompts: Sequence[Prompt],
-    parse: Parse,
+    parse: Parser,
     network: ObjectNetwork | None,
     begun: Callable[[Followed], None] = lambda _: None,
 ) -> Generator[int, None, Followed]:
@@ -165,9 +166,9 @@ def follow(
     start = next((prompt.frame for prompt in prompts if prompt.adds), None)
     if start is None:
         raise MaskError("these points only take away; add a point or a box on the object")
+    method = _METHOD, parse.fingerprint, network and network.fingerprint
     digests = [
-        hashlib.sha256(repr((_METHOD, list(some), network and network.fingerprint)).encode())
-        for some in (prompts, prompts[:-1])
+        hashlib.sha256(repr((method, list(some))).encode()) for some in (prompts, prompts[:-1])
     ]
     count = 0
     for picture in pictures():
@@ -282,7 +283,7 @@ class _Follower:
             if len(frames) > 1 and self._prompts.keys() & {frames[-1], frame}:
                 break  # a correction is a leap of its own, so that it does not leak backwards
             frames.append(frame)
-        carried = self._carried(trail.odds, frames)[-1][0]
+        carried = carried_to_last(trail.odds, frames, self._move).matte
         prompts = self._prompts.get(frames[-1], [])
         picture = (self._marked if prompts else self._reel)[frames[-1]]
         if any(prompt.is_box for prompt in prompts):
@@ -293,14 +294,14 @@ class _Follower:
         if not prompts:
             last, rival = self._told_apart(last, carried, frames, trail.odds, trail.rival)
         if last.odds.max() <= 0 and rival.max() <= 0 < trail.rival.max():
-            rival = self._carried(trail.rival, frames)[-1][0]
-        between = self._between(trail, frames, trail.odds, last)
+            rival = carried_to_last(trail.rival, frames, self._move).matte
+        between = self._between(trail, frames, last)
         trail.rival = rival
         for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
             if frame not in self._prompts:
-                before, trust = self._carried(trail.odds, [trail.frame, frame])[-1]
+                before, confidence = self._move(Carried(trail.odds), trail.frame, frame)
                 if overlap(before, odds) > AGREED:  # a mix of two different masks is speckled
-                    odds = odds + _INERTIA * trust * (before - odds)
+                    odds = odds + _INERTIA * confidence * (before - odds)
                 moved = unexplained(trail.odds, odds, self._reel[trail.frame], self._reel[frame])
                 if odds.max() > 0 and moved > _JUMP * max(area, (odds > 0).sum()):
                     write_whole(_file(self._folder, frame, "jump"), b"")
@@ -310,39 +311,30 @@ class _Follower:
         trail.leap = _LEAPS[is_calm]
         trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
-    def _between(
-        self, trail: _Trail, frames: list[int], first: np.ndarray, last: Sighting
-    ) -> list[np.ndarray]:
-        """Return the odds of the frames between two keyframes."""
-        if len(frames) < 3:
-            return []
-        forwards = self._carried(first, frames)
-        backwards = self._carried(last.odds, frames[::-1])[::-1]
-        half = len(frames) // 2
-        if overlap(forwards[half][0], backwards[half][0]) < _AGREEMENT:
-            guess = np.maximum(forwards[half][0], backwards[half][0])
-            del forwards, backwards
-            memories = _with_memory(last, trail.memories)
-            middle = self._seeker.find(self._reel[frames[half]], guess, memories, [])
-            middle, _ = self._told_apart(middle, guess, frames[: half + 1], first, trail.rival)
-            return [
-                *self._between(trail, frames[: half + 1], first, middle),
-                middle.odds,
-                *self._between(trail, frames[half:], middle.odds, last),
-            ]
-        mixed = []
-        for index in range(1, len(frames) - 1):
-            (early, early_trust), (late, late_trust) = forwards[index], backwards[index]
-            early_weight = (len(frames) - 1 - index) * (early_trust + 1e-3)
-            late_weight = index * (late_trust + 1e-3)
-            mixed.append(early + late_weight / (early_weight + late_weight) * (late - early))
-        return mixed
+    def _between(self, trail: _Trail, frames: list[int], last: Sighting) -> list[np.ndarray]:
+        """Return the logits of the frames between two keyframes."""
+        found = {frames[0]: Sighting(trail.odds), frames[-1]: last}
+
+        def find_keyframe(span: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
+            half = len(span) // 2
+            earlier, later = (each.matte for each in guesses[half - 1])
+            if overlap(earlier, later) >= _AGREEMENT:
+                return None
+            guess = np.maximum(earlier, later)
+            memories = _with_memory(found[span[-1]], trail.memories)
+            middle = self._seeker.find(self._reel[span[half]], guess, memories, [])
+            first = found[span[0]].odds
+            middle, _ = self._told_apart(middle, guess, span[: half + 1], first, trail.rival)
+            found[span[half]] = middle
+            return half, middle.odds
+
+        return list(propagate(trail.odds, last.odds, frames, self._move, find_keyframe))
 
     def _told_apart(
         self,
         sighting: Sighting,
         guess: np.ndarray,
-        frames: list[int],
+        frames: Sequence[int],
         first: np.ndarray,
         known_rival: np.ndarray,
     ) -> tuple[Sighting, np.ndarray]:
@@ -356,9 +348,11 @@ class _Follower:
             if guess[piece].max() > 0:
                 continue
             alone = np.where(piece, odds, np.float32(-SURE))
-            before, trust = self._carried(alone, frames[::-1])[-1]
+            before, confidence = carried_to_last(alone, frames[::-1], self._move)
             was = before > 0
-            if not was.any() or np.median(trust[was]) < _STEADY ** (len(frames) - 1):
+            if not was.any() or np.median(np.asarray(confidence)[was]) < _STEADY ** (
+                len(frames) - 1
+            ):
                 continue
             if first[was].max() <= 0 and max(first.max(), known_rival[was].max()) > 0:
                 rival = np.maximum(rival, alone)
@@ -367,16 +361,12 @@ class _Follower:
         with_rim = cv2.dilate(rival, np.ones((9, 9), np.uint8)) > 0
         return Sighting(np.where(with_rim, np.float32(-SURE), odds)), rival
 
-    def _carried(self, odds: np.ndarray, frames: list[int]) -> list[tuple[np.ndarray, np.ndarray]]:
-        """Carry odds from the first of some frames to each of them, with the trust in each pixel."""
-        carried = [(odds, np.ones_like(odds))]
-        for here, there in pairwise(frames):
-            odds, trust = carried[-1]
-            step = self._steps.get((here, there))
-            if step is None or not step.covers(odds):
-                step = self._steps[here, there] = Step(odds, self._reel[here], self._reel[there])
-            carried.append(step.carry(odds, trust))
-        return carried
+    def _move(self, carried: Carried, here: int, there: int) -> Carried:
+        step = self._steps.get((here, there))
+        if step is None or not step.covers(carried.matte):
+            step = Step(carried.matte, self._reel[here], self._reel[there])
+            self._steps[here, there] = step
+        return step(carried)
 
 
 def _with_memory(new: Sighting, old: list[np.ndarray], is_marked: bool = False) -> list[np.ndarray]:

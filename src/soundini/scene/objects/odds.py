@@ -8,6 +8,7 @@ import numpy as np
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.base.pixels import flow_ends, read
 from soundini.base.resize import shrink
+from soundini.scene.propagation import Carried
 from soundini.scene.tracking import dis_flow
 
 SURE = 8.0
@@ -28,6 +29,8 @@ _SPREAD = (21, 21)
 """Pixels at that size over which the object's own motion is averaged."""
 _MISMATCH = 14.0
 """Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
+_LEAST_CONFIDENCE = 1e-3
+"""Below it, one mismatch is as bad as another, and distance in time decides between two keyframes."""
 _UNCHANGED = 0.4
 """Difference of colour below which a pixel has not changed, in standard deviations of its picture."""
 _FASTEST = 2.5
@@ -115,12 +118,15 @@ class Step:
     def covers(self, odds: np.ndarray) -> bool:
         return np.count_nonzero(cut(odds, self._window) > 0) == np.count_nonzero(odds > 0)
 
-    def carry(self, odds: np.ndarray, trust: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Move odds, and the trust in them, which falls where the colours do not match."""
-        new_odds, new_trust = nowhere(odds.shape), np.ones_like(trust)
-        cut(new_odds, self._window)[:] = read(cut(odds, self._window), *self._from)
-        cut(new_trust, self._window)[:] = read(cut(trust, self._window), *self._from) * self._trust
-        return new_odds, new_trust
+    def __call__(self, carried: Carried) -> Carried:
+        """Move logits, and the confidence in them, which falls where the colours do not match."""
+        window = self._window
+        before = np.full_like(carried.matte, carried.confidence)
+        logits, confidence = nowhere(before.shape), np.ones_like(before)
+        cut(logits, window)[:] = read(cut(carried.matte, window), *self._from)
+        moved = read(cut(before, window), *self._from) * self._trust
+        cut(confidence, window)[:] = np.maximum(moved, _LEAST_CONFIDENCE)
+        return Carried(logits, confidence)
 
 
 def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:

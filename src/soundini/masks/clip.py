@@ -1,0 +1,67 @@
+"""The frames that masks are made for."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from dataclasses import dataclass
+from itertools import repeat
+
+import numpy as np
+
+from soundini.base.resize import shrink
+from soundini.events import MaskMade
+from soundini.media.video import Video
+from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.tracking import FLOW_SIDE
+
+_REPORTED_FRAMES = 50
+"""Frames that are read between two events, while no mask is ready."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClipToMask:
+    """A part of a file, or an array of frames.
+
+    Args:
+        given_size: height and width to which shapes, marks and mask files refer.
+        frame_size: height and width of the masks.
+        side: most pixels of a side of the frames that are edited.
+        video: the file, to whose frames mask files are matched.
+        first: number of the first frame.
+        stop: one past the last, or None for the end of the video.
+        whole: ``first`` and ``stop`` of the edited part, if the frames are an excerpt of it.
+        length: the number of frames, if that is known before they are read.
+    """
+
+    reader: FootageReader
+    given_size: tuple[int, int]
+    frame_size: tuple[int, int]
+    side: int | None = None
+    video: Video | None = None
+    first: int = 0
+    stop: int | None = None
+    whole: tuple[int, int | None] | None = None
+    length: int | None = None
+
+    def each_frame(self) -> Iterator[object]:
+        """Yield once for each frame. Unless the footage is known, it is read meanwhile."""
+        footage = self.reader.recall(FLOW_SIDE)
+        return repeat(None, len(footage.frames)) if footage else self.reader.frames(FLOW_SIDE)
+
+    def reading(self) -> Generator[MaskMade, None, Footage]:
+        """Read the shots, for masks that depend on them. Stop iterating to cancel."""
+        if self.reader.recall(FLOW_SIDE) is None:
+            for done, _ in enumerate(self.reader.frames(FLOW_SIDE), 1):
+                if done % _REPORTED_FRAMES == 0:
+                    yield MaskMade(0, self.length)
+        return self.reader.read(FLOW_SIDE)
+
+    def pictures(self) -> Iterator[np.ndarray]:
+        """Decode the frames as they are edited. A photograph has one."""
+        footage = self.reader.read(FLOW_SIDE)
+        return self.reader.pictures(
+            self.side, range(1 if footage.is_still else len(footage.frames))
+        )
+
+    def fit(self, mask: np.ndarray) -> np.ndarray:
+        return shrink(mask, (self.frame_size[1], self.frame_size[0]))

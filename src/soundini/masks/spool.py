@@ -1,0 +1,57 @@
+"""Keep the masks of an edit on disk."""
+
+import tempfile
+import weakref
+import zlib
+
+import numpy as np
+
+from soundini.base.boxes import Box, bounds
+
+
+class MaskSpool:
+    """Masks as compressed bytes in a temporary file: memory does not grow with the length of the video.
+
+    Levels are rounded to 1/255, and 0 stays 0. A mask that serves successive frames is stored once.
+
+    Attributes:
+        bounds: what each mask covers, None where it is empty.
+    """
+
+    def __init__(self) -> None:
+        self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
+        weakref.finalize(self, self._file.close)
+        self._places: list[tuple[int, int]] = []
+        self._last: np.ndarray | None = None
+        self._read = (-1, 0), np.empty(0)
+        self.bounds: list[Box | None] = []
+
+    def add(self, mask: np.ndarray) -> None:
+        """Add the mask of the next frame."""
+        if mask is self._last:
+            self._places.append(self._places[-1])
+            self.bounds.append(self.bounds[-1])
+            return
+        data = zlib.compress(np.rint(mask * 255).astype(np.uint8).tobytes(), 1)
+        start = sum(self._places[-1]) if self._places else 0
+        self._file.seek(start)
+        self._file.write(data)
+        self._places.append((start, len(data)))
+        self.bounds.append(bounds(mask))
+        self._last = mask
+
+    def __len__(self) -> int:
+        return len(self._places)
+
+    def __getitem__(self, frame: int) -> np.ndarray:
+        place = self._places[frame]
+        if place != self._read[0]:
+            assert self._last is not None
+            self._file.seek(place[0])
+            levels = np.frombuffer(zlib.decompress(self._file.read(place[1])), np.uint8)
+            self._read = place, levels.reshape(self._last.shape).astype(np.float32) / 255
+        return self._read[1]
+
+    def close(self) -> None:
+        """Free the disk space now, and not only with the spool."""
+        self._file.close()

@@ -1,0 +1,73 @@
+"""Propagate a matte from keyframes to the frames between them. The parser, followed objects and tracked masks all do it here."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice, pairwise
+from typing import NamedTuple
+
+import numpy as np
+
+from soundini.base.pixels import lerp
+
+_LEAST_WEIGHT = 1e-5
+"""Added to both confidences, so that distance in time decides where the flow fails from both sides."""
+
+
+class Carried(NamedTuple):
+    """A matte that has been moved along the flow, ``[..., H, W]``, and the confidence in each pixel of it, in [0, 1]."""
+
+    matte: np.ndarray
+    confidence: np.ndarray | float = 1.0
+
+
+Move = Callable[[Carried, int, int], Carried]
+"""Moves a matte from one frame to its neighbour, given their numbers."""
+
+Guesses = Sequence[tuple[Carried, Carried]]
+"""For each frame between two keyframes, what is carried there from the first and from the last."""
+
+FindKeyframe = Callable[[Sequence[int], Guesses], tuple[int, np.ndarray] | None]
+"""Returns the place of a further keyframe among some frames, and its matte; or None if the guesses are good enough."""
+
+
+def carry(matte: np.ndarray, frames: Sequence[int], move: Move) -> Iterator[Carried]:
+    """Yield the matte of the first of some frames in each of the others."""
+    carried = Carried(matte)
+    for here, there in pairwise(frames):
+        carried = move(carried, here, there)
+        yield carried
+
+
+def carried_to_last(matte: np.ndarray, frames: Sequence[int], move: Move) -> Carried:
+    return next(islice(carry(matte, frames, move), len(frames) - 2, None))
+
+
+def propagate(
+    first: np.ndarray,
+    last: np.ndarray,
+    frames: Sequence[int],
+    move: Move,
+    find_keyframe: FindKeyframe | None = None,
+    reverse: Callable[[Iterator[Carried]], Iterable[Carried]] = lambda each: list(each)[::-1],
+) -> Iterator[np.ndarray]:
+    """Yield the mattes between two keyframes: both are carried to each frame, and mixed by distance and confidence.
+
+    Args:
+        frames: begin and end with the keyframes, in either direction of time.
+        reverse: holds what is carried from the last keyframe, which may be too much for the memory.
+    """
+    backwards = reverse(carry(last, frames[:0:-1], move))
+    guesses = zip(carry(first, frames[:-1], move), backwards, strict=True)
+    del backwards
+    if find_keyframe and len(frames) > 2:
+        guesses = list(guesses)
+        if found := find_keyframe(frames, guesses):
+            del guesses
+            place, middle = found
+            yield from propagate(first, middle, frames[: place + 1], move, find_keyframe)
+            yield middle
+            yield from propagate(middle, last, frames[place:], move, find_keyframe)
+            return
+    for place, (earlier, later) in enumerate(guesses, 1):
+        early = (len(frames) - 1 - place) * (earlier.confidence + _LEAST_WEIGHT)
+        late = place * (later.confidence + _LEAST_WEIGHT)
+        yield lerp(earlier.matte, later.matte, late / (early + late))

@@ -29,7 +29,7 @@ MOVED_DETAIL = 1.5
 """Change of the fine structure, in grey levels, from which a place counts as moved."""
 LIGHT_SIDE = 128
 """Longer side in pixels at which the light of an edit is measured."""
-LIGHT_REACH = 0.08
+LIGHT_REACH = 0.12
 """Deviation of the blur of that light, as a fraction of that side."""
 GAINS = (0.1, 3.0)
 """Least and largest factor by which it changes what stands in front."""
@@ -66,14 +66,14 @@ class EditLayer:
 
     Args:
         opacity: with which it is shown, in the pixels between the bars; None shows all that it has changed.
-        cover: where it may have replaced the picture, likewise; None if it only does so around figures.
+        cover: where it may have replaced the picture, likewise, if that is known.
         moves: whether it displaces much of the picture.
     """
 
     below: Staged
     picture: np.ndarray
     opacity: np.ndarray | None = None
-    cover: np.ndarray | None = None
+    cover: np.ndarray | float = 0.0
     moves: bool = False
 
 
@@ -187,7 +187,7 @@ def _blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.nda
 
 
 def _behind(
-    front: np.ndarray, source: np.ndarray, edited: np.ndarray, cover: np.ndarray | None
+    front: np.ndarray, source: np.ndarray, edited: np.ndarray, cover: np.ndarray | float
 ) -> np.ndarray:
     """Put what stands in front back over an edit: in the edit's light, and without the old background in its soft edge."""
     if (box := box_above(front, 0, margin=8)) is None:
@@ -196,7 +196,7 @@ def _behind(
     change = cv2.blur(grey(cv2.absdiff(source[box], edited[box])), (5, 5))
     figure = np.multiply(source[box], np.float32(1 / 255))
     decontaminate(figure, front[box], (1 - front[box]) * smoothstep(change, *COVERED))
-    gain = _light(source, edited, front if cover is None else 1 - cover)
+    gain = _light(source, edited, (1 - front) * (1 - cover))
     figure = cv2.convertScaleAbs(figure * cv2.resize(gain, front.shape[::-1])[box], alpha=255)
     result = edited.copy()
     result[box] = cv2.blendLinear(figure, edited[box], alpha, 1 - alpha)

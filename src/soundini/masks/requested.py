@@ -2,7 +2,7 @@
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import reduce
+from functools import partial, reduce
 from itertools import repeat
 
 import cv2
@@ -27,7 +27,7 @@ WIDEST_THING = 0.9
 """Share of the frame's width from which an outline is scenery, such as the sky or the ground."""
 TIGHT_FEATHER = 0.05
 """The feather of the presets of materials, which have tight parts."""
-SLIVER = 0.012
+SLIVER = 0.018
 """Half the width of what two mattes of one figure differ by, as a fraction of the frame's shorter side."""
 
 _OWN_EDGE = RegionConfig(feather=0)
@@ -86,11 +86,7 @@ class MaskMaker:
         if not request.keep:
             return map(FrameMasks, masks)
         kept = yield from self._corrections(request.keep, "keep")
-        is_matte = request.object or (request.region and has_alpha(request.region))
-        return (
-            FrameMasks(_without(mask, alpha) if is_matte else mask, alpha)
-            for mask, alpha in zip(masks, kept, strict=True)
-        )
+        return map(partial(_around_kept, request), masks, kept)
 
     def _corrections(self, items: Sequence[str], option: str) -> Making:
         """Unite what is added, or what is kept. Each has its own outline, and a mask of one frame is tracked."""
@@ -168,13 +164,20 @@ class MaskMaker:
             yield fitted
 
 
-def _without(matte: np.ndarray, kept: np.ndarray) -> np.ndarray:
-    """Take what is kept out of a matte of figures, with the slivers by which that matte of it is larger."""
-    side = 1 + 2 * max(1, round(SLIVER * min(matte.shape)))
-    disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side))
-    rest = matte * (1 - kept)
-    solid = cv2.dilate(cv2.morphologyEx(rest, cv2.MORPH_OPEN, disc), disc)
-    return np.where(cv2.dilate(kept, disc, iterations=2) > 0.5, np.minimum(rest, solid), rest)
+def _around_kept(request: MaskRequest, mask: np.ndarray, kept: np.ndarray) -> FrameMasks:
+    """Let a region that was found in the scene meet a kept object at its own outline. The parser's is larger."""
+    is_found = request.object or request.region
+    if not (is_found and any(MaskRequest.of_correction(text).object for text in request.keep)):
+        return FrameMasks(mask, kept)
+    is_matte = request.object or has_alpha(request.region or "")
+    side = 1 + 2 * max(1, round(SLIVER * min(mask.shape)))
+    square = np.ones((side, side), np.uint8)
+    figures = (mask if is_matte else 1 - mask) * (1 - kept)
+    solid = cv2.dilate(cv2.erode(figures, square), square, iterations=2)
+    slivers = cv2.dilate(kept, square, iterations=2) * (1 - solid)
+    if is_matte:
+        return FrameMasks(figures * (1 - slivers), kept)
+    return FrameMasks(np.maximum(mask, slivers - cv2.erode(kept, square)), kept)
 
 
 def takes_outlines(recipe: Recipe) -> bool:

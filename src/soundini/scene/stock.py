@@ -9,7 +9,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from soundini.base.pixels import grey, smoothstep
+from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
 from soundini.base.seeds import Draws
 
@@ -100,7 +100,7 @@ class Stock:
 
 def exposure_of(picture: np.ndarray, mask: np.ndarray) -> float:
     """Return how much light there is for something new in a mask, up to 1, by the highlights there or else in the picture."""
-    light = grey(shrink(picture, (32, 32)))
+    light = shrink(picture, (32, 32)).max(2)
     weights = shrink(mask, (32, 32))
     highlights = (np.quantile(each, 0.9) for each in (light, light[weights >= weights.max() / 2]))
     return float(np.clip(max(highlights) / WELL_LIT, DIMMEST, 1))

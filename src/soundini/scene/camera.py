@@ -44,7 +44,8 @@ COVERED = 0.5
 FORGET = 0.995
 """Factor on that most in each frame."""
 LONGEST_COVERED = 90
-"""Frames for which a covered background is looked for."""
+LOOK_STEP = 4
+"""Frames for which a covered background is looked for, and from one look to the next."""
 CARRIED_OFF = 0.05
 """Error of the camera's way, frame heights, from which it has followed something else."""
 VIEW_STEP = 8
@@ -79,6 +80,7 @@ class _Interrupted:
         needed: likeness from which it is back.
         waited: frames since then that show something.
         steady: those of them that are no break.
+        is_swept: whether something came into the picture bit by bit. That is a part of the scene, and spoils no frame.
     """
 
     number: int
@@ -87,6 +89,7 @@ class _Interrupted:
     needed: float = 0.0
     waited: int = 0
     steady: int = 0
+    is_swept: bool = False
 
 
 class CameraPath:
@@ -189,6 +192,7 @@ class CameraPath:
                 f for f in self._recent if self._steps[f.number].match.likeness >= CLEAR * usual
             )
             self._interrupted = [self._recent[0], *clear][-1]
+            self._interrupted.is_swept = self._interrupted is not self._recent[-1]
             self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
         if match.likeness < LOST:
             self._background = Background()
@@ -209,7 +213,9 @@ class CameraPath:
             for step in self._steps[-apart:]:
                 step.match = Match(even, match.likeness)
                 step.is_break = False
-                step.is_hidden = step is not self._steps[-1]
+                step.is_hidden = step is not self._steps[-1] and not last.is_swept
+            for number in range(last.number + 1, last.number + apart * last.is_swept):
+                self._copies.pop(number, None)
             self._background = background
         elif last.waited < LONGEST_HIDDEN and last.steady < SHORTEST_SHOT - 1:
             return
@@ -225,6 +231,8 @@ class CameraPath:
                 self._open = _Interrupted(number, glimpse, copy(self._background))
             elif seen < COVERED * self._most_seen:
                 self._covered = number
+            return
+        if (number - self._covered) % LOOK_STEP:
             return
         background = copy(last.background)
         match = background.match(last.glimpse, glimpse, number - last.number)

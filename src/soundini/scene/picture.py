@@ -90,7 +90,7 @@ def _black_edges(light: np.ndarray) -> Edges:
 
 def _bar(lines: np.ndarray) -> float:
     """Return how many of the first lines are a bar, to a fraction of a line."""
-    levels = np.median(lines, 1)
+    levels = np.median(lines[:, ::8], 1)
     if levels.min() > BLACK or len(lines) < 8 * RIM:
         return 0.0
     black = float(levels[np.argmax(levels <= BLACK)])

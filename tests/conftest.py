@@ -133,6 +133,12 @@ def home(homes, monkeypatch):
 
 
 @pytest.fixture(scope="session")
+def installed(tmp_path_factory):
+    """A home with a tiny random CLIP."""
+    return import_module("paper_factory").import_tiny_clip(tmp_path_factory.mktemp("clip"))
+
+
+@pytest.fixture(scope="session")
 def debug():
     """The tiny random pack."""
     return load_pack("debug")

@@ -3,6 +3,8 @@
 from functools import partial
 from pathlib import Path
 
+import cv2
+import numpy as np
 import pytest
 import torch
 
@@ -24,6 +26,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.paper import ClipConfig
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.window import WindowInputs, sample_window
 
 UNET = AdmConfig((32, 64), (1,), model_channels=32, sample_size=32)
@@ -100,3 +103,29 @@ def paper_recipe(*settings: str) -> Recipe:
 def last_step(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> SamplingStep:
     """Edit a window, and keep what its last step says."""
     return list(sample_window(pack, inputs, recipe))[-1]
+
+
+def waves(side, seed):
+    field = cv2.GaussianBlur(np.random.default_rng(seed).normal(size=(side, side)), (0, 0), 2)
+    return np.float32(field / field.std())
+
+
+def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
+    """Paint waves on a tile, and on a plate whatever it starts from. Return the list of the windows that are asked for."""
+    windows = []
+
+    def paint(_pack, inputs, _recipe, _state):
+        windows.append(inputs)
+        side = inputs.source.shape[-1]
+        x = torch.from_numpy(np.array([0.4 * waves(side, i) for i in inputs.indices]))[:, None]
+        is_plate = inputs.source.amax((1, 2, 3), keepdim=True) < -0.9
+        x = torch.where(is_plate, inputs.base, x)
+        yield SamplingStep(0, 1, 0, -1, x, x, {})
+
+    def orange(_looks, embeds):
+        colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
+        return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
+
+    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    monkeypatch.setattr(Palette, "of", orange)
+    return windows

@@ -1,13 +1,6 @@
 import pytest
 
-import paper_factory
 from soundini.paper.packs.loading import load_pack
-
-
-@pytest.fixture(scope="session")
-def installed(tmp_path_factory):
-    """A home with a tiny random CLIP."""
-    return paper_factory.import_tiny_clip(tmp_path_factory.mktemp("clip"))
 
 
 @pytest.fixture

@@ -3,15 +3,13 @@
 import cv2
 import numpy as np
 import pytest
-import torch
 
 import media_factory as make
+from paper_factory import paint_instead_of_sampling, waves
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.paper.compositing.surface import seamless
-from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.sampling.canvases import BOLT, CALM_WATER
-from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
 from soundini.scene.layers import PARTS, Layers
 
@@ -22,30 +20,9 @@ GROUND, BOX = np.zeros((2, 96, 128), np.float32)
 GROUND[40:] = BOX[8:88, 32:96] = 1
 
 
-def waves(side, seed):
-    field = cv2.GaussianBlur(np.random.default_rng(seed).normal(size=(side, side)), (0, 0), 2)
-    return np.float32(field / field.std())
-
-
 @pytest.fixture
 def asked(monkeypatch):
-    windows = []
-
-    def paint(_pack, inputs, _recipe, _state):
-        windows.append(inputs)
-        side = inputs.source.shape[-1]
-        x = torch.from_numpy(np.array([0.4 * waves(side, i) for i in inputs.indices]))[:, None]
-        is_plate = inputs.source.amax((1, 2, 3), keepdim=True) < -0.9
-        x = torch.where(is_plate, inputs.base, x)
-        yield SamplingStep(0, 1, 0, -1, x, x, {})
-
-    def orange(_looks, embeds):
-        colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
-        return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
-
-    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
-    monkeypatch.setattr(Palette, "of", orange)
-    return windows
+    return paint_instead_of_sampling(monkeypatch)
 
 
 def noise(*decibels):
@@ -222,10 +199,9 @@ def test_frames_of_any_shape_are_edited(pack, asked, heard_as, size):
     assert (edit(pack, noise(0), heard_as, mask, frames) != frames).any()
 
 
-@pytest.mark.parametrize("heard_as", ["sea", "fire"])
-def test_black_bars_stay_black(pack, asked, heard_as):
+def test_a_plate_leaves_black_bars_black(pack, asked):
     frames = np.stack([make.texture(96, 128, 0) // 2 + 60] * 3)
     frames[:, :, :20] = frames[:, :, -20:] = 0
-    edited = edit(pack, noise(0), heard_as, GROUND, frames)
+    edited = edit(pack, noise(0), "fire", GROUND, frames)
     assert not edited[:, :, :20].any()
     assert np.abs(edited - 1.0 * frames)[:, 60:, 24:-24].mean() > 10

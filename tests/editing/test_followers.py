@@ -7,11 +7,11 @@ import pytest
 
 import media_factory as make
 from soundini import ModelError, SoundEditor
+from soundini.base.installed import fitting_library
 from soundini.cli import main
 from soundini.media.video_info import read_info
 from soundini.scene import store
 from soundini.scene.footage import footage_reader
-from soundini.scene.objects.library import fitting_library
 from soundini.web.objects import Objects
 
 FRAMES = np.full((3, 64, 96, 3), 90, np.uint8)

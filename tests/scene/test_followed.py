@@ -53,3 +53,10 @@ def test_a_hole_in_a_portrait_closes_unless_the_parser_sees_it_too():
     parted, _ = layers_of(np.s_[10:40, 50:110], np.s_[42:, 50:110], followed=PORTRAIT, hole=hole)
     assert whole.front[hole].min() > 0.99
     assert parted.front[hole].max() < 0.01
+
+
+def test_a_matte_that_has_slipped_off_its_figure_is_left_to_the_parser():
+    runner = np.s_[20:85, 120:140]
+    layers, _ = layers_of(runner)
+    assert layers.front[DANCER].max() == 0
+    assert layers.front[runner].mean() > 0.9

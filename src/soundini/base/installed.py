@@ -1,9 +1,13 @@
 """Ask which optional packages are installed, without importing them."""
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
+
+from soundini.errors import ModelError
 
 
 def is_installing() -> bool:
@@ -20,3 +24,16 @@ def can_run_network() -> bool:
         return int(metadata.version("transformers").partition(".")[0]) >= 5
     except metadata.PackageNotFoundError:  # pip is still unpacking it
         return False
+
+
+@contextmanager
+def fitting_library(*others: type[Exception]) -> Iterator[None]:
+    """Say what to install if a name or a signature of transformers has changed, or on one of some other errors."""
+    try:
+        yield
+    except (ImportError, AttributeError, TypeError, *others) as error:
+        raise ModelError(
+            "the installed transformers does not fit the network for objects ({why}); in your clone of soundini, "
+            'run: pip install -c constraints.txt ".[objects]"',
+            why=error,
+        ) from error

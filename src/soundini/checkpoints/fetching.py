@@ -182,7 +182,7 @@ def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[E
     candidates: dict[str, tuple[Entry, ...]] = {}
     for name in names:
         if name not in PACKS:
-            candidates[name] = (find_entry(name),)
+            candidates |= {entry.name: (entry,) for entry in store.fetched_as(name)}
             continue
         for entry in store.entries():
             if name in entry.packs:

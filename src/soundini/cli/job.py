@@ -25,6 +25,7 @@ from soundini.events import EditDone, EditEvent, FileDone, MaskMade
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.request.edit import OWN_METHODS, EditRequest, way_of
+from soundini.request.mattes import has_large_parser, needs_fine
 from soundini.request.own_files import keep_other_files
 from soundini.request.paths import sidecar_path
 
@@ -42,6 +43,13 @@ def print_way(*requests: EditRequest, width: int = 12) -> None:
     """Print the way of each sound and the models: one line for each request that differs in them."""
     for line in dict.fromkeys(map(_describe_ways, requests)):
         print(f"{'way':{width}}{line}", flush=True)
+
+
+def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
+    """Print which mattes run, and how to get fine ones if they would be taken."""
+    is_missed = needs_fine(request, covers_ground=covers_ground) and not has_large_parser()
+    better = "; for truer floors and figures, run: soundini weights fetch objects" * is_missed
+    print(f"mattes      {request.recipe.mattes}{better}", flush=True)
 
 
 def _describe_ways(request: EditRequest) -> str:
@@ -205,6 +213,7 @@ def _watch(
     console: Console,
     preview: PreviewFile,
 ) -> FileDone:
+    print_mattes(edit.request, covers_ground=edit.covers_ground)
     print_sounds(edit)
     _print_time(edit, console)
     end: EditDone | None = None

@@ -24,8 +24,8 @@ from soundini.cli.options import (
 )
 from soundini.config.presets import load_preset, override
 from soundini.errors import ConfigError, Message
-from soundini.events import MaskMade
 from soundini.request.edit import EditRequest
+from soundini.request.mattes import with_mattes
 
 if TYPE_CHECKING:
     from soundini.masks.spool import MaskSpool
@@ -60,11 +60,16 @@ class _MaskCommand:
 @contextmanager
 def _masks(request: EditRequest, notes: list[Message]) -> Iterator[_Made]:
     """Make the masks, and print the notes at the end. A photograph has one mask."""
+    from soundini.cli.job import print_mattes
     from soundini.cli.progress import shown_preparation
     from soundini.editing.inputs import making_masks
+    from soundini.events import MaskMade
     from soundini.masks.spool import MaskSpool
     from soundini.media.photograph import open_pictures
 
+    request = with_mattes(request, notes)
+    if request.mask.region:
+        print_mattes(request)
     with closing(MaskSpool()) as spool:
         with shown_preparation(Console()) as show, open_pictures(request.video) as video:
             clip, masks = finish(making_masks(request, video, notes), show)

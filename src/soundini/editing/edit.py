@@ -126,6 +126,10 @@ class FileEdit:
         return sum(one.steps for one in self.passes)
 
     @property
+    def covers_ground(self) -> bool:
+        return any("ground" in e.needs for one in self.passes for e in one.cues.effects.values())
+
+    @property
     def plugins(self) -> dict[str, Plugin]:
         effects = (effect for one in self.passes for effect in one.cues.effects.values())
         return {e.name: Plugin(package=e.package, version=e.version) for e in effects if e.package}

@@ -18,7 +18,7 @@ from soundini.editing.arguments import checked
 from soundini.editing.arrays import array_clip, as_sound, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import wants_exact_figures
+from soundini.editing.inputs import refining, wants_exact_figures
 from soundini.editing.models import load_with_objects
 from soundini.editing.passes import plan_pass
 from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
@@ -42,10 +42,10 @@ from soundini.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
+from soundini.request.mattes import chosen_mattes, fills_outlines
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.request.starting import named_models, starting_fields
-from soundini.scene.objects.followed import follow_figures
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import hear
 
@@ -294,17 +294,21 @@ class SoundEditor:
             else self._pack
         )
         asked = settings_from({"region": region, "object": object, "keep": keep}, MaskRequest)
+        if settings.compute.device == "auto":
+            settings = settings.replace(compute__device=self._device)
+        notes: list[Message] = []
+        mattes = chosen_mattes(settings.mattes, fills_outlines(settings, asked, models), notes)
+        settings = settings.replace(mattes=mattes)
+        for note in notes:
+            warnings.warn(str(note), stacklevel=2)
+        yield from refining(clip, settings, follows=wants_exact_figures(settings, asked))
         suited = SuitedRegions()
         if mask is None and not asked.has_region:
             span = 0, len(frames) / frame_rate
             suited = suited_regions(pack, settings, placed, span, clip.reader)
         if asked.has_region or suited.names:
             settings = settings.replace(region__spread=True)
-        if settings.compute.device == "auto":
-            settings = settings.replace(compute__device=self._device)
-        if wants_exact_figures(settings, suited.request(asked)):
-            yield from follow_figures(clip.reader, settings.compute.device)
-        notes: list[Message] = []
+        notes = []
         maker, array = MaskMaker(clip, settings, notes), None if mask is None else np.asarray(mask)
         where = yield from reading_region(maker, asked, suited, array)
         planned = plan_pass(pack, settings, clip.reader.read(None), where, placed, terms=self.terms)

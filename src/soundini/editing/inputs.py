@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator, MutableMapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache
 from itertools import islice
@@ -31,8 +31,10 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
+from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import Footage, FootageReader, footage_reader, no_frame
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
@@ -75,19 +77,20 @@ def reading_edit(
     """
     reading = reading or Reading()
     load = cache(load)
-    passes = []
+    passes: list[Pass] = []
     with open_source(request) as reader:
         part = _Part.of(request, reader, reading)
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
-        plain = yield from _follow_figures(request, part)
+        asked, request = request, with_mattes(request, notes)
+        plain = yield from _refining(request, part)
         for alone in request.each:
             reading_pass = _read_pass(alone, part, load, notes, bool(request.also), terms)
             passes.append((yield from reading_pass))
             notes += misses(passes[-1]) if reading.excerpt is None else ()
     reading.known[part.key] = plain or passes[0].footage
     times = [Fraction(time) for time in passes[0].footage.times]
-    return FileEdit(
+    edit = FileEdit(
         request=request,
         pack=load(),
         info=reader.info,
@@ -98,6 +101,10 @@ def reading_edit(
         side=reading.side,
         notes=tuple(dict.fromkeys(notes)),
     )
+    if (heard := with_mattes(asked, [], covers_ground=edit.covers_ground)) == request:
+        return edit
+    edit.close()  # the sound brings a sea or the like, which is planned with the fine mattes
+    return (yield from reading_edit(heard, load, reading, terms))
 
 
 def making_masks(
@@ -109,7 +116,7 @@ def making_masks(
         side: most pixels of a side of the masks.
     """
     part = _Part.of(request, reader, Reading(side=side))
-    yield from _follow_figures(request, part)
+    yield from _refining(request, part)
     clip = part.clip(request.mask)
     masks = yield from MaskMaker(clip, request.recipe, notes).making(request.mask)
     return clip, (each.edited for each in masks)
@@ -164,12 +171,23 @@ class _Part:
         )
 
 
-def _follow_figures(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
-    """Give the part exact mattes of its main figures if any sound needs them, and return the footage without them."""
-    if not any(wants_exact_figures(alone.recipe, alone.mask) for alone in request.each):
+def _refining(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
+    follows = any(wants_exact_figures(alone.recipe, alone.mask) for alone in request.each)
+    return refining(part.clip(MaskRequest()), request.recipe, follows=follows)
+
+
+def refining(
+    clip: ClipToMask, recipe: Recipe, *, follows: bool
+) -> Generator[MaskMade, None, Footage | None]:
+    """Give a clip its fine mattes and its followed figures. Return the footage as it was, or None if it stays so."""
+    if recipe.mattes != "fine" and not follows:
         return None
-    plain = part.source.read(FLOW_SIDE)
-    yield from follow_figures(part.source, request.recipe.compute.device)
+    plain = yield from clip.reading()
+    if recipe.mattes == "fine":
+        video = None if clip.video is None else clip.video.info.path
+        clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
+    if follows:
+        yield from follow_figures(clip.reader, recipe.compute.device)
     return plain
 
 

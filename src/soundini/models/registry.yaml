@@ -13,6 +13,18 @@ objects:
         - https://huggingface.co/facebook/sam2.1-hiera-tiny/resolve/main/model.safetensors
         - https://huggingface.co/facebook/sam2.1-hiera-tiny/resolve/de431c4043854a71d8101e17995dfe596bf101a5/model.safetensors
 
+dinov2_small:
+  purpose: finds figures and surfaces for fine mattes (Meta's DINOv2, small); comes with objects
+  licence: Apache-2.0
+  numbers: 22056576
+  sources:
+    - file: dinov2-small.safetensors
+      bytes: 88249960
+      sha256: "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"
+      urls:
+        - https://huggingface.co/facebook/dinov2-small/resolve/main/model.safetensors
+        - https://huggingface.co/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056/model.safetensors
+
 guided_256_uncond:
   purpose: diffusion prior at 256 px, unconditional (guided-diffusion, ImageNet)
   licence: MIT

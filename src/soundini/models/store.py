@@ -44,6 +44,9 @@ OWN_SOUND_ENCODER = "soundini_audio"
 OBJECTS = "objects"
 """The network that follows objects."""
 
+LARGE_PARSER = "dinov2_small"
+"""The backbone of the large parser."""
+
 SOURCE_SUFFIX = ".source.json"
 """Of the file beside converted weights that says where they came from."""
 
@@ -134,6 +137,11 @@ def find_entry(name: str) -> Entry:
     raise ModelError(
         "there are no weights {name!r} in the registry; use one of {names}", name=name, names=names
     )
+
+
+def fetched_as(name: str) -> list[Entry]:
+    """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
+    return [find_entry(each) for each in ((name, LARGE_PARSER) if name == OBJECTS else (name,))]
 
 
 def git_blob(path: Path) -> str:

@@ -39,16 +39,19 @@ OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
 
 
-_QUALITY = {"sampling.steps": 64, "output.x264_preset": "medium"}
-_LIGHT_PRESETS = {"fast": {}, "quality": {**_QUALITY, "guidance.augment.views": 4}}
+_QUALITY = {"output.x264_preset": "medium", "effect.figures": "followed"}
+_LIGHT_PRESETS = {
+    "fast": {},
+    "quality": {**_QUALITY, "sampling.steps": 64, "guidance.augment.views": 4},
+}
 _READY_PRESETS = {
     "fast": {"window.stride": 4},
-    "quality": {"window.stride": 4, "output.x264_preset": "medium"},
+    "quality": {**_QUALITY, "window.stride": 4},
 }
 """Painting has no windows. The stride stays so that stored recipes are still recognised as these presets."""
 _SMALL_PRESETS = {
     "fast": {},
-    "quality": {"output.x264_preset": "medium", "region.size": 304, "window.stride": 6},
+    "quality": {**_QUALITY, "region.size": 304, "window.stride": 6},
 }
 
 

@@ -137,13 +137,13 @@ def _separable(graph: Graph, x: Value, name: str) -> Value:
     return graph.relu(graph.conv(x, f"{name}.1.0", norm=f"{name}.1.1"))
 
 
-def input_size(picture: np.ndarray) -> tuple[int, int]:
+def input_size(picture: np.ndarray, pixels: int = INPUT_PIXELS) -> tuple[int, int]:
     """Return the width and height of the network's input, which are multiples of its coarsest stride.
 
     Each is at least two strides, because OpenCV 4 miscalculates feature maps with a side of one pixel.
     """
     height, width = picture.shape[:2]
-    scale = sqrt(INPUT_PIXELS / (height * width)) / 32
+    scale = sqrt(pixels / (height * width)) / 32
     return max(2, round(width * scale)) * 32, max(2, round(height * scale)) * 32
 
 

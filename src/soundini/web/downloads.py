@@ -11,7 +11,7 @@ from soundini.base.installed import is_installing
 from soundini.errors import ModelError, SoundiniError, needing_torch
 from soundini.models.downloading import AddressFailed, Arrived
 from soundini.models.ready import READY_PACK
-from soundini.models.store import OBJECTS, converted_file, find_entry
+from soundini.models.store import OBJECTS, converted_file, fetched_as, find_entry
 from soundini.request.edit import EditRequest, is_sampled
 from soundini.web.limits import MIB, Limits
 from soundini.web.views import ClipState, ClipView
@@ -45,6 +45,7 @@ class SharedModel:
 
     def __init__(self, name: str, limits: Limits, loading: threading.Lock) -> None:
         self._entry = find_entry(name)
+        self._entries = fetched_as(name)
         self._limits = limits
         self._loading = loading
         self._starting = threading.Lock()
@@ -57,7 +58,7 @@ class SharedModel:
         entry = self._entry
         return ClipView(
             state=self._state(),
-            bytes=entry.expected_bytes,
+            bytes=self._missing_bytes(),
             share=self._share,
             host=urlsplit(entry.sources[0].urls[0]).netloc,
             licence=entry.licence,
@@ -79,6 +80,11 @@ class SharedModel:
         """Stop the download soon. The next one goes on where it stopped."""
         self._stop.set()
 
+    def _missing_bytes(self) -> int:
+        """Return the size of the files that are missing, or of all if none is."""
+        missing = [entry for entry in self._entries if not converted_file(entry.name).is_file()]
+        return sum(entry.expected_bytes for entry in missing or self._entries)
+
     def _state(self) -> ClipState:
         if is_installing():
             return "installing"
@@ -94,9 +100,9 @@ class SharedModel:
 
         if self._thread.is_alive():
             return "downloading"
-        if converted_file(self._entry.name).is_file():
+        if all(converted_file(entry.name).is_file() for entry in self._entries):
             return "ready"
-        if self._entry.expected_bytes > self._limits.models_mib * MIB:
+        if self._missing_bytes() > self._limits.models_mib * MIB:
             return "forbidden"
         return "failed" if self._has_failed else "missing"
 

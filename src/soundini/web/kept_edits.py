@@ -160,6 +160,8 @@ class KeptEdits:
             footage = self.footage(reader.info, key)
             if is_draft:
                 footage = still_footage(reader, key, matte_source(request.models))
+        quick = [each.replace(mattes="quick", effect__figures="parsed") for each in request.recipes]
+        request = request.with_recipes(quick)
         reading = Reading(side=self._side, known={key: footage} if footage else {})
         edit = finish(preparing_edit(request, pack, reading=reading))
         if footage is None:

@@ -40,6 +40,9 @@ CLOSE_UP = (0.2, 0.3)
 """Fractions of the picture that exact figures cover, between which it becomes a close-up."""
 SCRAP = (0.25, 0.15)
 """Areas of a piece that touches them, relative to theirs: above the first it is kept, and below the second it is dropped."""
+CONFIRMED = 0.3
+ONE_KIND = 0.7
+"""Fraction of an exact matte in which the parser has to see figures, and fraction of those that have to be of one kind."""
 
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
@@ -179,6 +182,7 @@ def _with_exact(
         alphas = [np.maximum(alpha, close_up * _core(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
     exact = [(number, alpha, shrink(alpha, size)) for number, alpha in seen]
+    exact = [each for each in exact if _is_one_figure(each[2], parts)]
     covered = np.max([np.zeros(size[::-1], np.float32), *(small for *_, small in exact)], 0)
     rest = np.maximum(front - covered, 0)
     is_near = cv2.dilate(covered, RIM, iterations=3) > 0.5
@@ -197,6 +201,12 @@ def _with_exact(
         shares[PARTS.index(kind)] += small
         figures.append(Figure(number, alpha, lowest_row(alpha), exact_part=kind))
     return Mattes(shares.clip(0, 1), (*figures, *(tracker.figures(rest) if tracker else ())))
+
+
+def _is_one_figure(alpha: np.ndarray, parts: np.ndarray) -> bool:
+    """Check an exact matte against the parser. It may have slipped onto the scenery, or joined a rider and a horse."""
+    kinds = (parts[_IS_FIGURE] * alpha).sum((1, 2))
+    return kinds.sum() > CONFIRMED * alpha.sum() and kinds.max() > ONE_KIND * kinds.sum()
 
 
 def _core(alpha: np.ndarray, front: np.ndarray) -> np.ndarray:

@@ -23,14 +23,13 @@ import cv2
 import numpy as np
 
 from soundini.base.files import file_hash, write_whole
-from soundini.base.installed import can_run_network
+from soundini.base.installed import can_run_network, fitting_library
 from soundini.errors import MaskError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
-from soundini.scene.objects.library import fitting_library
 from soundini.scene.objects.odds import AGREED, SURE, Sighting, Step, nowhere, overlap, unexplained
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker

@@ -19,10 +19,10 @@ from safetensors.torch import load_file
 from transformers.models.sam2_video.configuration_sam2_video import Sam2VideoConfig
 from transformers.models.sam2_video.modeling_sam2_video import Sam2VideoModel, get_1d_sine_pe
 
+from soundini.base.installed import fitting_library
 from soundini.base.resize import shrink
 from soundini.errors import ModelError
 from soundini.models.compute import multiplies_bfloat16, pick_device
-from soundini.scene.objects.library import fitting_library
 
 SIDE = 448
 """Pixels of the network's square input. It was trained with 1024; at this size its windows of attention need no padding."""

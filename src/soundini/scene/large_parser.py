@@ -1,0 +1,107 @@
+"""The parser of fine mattes. DINOv2 says what is where, and the small parser draws the outlines of figures."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import cv2
+import numpy as np
+
+from soundini.base.dnn import softmax
+from soundini.base.files import file_hash
+from soundini.base.installed import fitting_library
+from soundini.base.pixels import smoothstep
+from soundini.media.file_cache import once_per_file
+from soundini.models.config import embedded_folder
+from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.scene.figures import SMALLEST, pieces
+from soundini.scene.parser import Parser, input_size
+from soundini.scene.parts import FOREGROUND, PARTS, total_share
+
+if TYPE_CHECKING:
+    from soundini.scene.large_network import LargeNetwork, Patches
+
+CLASSES = (*PARTS, "table", "portable")
+"""What the head tells apart. Portable things are bags, toys, cups and the like."""
+GROUND, PERSON, OTHER, TABLE, PORTABLE = map(
+    CLASSES.index, ("ground", "person", "other", "table", "portable")
+)
+HEAD_FILE = embedded_folder().with_name("large_parser.safetensors")
+
+INPUT_PIXELS = 512 * 288
+OUTLINE_WEIGHT = 0.7
+DOUBT = 0.05
+"""Added to the small parser's probabilities. So its logit is bounded, and decides only where DINOv2 is unsure: along outlines."""
+GROUND_BIAS = 0.7
+"""Added to the logit of the ground, which the head loses between and under furniture."""
+CLOSE_TABLE = 0.1
+"""Fraction of a shot from which a table is its ground, if it is four times as large as the floor."""
+HELD = (0.15, 0.3)
+"""Fractions of a portable thing's surroundings that are a person, between which it comes to be held."""
+
+
+class LargeParser(Parser):
+    """Loads torch and its network when it first parses, which it does not for stored mattes.
+
+    Args:
+        glimpses: some pictures of the shot, by which it decides once for all frames. Without any, each decides for itself.
+    """
+
+    def __init__(self, small: Parser, glimpses: Sequence[np.ndarray] = ()) -> None:
+        self._small = small
+        self._glimpses = glimpses
+        self._weights = converted_file(LARGE_PARSER)
+        made_of = small.fingerprint, file_hash(HEAD_FILE), self._weights.stat().st_mtime_ns
+        digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
+        for picture in glimpses:
+            digest.update(picture.tobytes())
+        self.fingerprint = digest.hexdigest()
+
+    def input_size(self, picture: np.ndarray) -> tuple[int, int]:
+        return input_size(picture, INPUT_PIXELS)
+
+    def parse_resized(self, picture: np.ndarray) -> np.ndarray:
+        network = _network(self._weights)
+        own = network.encode(picture)
+        front = total_share(self._small.parse_resized(picture), *FOREGROUND)
+        coarse = network.logits(own, self._shot)
+        logits = np.stack([cv2.resize(each, front.shape[::-1]) for each in coarse])
+        outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
+        logits[np.isin(CLASSES, FOREGROUND)] += OUTLINE_WEIGHT * outlines
+        logits[GROUND] += GROUND_BIAS
+        areas = [softmax(each.logits.numpy(), 0).mean((1, 2)) for each in self._shot or [own]]
+        return as_parts(softmax(logits, 0), np.mean(areas, 0))
+
+    @cached_property
+    def _shot(self) -> list[Patches]:
+        return [_network(self._weights).encode(picture) for picture in self._glimpses]
+
+
+def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
+    """Turn probabilities of :data:`CLASSES` into those of the parts. What somebody holds counts as the person.
+
+    Args:
+        areas: fraction of the shot that each class covers.
+    """
+    parts = classes[: len(PARTS)].copy()
+    is_close_up = areas[TABLE] > max(CLOSE_TABLE, 4 * areas[GROUND])
+    parts[GROUND if is_close_up else OTHER] += classes[TABLE]
+    held = np.zeros_like(classes[PORTABLE])
+    for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):
+        near = cv2.dilate(thing.view(np.uint8), np.ones((7, 7), np.uint8)).view(bool)
+        if thing.sum() < classes[PERSON].sum():
+            held[near] = smoothstep(classes[PERSON][near & ~thing].mean(), *HELD)
+    parts[PERSON] += held * classes[PORTABLE]
+    parts[OTHER] += (1 - held) * classes[PORTABLE]
+    return parts
+
+
+@once_per_file(1)
+def _network(weights: Path) -> LargeNetwork:
+    with fitting_library():
+        from soundini.scene.large_network import LargeNetwork, load_backbone
+    return LargeNetwork(load_backbone(weights), HEAD_FILE)

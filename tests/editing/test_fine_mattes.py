@@ -1,0 +1,88 @@
+"""Which edits take the fine mattes, and what they say about it."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import media_factory as make
+from soundini.cli import main
+from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.scene.large_parser import LargeParser
+from soundini.scene.parts import PARTS
+
+
+@pytest.fixture(autouse=True)
+def video(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    make.write_video(tmp_path / "in.mp4", [make.field()] * 8)
+
+
+@pytest.fixture
+def parsed(monkeypatch):
+    """Install a large parser that sees ground in the lower half, and list its calls."""
+    calls = []
+
+    def parse(parser, picture):
+        calls.append(parser)
+        parts = np.zeros((len(PARTS), *parser.output_size(picture)[::-1]), np.float32)
+        half = parts.shape[1] // 2
+        parts[PARTS.index("building"), :half] = parts[PARTS.index("ground"), half:] = 1
+        return parts
+
+    converted_file(LARGE_PARSER).parent.mkdir(parents=True)
+    converted_file(LARGE_PARSER).touch()
+    monkeypatch.setattr(LargeParser, "parse_resized", parse)
+    return calls
+
+
+def mattes_of(options):
+    assert main(["edit", *options.split(), "-o", "out.mp4"]) == 0
+    return json.loads(Path("out.recipe.json").read_text())["request"]["recipe"]["mattes"]
+
+
+@pytest.mark.parametrize(
+    ("options", "wanted"),
+    [
+        ("--effect rain", "quick"),
+        ("--effect rain --mattes fine", "fine"),
+        ("--effect rain --region ground", "fine"),
+        ("--effect sea", "fine"),
+        ("--text lava", "fine"),
+        ("--text lava --mattes quick", "quick"),
+    ],
+)
+def test_the_output_and_the_recipe_say_which_ran(parsed, capsys, options, wanted):
+    assert mattes_of(f"in.mp4 {options}") == wanted
+    assert f"mattes      {wanted}\n" in capsys.readouterr().out
+    assert bool(parsed) == (wanted == "fine")
+
+
+def test_a_second_edit_parses_nothing(parsed):
+    mattes_of("in.mp4 --text lava --region ground")
+    parsed.clear()
+    mattes_of("in.mp4 --text gold --region ground")
+    assert not parsed
+
+
+def test_a_recipe_from_before_the_setting_keeps_the_small_parser(parsed):
+    mattes_of("in.mp4 --text lava")
+    record = json.loads(Path("out.recipe.json").read_text())
+    del record["request"]["recipe"]["mattes"]
+    Path("old.recipe.json").write_text(json.dumps(record))
+    assert mattes_of("--recipe old.recipe.json") == "quick"
+
+
+def test_mask_export_takes_them_for_a_region(parsed):
+    assert main(["mask", "export", "in.mp4", "--region", "building", "-o", "masks"]) == 0
+    assert parsed
+
+
+def test_without_the_download_one_line_says_what_would_be_better(capsys):
+    assert mattes_of("in.mp4 --effect rain") == "quick"
+    assert "weights fetch" not in "".join(capsys.readouterr())
+    assert mattes_of("in.mp4 --text lava") == "quick"
+    assert "".join(capsys.readouterr()).count("weights fetch objects") == 1
+    assert mattes_of("in.mp4 --effect rain --mattes fine") == "quick"
+    assert "warning     the mattes are quick" in capsys.readouterr().out

@@ -12,7 +12,7 @@ from soundini.effects.snow_wind import snow_wind
 from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit import Canvas
 from soundini.kit.compose import Composition, Take
-from soundini.kit.scene import Moment, Scene
+from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.scene.footage import Seen
 from soundini.scene.layers import PARTS, Layers, unknown
 from soundini.scene.mattes import Mattes
@@ -267,3 +267,11 @@ def test_an_effect_fills_a_mask_that_follows_the_outline_of_a_part(name, part):
         return np.abs(drawn - 1.0 * picture)[42:58][mask[42:58] > 0].mean()
 
     assert changed(mask) > 0.8 * changed(np.ones_like(mask))
+
+
+def test_the_feather_of_a_sky_between_trees_is_no_cut():
+    is_sky = np.broadcast_to(np.arange(WIDTH) % 50 < 30, (HEIGHT, WIDTH))
+    kinds = np.where(is_sky, PARTS.index("sky"), PARTS.index("plants"))
+    layers = Layers(np.eye(len(PARTS), dtype=np.float32)[:, kinds], street().picture)
+    feathered = cv2.dilate(np.float32(is_sky), np.ones((7, 7)))
+    assert matte_of(feathered, 0, layers)[is_sky].min() == 1

@@ -26,7 +26,7 @@ OCTAVES = ((1.0, 1.0), (2.0, 0.5), (4.0, 0.25))  # frequency and weight
 REGION_LEVEL = 0.05  # matte from which a pixel belongs to the region
 SOFT_FADE = 0.3  # width of the soft matte's fade, relative to the largest distance to the rim
 SURE_PART = 0.8  # probability from which a cell certainly shows a part
-OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it
+OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it, and that a cut must leave out
 SPECK = 0.08  # side of what a region can miss of such a part without cutting it, relative to the picture's shorter side
 RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
 USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
@@ -391,10 +391,11 @@ def to_outlines(region: np.ndarray, layers: Layers) -> np.ndarray:
     """Extend a region that mostly follows outlines, ``bool [H, W]``, so that it has a rim only where it cuts through a part."""
     shares = layers.shares[:, ::2, ::2].astype(np.float32)
     inside = cv2.resize(region.view(np.uint8), shares.shape[:0:-1]) > 0
-    is_own = (shares[:, inside] > SURE_PART).sum(1) > OWN_PART * inside.sum()
-    cut = (shares[is_own].sum(0) > 0.5) & ~inside
     speck = np.ones((round(SPECK * min(inside.shape)) | 1,) * 2, np.uint8)
-    cut = cv2.dilate(cv2.erode(cut.view(np.uint8), speck), speck, iterations=2)
+    core = cv2.erode(inside.view(np.uint8), speck) > 0  # a feather reaches into other parts
+    is_own = (shares[:, core] > SURE_PART).sum(1) > OWN_PART * core.sum()
+    cut = cv2.erode(((shares[is_own].sum(0) > 0.5) & ~inside).view(np.uint8), speck)
+    cut = cv2.dilate(cut * (cut.sum() > OWN_PART * core.sum()), speck, iterations=2)
     rim = cv2.dilate(inside.view(np.uint8), np.ones((3, 3))) > inside
     if not is_own.any() or 2 * cut[rim].sum() >= rim.sum():
         return region

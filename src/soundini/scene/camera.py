@@ -13,7 +13,7 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.base.threads import one_thread
-from soundini.scene.matching import Background, Glimpse, Match, Motion
+from soundini.scene.matching import LEARNED, Background, Glimpse, Match, Motion
 from soundini.scene.picture import overlays, runs
 from soundini.scene.shot import ShotFootage, shots_of
 
@@ -236,18 +236,17 @@ class CameraPath:
             return
         background = copy(last.background)
         match = background.match(last.glimpse, glimpse, number - last.number)
+        since = self._steps[last.number + 1 :]
+        off = abs(match.motion.shift - sum(step.match.motion.shift for step in since))
         is_cut = bool(_cuts(self._steps[last.number :]))
-        if background.seen >= max(BACK, COVERED * self._most_seen):
-            since = self._steps[last.number + 1 :]
-            off = match.motion.shift - sum(step.match.motion.shift for step in since)
-            if abs(off) > CARRIED_OFF and not is_cut:
-                even = Motion(match.motion.shift / len(since), match.motion.twist / len(since))
-                for step in since:
-                    step.match = Match(even, step.match.likeness)
-                self._background = background
-        elif number - self._covered < (LONGEST_HIDDEN if is_cut else LONGEST_COVERED):
-            return
-        self._covered, self._most_seen = None, 0.0
+        if background.seen >= LEARNED and off > CARRIED_OFF and not is_cut:
+            even = Motion(match.motion.shift / len(since), match.motion.twist / len(since))
+            for step in since:
+                step.match = Match(even, step.match.likeness)
+            self._background = background
+        is_over = len(since) > (LONGEST_HIDDEN if is_cut else LONGEST_COVERED)
+        if is_over or background.seen >= COVERED * self._most_seen:
+            self._covered, self._most_seen = None, 0.0
 
 
 def _with_blanks(steps: Sequence[_Step], is_blank: np.ndarray) -> list[_Step]:

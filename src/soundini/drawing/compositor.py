@@ -192,14 +192,14 @@ def _behind(
     """Put what stands in front back over an edit: in the edit's light, and without the old background in its soft edge."""
     if (box := box_above(front, 0, margin=8)) is None:
         return edited
-    alpha = front[box] * (_changed(source[box], edited[box]) > 0)
-    change = cv2.blur(grey(cv2.absdiff(source[box], edited[box])), (5, 5))
-    figure = np.multiply(source[box], np.float32(1 / 255))
-    decontaminate(figure, front[box], (1 - front[box]) * smoothstep(change, *COVERED))
-    gain = _light(source, edited, (1 - front) * (1 - cover))
-    figure = cv2.convertScaleAbs(figure * cv2.resize(gain, front.shape[::-1])[box], alpha=255)
+    figure, below, alpha = source[box], edited[box], front[box]
+    change = cv2.blur(grey(cv2.absdiff(figure, below)), (5, 5))
+    pure = np.multiply(figure, np.float32(1 / 255))
+    decontaminate(pure, alpha, (1 - alpha) * smoothstep(change, *COVERED))
+    gain = cv2.resize(_light(source, edited, (1 - front) * (1 - cover)), front.shape[::-1])
+    lit = cv2.multiply(pure, gain[box], scale=255, dtype=cv2.CV_8U)
     result = edited.copy()
-    result[box] = cv2.blendLinear(figure, edited[box], alpha, 1 - alpha)
+    cv2.copyTo(_blend(below, lit, alpha), _changed(figure, below), result[box])
     return result
 
 
@@ -216,9 +216,9 @@ def _light(source: np.ndarray, edited: np.ndarray, measured: np.ndarray) -> np.n
     )
     weight = measured * smoothstep(shared / (np.maximum(*each) + 1e-4), *SURVIVING)
     sureness = float(smoothstep(weight.sum() / (measured.sum() + 1), *ENOUGH_LIT))
-    change, reach = scale(new - old, weight), LIGHT_REACH * LIGHT_SIDE
+    change, weight = (fit_within(x, LIGHT_SIDE // 4) for x in (scale(new - old, weight), weight))
     # Far from all such places, their mean counts.
-    mean = change.sum((0, 1)) / (weight.sum() + 1e-6)
+    mean, reach = change.sum((0, 1)) / (weight.sum() + 1e-6), LIGHT_REACH * max(weight.shape)
     local = scale(blur(change, reach) + np.float32(1e-3) * mean, 1 / (blur(weight, reach) + 1e-3))
     return np.exp(sureness * local).clip(*GAINS)
 

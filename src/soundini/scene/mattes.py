@@ -25,7 +25,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.propagation import Carried, Guesses, carried_to_last, propagate
+from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
 from soundini.scene.tracking import inverse_flow
@@ -237,8 +237,9 @@ class ParsedMattes:
             return None if parts is None else (place, _remembering(parts, guesses[place - 1][0]))
 
         rows = range(len(frames))
-        last = _remembering(parsed.result(), carried_to_last(first, rows, move))
-        between = propagate(first, last, rows, move, find_keyframe)
+        forwards = list(carry(first, rows, move))
+        last = _remembering(parsed.result(), forwards[-1])
+        between = propagate(forwards, last, rows, move, find_keyframe)
         return list(zip([*between, last], flows, strict=True))
 
 

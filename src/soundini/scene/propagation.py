@@ -37,12 +37,8 @@ def carry(matte: np.ndarray, frames: Sequence[int], move: Move) -> Iterator[Carr
         yield carried
 
 
-def carried_to_last(matte: np.ndarray, frames: Sequence[int], move: Move) -> Carried:
-    return next(islice(carry(matte, frames, move), len(frames) - 2, None))
-
-
 def propagate(
-    first: np.ndarray,
+    forwards: Iterable[Carried],
     last: np.ndarray,
     frames: Sequence[int],
     move: Move,
@@ -52,20 +48,20 @@ def propagate(
     """Yield the mattes between two keyframes: both are carried to each frame, and mixed by distance and confidence.
 
     Args:
+        forwards: what :func:`carry` yields for the first keyframe. It is often known, as the guess by which the last is found.
         frames: begin and end with the keyframes, in either direction of time.
         reverse: holds what is carried from the last keyframe, which may be too much for the memory.
     """
     backwards = reverse(carry(last, frames[:0:-1], move))
-    guesses = zip(carry(first, frames[:-1], move), backwards, strict=True)
-    del backwards
+    guesses = zip(islice(forwards, len(frames) - 2), backwards, strict=True)
     if find_keyframe and len(frames) > 2:
         guesses = list(guesses)
         if found := find_keyframe(frames, guesses):
-            del guesses
             place, middle = found
-            yield from propagate(first, middle, frames[: place + 1], move, find_keyframe)
+            head, tail = frames[: place + 1], frames[place:]
+            yield from propagate((each for each, _ in guesses), middle, head, move, find_keyframe)
             yield middle
-            yield from propagate(middle, last, frames[place:], move, find_keyframe)
+            yield from propagate(carry(middle, tail, move), last, tail, move, find_keyframe)
             return
     for place, (earlier, later) in enumerate(guesses, 1):
         early = (len(frames) - 1 - place) * (earlier.confidence + _LEAST_WEIGHT)

@@ -166,7 +166,9 @@ def _between(reel: Reel, before: np.ndarray | None, after: np.ndarray) -> Iterat
 
     frames = range(len(reel))
     if before is not None:
-        return propagate(before, after, frames, move, reverse=_reversed_on_disk)
+        return propagate(
+            carry(before, frames, move), after, frames, move, reverse=_reversed_on_disk
+        )
     return (each.matte for each in _reversed_on_disk(carry(after, frames[::-1], move)))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
-from itertools import islice
+from itertools import islice, repeat
 
 import cv2
 import numpy as np
@@ -21,7 +21,7 @@ from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.mattes import Mattes, MatteSource, groups_of
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, total_share
-from soundini.scene.propagation import propagate
+from soundini.scene.propagation import Carried, propagate
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.web.small_frames import SmallFrames
 from soundini.web.views import VideoFacts
@@ -122,8 +122,9 @@ class FadedMattes:
         before = None
         for group in groups_of(pictures, first):
             after = self.parts(group[-1])
-            frames = range(len(group) + 1)
-            between = () if before is None else propagate(before, after, frames, lambda c, *_: c)
+            frames, between = range(len(group) + 1), ()
+            if before is not None:
+                between = propagate(repeat(Carried(before)), after, frames, lambda still, *_: still)
             for parts in (*between, after):
                 yield Mattes(parts, tracker and tracker.figures(total_share(parts, *FOREGROUND)))
             before = after

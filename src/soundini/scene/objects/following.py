@@ -34,7 +34,7 @@ from soundini.scene.objects.odds import AGREED, SURE, Sighting, Step, nowhere, o
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
 from soundini.scene.parser import Parser
-from soundini.scene.propagation import Carried, Guesses, carried_to_last, propagate
+from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.tracking import Reel
 
 if TYPE_CHECKING:
@@ -282,7 +282,8 @@ class _Follower:
             if len(frames) > 1 and self._prompts.keys() & {frames[-1], frame}:
                 break  # a correction is a leap of its own, so that it does not leak backwards
             frames.append(frame)
-        carried = carried_to_last(trail.odds, frames, self._move).matte
+        forwards = list(carry(trail.odds, frames, self._move))
+        carried = forwards[-1].matte
         prompts = self._prompts.get(frames[-1], [])
         picture = (self._marked if prompts else self._reel)[frames[-1]]
         if any(prompt.is_box for prompt in prompts):
@@ -293,8 +294,8 @@ class _Follower:
         if not prompts:
             last, rival = self._told_apart(last, carried, frames, trail.odds, trail.rival)
         if last.odds.max() <= 0 and rival.max() <= 0 < trail.rival.max():
-            rival = carried_to_last(trail.rival, frames, self._move).matte
-        between = self._between(trail, frames, last)
+            *_, (rival, _) = carry(trail.rival, frames, self._move)
+        between = self._between(trail, frames, forwards, last)
         trail.rival = rival
         for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
             if frame not in self._prompts:
@@ -310,7 +311,9 @@ class _Follower:
         trail.leap = _LEAPS[is_calm]
         trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
-    def _between(self, trail: _Trail, frames: list[int], last: Sighting) -> list[np.ndarray]:
+    def _between(
+        self, trail: _Trail, frames: list[int], forwards: list[Carried], last: Sighting
+    ) -> list[np.ndarray]:
         """Return the logits of the frames between two keyframes."""
         found = {frames[0]: Sighting(trail.odds), frames[-1]: last}
 
@@ -327,7 +330,7 @@ class _Follower:
             found[span[half]] = middle
             return half, middle.odds
 
-        return list(propagate(trail.odds, last.odds, frames, self._move, find_keyframe))
+        return list(propagate(forwards, last.odds, frames, self._move, find_keyframe))
 
     def _told_apart(
         self,
@@ -347,7 +350,7 @@ class _Follower:
             if guess[piece].max() > 0:
                 continue
             alone = np.where(piece, odds, np.float32(-SURE))
-            before, confidence = carried_to_last(alone, frames[::-1], self._move)
+            *_, (before, confidence) = carry(alone, frames[::-1], self._move)
             was = before > 0
             if not was.any() or np.median(np.asarray(confidence)[was]) < _STEADY ** (
                 len(frames) - 1

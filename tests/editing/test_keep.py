@@ -61,8 +61,10 @@ def test_a_kept_mask_stays_in_front_of_every_way(models, how, hiss):
 def test_what_is_kept_takes_the_light_of_the_edit():
     editor = SoundEditor.from_pretrained()
     plain, kept = (editor(FRAMES, effect="night", keep=x).frames[-1] for x in ((), "disc.png"))
-    assert plain[CORE].mean() < 0.7 * FRAMES[0, CORE].mean()
-    assert kept[CORE].mean(0) == pytest.approx(plain[CORE].mean(0), rel=0.2)
+    around = (make.disc_mask(SIZE, 40) > 0.5) & (DISC == 0)
+    light = plain[around].mean() / FRAMES[0, around].mean()
+    assert light < 0.6
+    assert kept[CORE].mean() / FRAMES[0, CORE].mean() == pytest.approx(light, rel=0.2)
 
 
 def test_a_soft_edge_loses_its_old_background():
@@ -137,7 +139,7 @@ def test_a_row_of_a_batch_keeps_beside_its_mask(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("kept", "said"),
     [
-        ("vehicle", "no vehicle is seen"),
+        ("sky", "no sky is seen"),
         ("dog", "'dog' is unknown"),
         ("gone.png", "does not exist"),
         ("900,20", "outside the 160x96 frame"),

@@ -182,8 +182,7 @@ def test_a_passer_by(edit, plain, way):
     if way != "figure":
         assert changed(edited[7], frames[7])[:54, 4:92].mean() < 0.1, "they are in front"
     assert overlap(changed(plain[-1]), changed(edited[-1])) > 0.85
-    if way in ("drawn", "figure"):  # tiles follow a flow of their own, and slide a little
-        assert strayed(edited[-1], edited[0], plain[-1], plain[0]) < 0.25
+    assert strayed(edited[-1], edited[0], plain[-1], plain[0]) < 0.25
 
 
 def test_someone_who_enters_late(edit, way):

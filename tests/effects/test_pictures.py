@@ -17,6 +17,7 @@ from soundini.kit.testing import sample_scene
 from soundini.legacy.effects import in_legacy_look
 from soundini.scene.footage import Seen
 from soundini.scene.mattes import Mattes
+from soundini.scene.stock import Stock
 
 REFERENCE = Path(__file__).with_name("pictures.npz")
 LEGACY = Path(__file__).with_name("legacy_pictures.npz")
@@ -45,7 +46,7 @@ def draw(name, case, is_legacy=False):
     effect = builtin_effects()[name]
     effect = in_legacy_look(effect) if is_legacy else effect
     takes = [Take(effect, effect.settings(), amount, [moment])]
-    return Composition(
+    drawn = Composition(
         Seen(picture, Mattes(parts)),
         mask,
         takes,
@@ -53,6 +54,7 @@ def draw(name, case, is_legacy=False):
         spread=False,
         layout=None,
     ).draw(picture)
+    return Stock.of(picture).filmed(picture, drawn, moment.time)
 
 
 def fingerprint(picture):

@@ -24,13 +24,14 @@ def finish(
 
 
 def map_events(
-    work: Generator[Event, None, Result], change: Callable[[Event], Mapped]
+    work: Generator[Event, None, Result], change: Callable[[Event], Mapped | None]
 ) -> Generator[Mapped, None, Result]:
-    """Apply a function to the events of a generator."""
+    """Apply a function to the events of a generator. Those that it turns into None are dropped."""
     with closing(work):
         while True:
             try:
                 event = next(work)
             except StopIteration as end:
                 return end.value
-            yield change(event)
+            if (changed := change(event)) is not None:
+                yield changed

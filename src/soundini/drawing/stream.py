@@ -49,7 +49,7 @@ class Frame:
     front: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
-    def passed_on(self, mask: np.ndarray, front: np.ndarray | None) -> "Frame":
+    def passed_on(self, mask: np.ndarray, front: np.ndarray | None = None) -> "Frame":
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
         return Frame(self.edited, mask, self.edited, self.seen, front=front, history=history)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
+from soundini.base.generators import map_events
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
@@ -310,7 +311,8 @@ class SoundEditor:
             settings = settings.replace(region__spread=True)
         notes = []
         maker, array = MaskMaker(clip, settings, notes), None if mask is None else np.asarray(mask)
-        where = yield from reading_region(maker, asked, suited, array)
+        reading = reading_region(maker, asked, suited, array)
+        where = yield from map_events(reading, lambda event: event if event.is_following else None)
         planned = plan_pass(pack, settings, clip.reader.read(None), where, placed, terms=self.terms)
         for note in (*(notes if suited.request(asked).follows_objects else ()), *misses(planned)):
             warnings.warn(str(note), stacklevel=2)

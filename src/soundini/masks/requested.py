@@ -2,8 +2,8 @@
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial, reduce
-from itertools import repeat
+from functools import reduce
+from itertools import repeat, starmap
 
 import cv2
 import numpy as np
@@ -82,11 +82,11 @@ class MaskMaker:
             masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
         if request.add:
             added = yield from self._corrections(request.add, "add")
-            masks = map(cv2.max, masks, added)
+            masks = starmap(cv2.max, zip(masks, added, strict=True))
         if not request.keep:
             return map(FrameMasks, masks)
         kept = yield from self._corrections(request.keep, "keep")
-        return map(partial(_around_kept, request), masks, kept)
+        return (_around_kept(request, *pair) for pair in zip(masks, kept, strict=True))
 
     def _corrections(self, items: Sequence[str], option: str) -> Making:
         """Unite what is added, or what is kept. Each has its own outline, and a mask of one frame is tracked."""

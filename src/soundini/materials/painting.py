@@ -125,7 +125,7 @@ class Painting:
                 if isinstance(item, Frame) and is_followed[row := next(rows)]:
                     began = time.perf_counter()
                     if brush is None or row in borders:
-                        brush = _Coater(self) if self.is_shaded else _Tiler(self, tiles)
+                        brush = _Coater(self) if self.is_shaded else _Tiler(self, cues, tiles)
                     if (edited := brush.painted(item, row)) is not item.source:
                         front = self._front(item, int(cues.shots[row]))
                         item = replace(item, edited=edited, front=front)
@@ -189,14 +189,15 @@ class _Coater:
 class _Tiler:
     """Follows a surface through successive frames, and lays tiles on it."""
 
-    def __init__(self, painting: Painting, tiles: Callable[[str, float], Tile]) -> None:
+    def __init__(self, painting: Painting, cues: Cues, tiles: Callable[[str, float], Tile]) -> None:
         self._painting = painting
+        self._cues = cues
         self._tiles = tiles
         self._follower = PlaneFollower(self._facing)
 
     def painted(self, frame: Frame, row: int) -> np.ndarray:
         painting, course = self._painting, self._painting.course
-        plane = self._follower(frame.seen, frame.mask)
+        plane = self._follower(frame.seen, frame.mask, self._cues.camera[row])
         strength = float(course.strength[row])
         if plane is None or not strength or not frame.mask.any():
             return frame.source

@@ -11,7 +11,7 @@ import numpy as np
 from soundini.base.pixels import grey
 from soundini.base.resize import shrink, size_within
 from soundini.scene.footage import Seen
-from soundini.scene.parts import PARTS
+from soundini.scene.parts import FOREGROUND, PARTS, total_share
 from soundini.scene.tracking import dis_flow
 
 TRACKED_SIDE = 320
@@ -28,6 +28,10 @@ MAX_SLOPE = 3.0
 """Limit of the change of scale over one frame height, for thin strips of ground."""
 FREE_DISTORTION = 0.3
 """Distortion up to which a plane follows its surface exactly, as a fraction of the region's size."""
+HIDDEN = 0.85
+"""Fraction of its recent area below which a surface is too hidden for its own flow, and moves with the camera."""
+FORGETTING = 0.985
+"""Factor by which that area shrinks in each frame."""
 RELAXATION = 0.1
 """Fraction by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
 
@@ -140,24 +144,46 @@ class PlaneFollower:
 
     def __init__(self, facing: Callable[[np.ndarray, np.ndarray], Facing]) -> None:
         self._facing = facing
-        self._before: tuple[TiledPlane, np.ndarray] | None = None
+        self._before: tuple[TiledPlane, np.ndarray, np.ndarray] | None = None
+        self._areas = 0.0, 0.0
+        """The area that was visible in the frame before, and the largest of late."""
 
-    def __call__(self, seen: Seen, mask: np.ndarray) -> TiledPlane | None:
-        """Return the surface's plane in the next frame, or None until it has been seen."""
+    def __call__(self, seen: Seen, mask: np.ndarray, camera: np.ndarray) -> TiledPlane | None:
+        """Return the surface's plane in the next frame, or None until it has been seen.
+
+        Args:
+            camera: the row of :attr:`~soundini.cues.sheet.Cues.camera`.
+        """
         height, width = size_within(mask.shape, TRACKED_SIDE)
         mask, picture = (shrink(x, (width, height)) for x in (mask, seen.picture))
         half = max(LEAST_FLOW_SIDE, width // 2), max(LEAST_FLOW_SIDE, height // 2)
         small = shrink(picture, half)
-        if self._before is not None:
-            plane, earlier = self._before
+        is_hidden = self._is_hidden(seen, mask)
+        if self._before is None:
+            if seen.mattes is None or not mask.any():
+                return None
+            plane = TiledPlane.of(mask, self._facing(seen.mattes.parts, seen.stage.inside(mask)))
+        elif is_hidden:
+            plane, _, before = self._before
+            _, top, _, bottom = seen.stage.edges
+            back = _shift((before - camera) * (bottom - top))
+            plane = replace(plane, homography=plane.homography @ back)
+        else:
+            plane, earlier, _ = self._before
             flow = cv2.resize(dis_flow(small, earlier), (width, height))
             plane = plane.followed(flow * (width / half[0], height / half[1]), grey(picture), mask)
-        elif seen.mattes is not None and mask.any():
-            plane = TiledPlane.of(mask, self._facing(seen.mattes.parts, seen.stage.inside(mask)))
-        else:
-            return None
-        self._before = plane, small
+        self._before = plane, small, camera
         return plane
+
+    def _is_hidden(self, seen: Seen, mask: np.ndarray) -> bool:
+        """Return whether someone passes in front of the surface, who would drag its flow along."""
+        inside = seen.stage.inside(mask)
+        if seen.mattes is not None:
+            figures = total_share(seen.mattes.parts, *FOREGROUND)
+            inside = np.minimum(inside, 1 - shrink(figures, inside.shape[::-1]))
+        area, (before, largest) = float(inside.mean()), self._areas
+        self._areas = area, max(area, FORGETTING * largest)
+        return min(area, before) < HIDDEN * largest
 
 
 def region_size(mask: np.ndarray) -> float:

@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
+from cue_factory import Parser
 from soundini.base.generators import finish
 from soundini.editing.arrays import array_clip
 from soundini.errors import MaskError
@@ -247,3 +248,13 @@ ListWeights().run()
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.startswith("objects            missing")
+
+
+def test_stored_mattes_do_not_outlive_their_parser(make_film, parse):
+    film = make_film(count=2)
+    prompts = [Prompt(0, *film.centre(0))]
+    first, again, other = (
+        finish(follow(film, prompts, each, None)).folder
+        for each in (parse, parse, Parser(np.roll(parse.shares, 1, 0)))
+    )
+    assert first == again != other

@@ -78,7 +78,7 @@ class TileCompositor:
     def shown(self, at: Backdrop, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the scene of the next frame with a picture on the surface, and where that may have changed it."""
         scene = at.scene
-        plane = self._follower(at.frame.seen, at.frame.mask)
+        plane = self._follower(at.frame.seen, at.frame.mask, at.cue.camera[0])
         if plane is None or not scene.matte.any():
             return scene.picture, scene.matte
         is_wet = plane.orientation is FLOOR and is_water(self._look)

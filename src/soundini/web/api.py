@@ -303,9 +303,9 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)
     def outline(owner: Owner, form: EditForm) -> Response:
-        """Show the ``object`` of a form in frame ``at``: a small grey picture, white inside.
+        """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
 
-        It is known at once in the frames whose numbers its marks name, and in others once it has been followed there.
+        An ``object`` needs no sound. It is known at once in the frames of its marks, and in others once it is followed there.
         """
         return picture_reply(service.outline(owner, form))
 

@@ -18,7 +18,7 @@ from soundini.masks.objects import parse_marks
 from soundini.masks.pictures import mask_png, picture_size
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.request.edit import AddedSound, EditRequest, MaskRequest
-from soundini.web.form import EditForm
+from soundini.web.form import EditForm, PaintedMask
 from soundini.web.jobs import OUTPUT
 from soundini.web.uploads import StoredFile
 from soundini.web.views import VideoFacts
@@ -45,9 +45,9 @@ def edit_request(
         sound = str(files[alone.sound].path) if alone.sound in files else alone.sound
         if form.is_described and alone.description is None:
             recipe = recipe.replace(method="drawn")
-        effects.append(
-            AddedSound(sound=sound, mask=_mask_request(alone, recipe, files, folder), recipe=recipe)
-        )
+        mask = _mask_request(alone, recipe, files, folder)
+        mask = mask.model_copy(update=_repairs(alone, files))
+        effects.append(AddedSound(sound=sound, mask=mask, recipe=recipe))
     first, *others = effects
     request = EditRequest(
         video=files[form.video].path,
@@ -74,7 +74,7 @@ def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFac
             parse_marks(alone.object, facts.size)
     for kind, text in _drawn_shapes(form).items():
         shape_mask(kind, text, facts.size)
-    for file in (files[mask.file] for alone in form.each for mask in alone.masks):
+    for file in (files[mask.file] for alone in form.each for mask in alone.painted):
         width, height = picture_size(file.path)
         if (width, height) != (facts.width, facts.height) and not facts.is_photograph:
             raise MaskError(
@@ -136,6 +136,13 @@ def _mask_request(
     if len(painted) == 1 and not recipe.region.track:
         return MaskRequest(paths=tuple(map(str, painted.values())))
     return MaskRequest(paths=tuple(f"{frame}={painted[frame]}" for frame in sorted(painted)))
+
+
+def _repairs(form: EditForm, files: Mapping[str, StoredFile]) -> dict[str, tuple[str, ...]]:
+    def written(item: str | PaintedMask) -> str:
+        return item if isinstance(item, str) else f"{item.frame}={files[item.file].path}"
+
+    return {"add": tuple(map(written, form.add)), "keep": tuple(map(written, form.keep))}
 
 
 def _drawn_shapes(form: EditForm) -> dict[ShapeKind, str]:

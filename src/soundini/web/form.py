@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Annotated, Literal
 
@@ -55,6 +55,12 @@ class PaintedMask(Section):
     """A picture of the video's size; what is white, or covered by its alpha, is edited."""
 
 
+THING = r"^([a-z, ]+|(subject|not:|[-0-9.,:;@s ])+)$"
+"""Parts of the scene, or the marks of an object. No path is written so."""
+Thing = Annotated[str, Field(max_length=2000, pattern=THING)]
+Repairs = Annotated[tuple[Thing | PaintedMask, ...], Field(max_length=50)]
+
+
 class FurtherSound(Section):
     """One more sound of an edit, and where it acts. Its fields are those of :class:`EditForm`."""
 
@@ -62,6 +68,8 @@ class FurtherSound(Section):
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     region: str | None = Field(default=None, max_length=100)
     object: str | None = Field(default=None, max_length=2000)
+    add: Repairs = ()
+    keep: Repairs = ()
     track: bool | None = None
     strength: float = Field(default=1.0, ge=0, le=4)
     heard_as: str = Field(default="", max_length=2000)
@@ -100,6 +108,10 @@ class EditForm(Section):
     """Parts of the scene by name, several joined by commas: ``sky``, ``person,animal``."""
     object: str | None = Field(default=None, max_length=2000)
     """An object that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
+    add: Repairs = ()
+    """What joins the region through its shot: each an ``object``, parts of the scene, or a mask that is carried from its frame."""
+    keep: Repairs = ()
+    """What stays as it is through its shot, as for ``--keep``; written like ``add``."""
     track: bool | None = None
     """Carry the mask along the optical flow; by default where there are several keyframes."""
     dilate: float = Field(default=0, ge=-512, le=512)
@@ -184,10 +196,33 @@ class EditForm(Section):
         return len(self.masks) > 1 if self.track is None else self.track
 
     @property
+    def objects(self) -> list[str]:
+        """The marks of each thing that is followed for the first sound."""
+        clicks = (one for one in (*self.add, *self.keep) if isinstance(one, str) and "@" in one)
+        return [*filter(None, [self.object]), *clicks]
+
+    @property
+    def painted(self) -> list[PaintedMask]:
+        """All masks of the first sound."""
+        return [one for one in (*self.masks, *self.add, *self.keep) if isinstance(one, PaintedMask)]
+
+    def without_repairs(self, numbers: Container[int]) -> EditForm:
+        """Return the same form, in which some sounds add and keep nothing."""
+        first, *also = (
+            one.model_copy(update={"add": (), "keep": ()} if number in numbers else {})
+            for number, one in enumerate((self, *self.also))
+        )
+        return self.model_copy(update={"add": first.add, "keep": first.keep, "also": tuple(also)})
+
+    @property
     def has_fixed_masks(self) -> bool:
         """Whether all masks are known without looking at a frame. Objects count: a draft shows what is known of them."""
         return not self.needs_clip and not any(
-            one.tracks or one.region or (one.is_described and not (one.object or one.masks))
+            one.tracks
+            or one.region
+            or one.add
+            or one.keep
+            or (one.is_described and not (one.object or one.masks))
             for one in self.each
         )
 
@@ -218,7 +253,7 @@ class EditForm(Section):
         """Ids of all files in the form."""
         named = [self.video]
         for form in self.each:
-            named += [form.sound, *(mask.file for mask in form.masks)]
+            named += [form.sound, *(mask.file for mask in form.painted)]
         return [name for name in named if name not in ("", "self")]
 
     @property

@@ -43,6 +43,9 @@ _OF_MASKS = {
     "whole_frame",
     "region",
     "material",
+    "description",
+    "add",
+    "keep",
 }
 """Fields of a form on which its masks depend, besides the settings of the region. Objects have their traces."""
 
@@ -171,7 +174,8 @@ class KeptEdits:
 
 def _without_objects(request: EditRequest) -> EditRequest:
     def mask_of(mask: MaskRequest) -> dict[str, MaskRequest]:
-        return {"mask": mask if mask.object is None else MaskRequest(whole_frame=True)}
+        is_traced = mask.object is not None and not (mask.add or mask.keep)
+        return {"mask": MaskRequest(whole_frame=True) if is_traced else mask}
 
     also = tuple(more.model_copy(update=mask_of(more.mask)) for more in request.also)
     return request.model_copy(update={**mask_of(request.mask), "also": also})
@@ -192,8 +196,9 @@ def _with_objects(edit: FileEdit, request: EditRequest, traces: Sequence[Trace |
 def _key_of_masks(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:
     places = [alone.model_dump_json(include=_OF_MASKS) for alone in form.each]
     regions = [recipe.region.model_dump_json() for recipe in request.recipes]
-    objects = [alone.object is None for alone in form.each]
-    return *places, *regions, *objects, request.end, is_draft
+    objects = [one.object if one.add or one.keep else one.object is None for one in form.each]
+    heard = [(one.sound, one.heard_as) for one in form.each if one.generate]
+    return *places, *regions, *objects, *heard, request.end, is_draft
 
 
 def _without_sounds(request: EditRequest) -> EditRequest:

@@ -33,7 +33,7 @@ _MAX_PICTURES = 2000
 """Frames that can be seen one by one while the rest is drawn."""
 _MASK_FIELDS = (
     *("video", "masks", "box", "ellipse", "whole_frame", "region", "object", "track"),
-    *("dilate", "feather", "start", "end"),
+    *("add", "keep", "dilate", "feather", "start", "end"),
 )
 """Fields of a form that an overlay depends on."""
 

@@ -14,6 +14,7 @@ from functools import cache
 from itertools import islice, zip_longest
 from pathlib import Path
 
+import cv2
 import numpy as np
 from PIL import Image
 
@@ -32,6 +33,7 @@ from soundini.request.edit import EditRequest
 from soundini.request.part import FootageKey
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.web.downloads import refuse_while_installing
+from soundini.web.edit_requests import preview_frames
 from soundini.web.footage import FadedMattes, reading
 from soundini.web.form import EditForm
 from soundini.web.job_runner import preparing_preview
@@ -59,6 +61,9 @@ _MAX_KEPT_BYTES = 256 * MIB
 """Size of all drawn frames of a visitor that are kept on disk."""
 _ROUGH_RATE = 4
 """Pictures a second from which nobody sees that a draft is a frame or two off."""
+_OUTLINED_SIDE = 640
+_VISIBLE = 8
+"""Levels of 255 from which a change counts for the outline."""
 _JPEG_QUALITY = 82
 _NUMBERS = "frames"
 """File that lists the numbers of an edit's frames."""
@@ -101,10 +106,10 @@ class Played:
         return hashlib.sha256(f"{side} {self.is_draft} {settings}".encode()).hexdigest()[:32]
 
 
-def play_request(request: EditRequest, materials: Materials = ()) -> EditRequest:
-    """Return the same edit with settings that sample nothing, and give the first frames soon."""
+def play_request(request: EditRequest, described: Sequence[bool] = ()) -> EditRequest:
+    """Return the same edit with settings that give the first frames soon. Sounds that are not ``described`` are only drawn."""
     recipes = []
-    for recipe, material in zip_longest(request.recipes, materials):
+    for recipe, material in zip_longest(request.recipes, described):
         changes: dict[str, object] = {"region__detail": min(_DETAIL, recipe.region.detail)}
         changes |= _PAINTED if material else _DRAWN
         said = recipe.sound.heard_as
@@ -238,6 +243,21 @@ class FramePlayer:
             handle=handle and HandleView.model_validate(vars(handle)),
         )
 
+    def region(self, played: Played) -> np.ndarray:
+        """Return the mask of the first sound in frame ``form.at``, or what an effect changes there if it places itself."""
+        edit = self._plan(played).within(_OUTLINED_SIDE, is_rough=False)
+        shown = preview_frames(
+            played.form.model_copy(update={"scope": "frame"}), edit.passes[0].footage.frames
+        )
+        edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
+        with self._working:
+            if played.form.is_described or played.request.mask.has_region:
+                return edit.passes[0].region.masks[0]
+            (source,) = (frame.rgb for frame in edit.sources())
+            (edited,) = (event.rgb for event in edit.run([source]) if isinstance(event, FrameDone))
+        is_changed = cv2.absdiff(edited, source).max(2) > _VISIBLE
+        return cv2.medianBlur(is_changed.view(np.uint8), 5)
+
     def _still(self, form: EditForm, request: EditRequest) -> Iterator[tuple[int, bytes]]:
         with suppress(SoundiniError):  # the whole edit reports what is wrong
             with self._working:
@@ -249,7 +269,8 @@ class FramePlayer:
                 yield from self._draw(edit, range(len(edit.frames)))
 
     def _plan(self, played: Played) -> PlayedEdit:
-        request = play_request(played.request, played.materials)
+        described = [one.description is not None for one in played.form.each]
+        request = play_request(played.request, described)
         pack = self._light_pack(played.request) if played.form.is_described else None
         refuse_while_installing(request)
         with self._working:

@@ -1,6 +1,7 @@
 """Restore the form of an edit from its recipe."""
 
 import json
+import re
 from collections.abc import Callable, Iterable, Mapping
 from operator import attrgetter
 from pathlib import Path, PurePath
@@ -19,7 +20,6 @@ from soundini.models.store import SMALL_PACK
 from soundini.request.edit import (
     SELF,
     AddedSound,
-    MaskRequest,
     preset_for,
     recipe_of_next_sound,
 )
@@ -27,7 +27,7 @@ from soundini.request.part import part_bounds
 from soundini.request.paths import keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
 from soundini.request.starting import carried_over
-from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
+from soundini.web.form import FIELD_SETTINGS, READY, THING, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
@@ -113,6 +113,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     sound = str(settings.get("sound", ""))
     sound = sound if sound == SELF else find("sound", sound)
     mask, mask_complete = _mask_fields(settings, find, uploads, owner, video)
+    repairs, repairs_complete = _repairs(settings.get("mask", {}), find)
     values = {field: attrgetter(setting)(recipe) for field, setting in FIELD_SETTINGS.items()}
     if "method" not in others:
         values["method"] = "auto"
@@ -127,7 +128,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     ]
     if not all(also):
         left_out.append("also")
-    found = {"video": video, "sound": sound, "mask": mask_complete}
+    found = {"video": video, "sound": sound, "mask": mask_complete and repairs_complete}
     missing = [name for name, file in found.items() if settings.get(name) and not file]
     layer = PurePath(str(settings.get("layer"))).suffix[1:]
     fields: dict[str, Any] = {
@@ -144,6 +145,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
         "also": [more for more in also if more],
         **values,
         **mask,
+        **repairs,
     }
     try:
         form = EditForm.model_validate(fields)
@@ -172,14 +174,13 @@ def _further_sound(
     own.pop("region.spread", None)  # follows from the region
     masks = [(frame or 0, find("mask", path)) for frame, path in map(keyed_path, effect.mask.paths)]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
-    drawn = (
-        effect.mask.model_copy(update={"paths": (), "region": None, "object": None})
-        != MaskRequest()
-    )
+    drawn = effect.mask.model_dump(exclude_defaults=True).keys() & {*_SHAPES, "whole_frame"}
+    repairs, is_complete = _repairs(dict(effect.mask), find)
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
     if (
         (effect.sound and not sound)
         or drawn
+        or not is_complete
         or others
         or effect.driven_by
         or not all(file for _, file in masks)
@@ -190,9 +191,27 @@ def _further_sound(
         "masks": [{"frame": frame, "file": file} for frame, file in masks],
         "region": effect.mask.region,
         "object": effect.mask.object,
+        **repairs,
         "settings": _assignments(own),
         **{name: fields[of] for name, of in _OF_FURTHER.items() if fields[of] is not None},
     }
+
+
+def _repairs(
+    mask: Mapping[str, Any], find: Callable[[FileKind, object], str]
+) -> tuple[dict[str, list[Any]], bool]:
+    """Return the fields ``add`` and ``keep`` of a form, and whether all of their masks were found."""
+
+    def item(text: str) -> object:
+        if re.fullmatch(THING, text):
+            return text
+        frame, path = keyed_path(text)
+        return (file := find("mask", path)) and {"frame": frame or 0, "file": file}
+
+    found = {name: [item(text) for text in mask.get(name, ())] for name in ("add", "keep")}
+    return {name: list(filter(None, own)) for name, own in found.items()}, all(
+        map(all, found.values())
+    )
 
 
 def _assignments(values: Mapping[str, Any]) -> list[str]:

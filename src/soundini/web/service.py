@@ -263,9 +263,9 @@ class EditService(JobResults):
 
     def _unfollowed(self, owner: str, form: EditForm) -> int:
         return sum(
-            not self._player.objects.is_followed(self._part(owner, form)[1], alone.object)
+            not self._player.objects.is_followed(self._part(owner, form)[1], marks)
             for alone in form.each
-            if alone.object
+            for marks in alone.objects
         )
 
     def _trace(self, owner: str, form: EditForm) -> Trace:
@@ -281,9 +281,14 @@ class EditService(JobResults):
             yield from self._player.follow(self._trace(owner, form))
 
     def outline(self, owner: str, form: EditForm) -> np.ndarray:
-        """Return the matte of a form's object in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
-        with in_labels(self._labels(owner, form)):
-            return np.rint(255 * self._trace(owner, form).matte(form.at)).astype(np.uint8)
+        """Return the region of a form in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
+        if form.sound or form.effect or form.description:
+            with self._playing(owner, form.each[0], draft=True, is_shown=False) as played:
+                matte = self._player.region(played)
+        else:
+            with in_labels(self._labels(owner, form)):
+                matte = self._trace(owner, form).matte(form.at)
+        return np.rint(255.0 * matte).astype(np.uint8)
 
     def pick(self, owner: str, form: EditForm) -> str | None:
         """Turn the last click of ``form.object`` into a mark of the object there, or return None if there is none."""
@@ -353,13 +358,17 @@ class EditService(JobResults):
         return Marks()
 
     @contextmanager
-    def _playing(self, owner: str, form: EditForm, *, draft: bool) -> Iterator[Played]:
+    def _playing(
+        self, owner: str, form: EditForm, *, draft: bool, is_shown: bool = True
+    ) -> Iterator[Played]:
         from soundini.web.playing import Played
 
         form = form.model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
         self._check_masks(owner, form)
-        materials = self._materials(owner, form, of_all=True)
+        materials = self._materials(owner, form, of_all=is_shown)
+        waiting = [n for n, one in enumerate(form.each) if draft and self._unfollowed(owner, one)]
+        form = form.without_repairs(waiting)
         is_draft = draft and form.has_fixed_masks and self._is_slow_to_read(owner, form)
         with (
             tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place,
@@ -368,7 +377,10 @@ class EditService(JobResults):
             request = self.edit_request(owner, form, Path(place))
             is_draft = is_draft and not self._player.is_read(self._part(owner, form)[1])
             whole = form.model_copy(update={"end": request.end})
-            traces = [self._trace(owner, one) if one.object else None for one in whole.each]
+            traces = [
+                self._trace(owner, one) if one.object and not (one.add or one.keep) else None
+                for one in whole.each
+            ]
             for trace in filter(None, () if draft else traces):
                 deque(self._player.follow(trace), 0)
             frame_rate = self.uploads.facts(owner, form.video).frame_rate

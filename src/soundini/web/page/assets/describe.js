@@ -9,7 +9,7 @@ import * as chosen from "./chosen.js";
 import { change, draft, formOf, lastFrame, marksOf, NO_EFFECT, watch } from "./draft.js";
 import { debounce, duration, make, sentence, text } from "./dom.js";
 import { isRecording, materials, NO_SOUND, READY } from "./effects.js";
-import { fingerprint, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
+import { fingerprint, generatedFilm, generatedJob, isReady, jobOf, noteGenerated } from "./generated.js";
 import * as guesses from "./guesses.js";
 import { BUSY, cancel, find, submit, watchJobs } from "./jobs.js";
 import { seenFrame } from "./lane.js";
@@ -219,6 +219,16 @@ const showWords = (names = []) => {
 };
 watch(["description", "material"], showWords);
 watch(["description", "preset", "settings", "video", "start", "end", "span", "filmFrames", "object"], prepare);
+// A film whose region was repaired is made again at once. Its surfaces are not sampled again.
+let film = null;
+const remake = debounce(() => {
+  if (region.choosing) return;
+  if (film && draft.generate && !generatedJob() && fingerprint({ repairs: film.repairs }) === film.from) makePicture();
+  film = generatedFilm() && { from: fingerprint(), repairs: draft.repairs };
+}, 0);
+watch(null, remake);
+watchJobs(remake);
+region.watchChoosing(remake);
 watch(["generate"], () => (price = null));
 watch(["frame"], show);
 chosen.watchChosen(show);

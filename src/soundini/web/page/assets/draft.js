@@ -11,6 +11,7 @@ const NOTHING = {
   object: "", // the marks of an object that is followed
   layers: [], // [{frame, base, items}], parts of the scene and painted strokes, by frame; without them or an object, the effect finds its place
   track: false,
+  repairs: [], // what is added to the region, or kept from it: {field, frame, mark} for a click, {field, frame, base, items} for strokes
   preset: "fast",
   strength: 1,
   audio: "guide",
@@ -39,7 +40,7 @@ const NOTHING = {
 
 // A row is a bar of the timeline: a sound, when and where it acts, and how. The fields of the open row are the draft's own.
 const ROW = [
-  ...["sound", "volume", "loop", "offset", "points", "strength", "span", "object"],
+  ...["sound", "volume", "loop", "offset", "points", "strength", "span", "object", "repairs"],
   ...["layers", "track", "heardAs", "effectSettings", "place", "times", "description", "material", "generate"],
 ];
 // What a row holds of its effect, before one is chosen.
@@ -67,7 +68,7 @@ addEventListener("pagehide", () => {
   }
 });
 const TOGETHER = 1000; // milliseconds within which a slider's steps are one change
-const STEPWISE = ["layers", "times", "object"]; // fields of which each change counts by itself
+const STEPWISE = ["layers", "times", "object", "repairs"]; // fields of which each change counts by itself
 const MOST = 200;
 
 // Earlier releases kept a clicked object among the layers.
@@ -165,7 +166,10 @@ export const pinned = (row) => (row.span || isOwn(row) ? row : { ...row, span: [
 export const madeFrom = (some) =>
   JSON.stringify([
     draft.video?.id,
-    some.map((row) => rowOf({ ...pinned(row), sound: row.sound.id, volume: undefined })),
+    some.map((row) => ({
+      ...rowOf({ ...pinned(row), sound: row.sound.id, volume: undefined }),
+      repairs: row.repairs.length ? row.repairs : undefined, // as in the drafts of earlier releases
+    })),
     SHARED.map((name) => draft[name]),
   ]);
 export const isFull = () => rows().filter((row) => row.sound || row.object).length >= MOST_ROWS;
@@ -234,14 +238,13 @@ export const soundAt = (time, row, lasts) => {
   if (row.loop && lasts) return ((since % lasts) + lasts) % lasts;
   return since < 0 || since >= lasts ? null : since;
 };
+const frameOf = (mark) => frameAt(bound(mark.split("@")[1]?.trim(), draft.video) ?? partStart());
+const isShown = ({ frame }) => frame >= frameAt(partStart()) && frame <= lastFrame();
+export const isClick = (mark) => /^\d/.test(mark); // and no name of a part, which holds in all frames
+export const repairsOf = (row) => row.repairs.filter((one) => isShown(one) || (one.mark && !isClick(one.mark)));
 // Return the marks of a row's object that are in the part, each with its frame.
 export const marksOf = ({ object }) =>
-  (object ? object.split(";") : [])
-    .map((mark) => ({
-      text: mark,
-      frame: frameAt(bound(mark.split("@")[1]?.trim(), draft.video) ?? partStart()),
-    }))
-    .filter(({ frame }) => frame >= frameAt(partStart()) && frame <= lastFrame());
+  (object ? object.split(";") : []).map((mark) => ({ text: mark, frame: frameOf(mark) })).filter(isShown);
 export const objectOf = (row) =>
   marksOf(row)
     .map((mark) => mark.text)
@@ -346,8 +349,17 @@ const spansIn = (written) =>
     const [begin, end] = span?.split(/[-–]/).map(secondsOf) ?? [];
     return span && [begin || 0, end || null];
   });
+const repairOf = (field, item, first, video) => {
+  if (item.file) return { field, frame: item.frame, base: item.file, items: [] };
+  return {
+    field,
+    frame: Math.round(toFrames(video, bound(item.match(/@([\d.]+s?)/)?.[1], video)) || first),
+    mark: item,
+  };
+};
 // Convert a form, or one of its further sounds, to the fields of a row. Shapes become layers.
-const rowFields = (form, first, known) => {
+const rowFields = (form, first, video) => {
+  const known = video?.facts;
   const shapes = [];
   if (known && form.box) {
     const [left, top, wide, high] = form.box;
@@ -379,6 +391,7 @@ const rowFields = (form, first, known) => {
   return {
     sound: form.sound || form.description ? { id: form.sound, label: "" } : null,
     object: form.object ?? "",
+    repairs: ["add", "keep"].flatMap((field) => (form[field] ?? []).map((item) => repairOf(field, item, first, video))),
     layers,
     track: form.track ?? layers.length > 1,
     strength: form.strength,
@@ -405,7 +418,7 @@ export const fieldsOf = (form, video) => {
   const [start, end] = [bound(form.start, video), bound(form.end, video)];
   const first = Math.round(toFrames(video, start ?? 0));
   const [open, ...others] = [form, ...(form.also ?? [])].flatMap((one) =>
-    spansIn(one.during ?? "").map((span) => ({ ...rowFields(one, first, known), span })),
+    spansIn(one.during ?? "").map((span) => ({ ...rowFields(one, first, video), span })),
   );
   return {
     ...open,

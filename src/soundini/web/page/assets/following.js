@@ -1,6 +1,19 @@
-// Let the server follow the object of each bar, one after the other, while the visitor goes on working.
+// Let the server follow the objects of each bar, one after the other, while the visitor goes on working.
 import { Problem, streamLines } from "./api.js";
-import { draft, facts, formOf, marksOf, objectOf, partEnd, partStart, rows, timeOf, watch } from "./draft.js";
+import {
+  draft,
+  facts,
+  formOf,
+  isClick,
+  marksOf,
+  objectOf,
+  partEnd,
+  partStart,
+  repairsOf,
+  rows,
+  timeOf,
+  watch,
+} from "./draft.js";
 import { debounce } from "./dom.js";
 import { complain } from "./problems.js";
 
@@ -10,26 +23,30 @@ const listeners = [];
 let asking = null; // {request, abort}
 
 export const watchFollowing = (work) => listeners.push(work);
-const requestOf = (row) => {
+const requestOf = (object) => {
   const { video, start, end } = formOf("all");
-  return JSON.stringify({ video, start, end, object: objectOf(row) });
+  return JSON.stringify({ video, start, end, object });
 };
+const objectsOf = (row) => [objectOf(row), ...repairsOf(row).map(({ mark }) => isClick(mark) && mark)].filter(Boolean);
 const unfinished = () =>
-  [draft, ...draft.others].filter((row) => objectOf(row) && known.get(requestOf(row))?.share !== 1);
+  [draft, ...draft.others].flatMap(objectsOf).filter((object) => known.get(requestOf(object))?.share !== 1);
 // Return the share of the following that is done, or null if there is nothing to do.
 export const share = () => (unfinished().length ? (known.get(requestOf(unfinished()[0]))?.share ?? 0) : null);
-// Return a function that tells of a frame whether it is known by now where all objects are in it.
+// Return a function that tells of a frame whether it is known by now where all objects are in it. Repairs show once
+// all of their bar is followed.
 export const knownNow = () => {
-  const each = unfinished().map((row) => [
-    ...marksOf(row).flatMap(({ text, frame }) => (text.endsWith(`@${frame}`) ? [[frame, frame + 1]] : [])),
-    ...(known.get(requestOf(row))?.followed ?? []),
+  const isOpen = (row) => objectsOf(row).some((object) => unfinished().includes(object));
+  if (rows().some((row) => row.repairs.length && isOpen(row))) return () => false;
+  const each = unfinished().map((object) => [
+    ...marksOf({ object }).flatMap(({ text, frame }) => (text.endsWith(`@${frame}`) ? [[frame, frame + 1]] : [])),
+    ...(known.get(requestOf(object))?.followed ?? []),
   ]);
   return (frame) => each.every((runs) => runs.some(([first, stop]) => first <= frame && frame < stop));
 };
 // Return the stretches of seconds in which the object of a row is not followed yet, is lost, and may be a look-alike.
 export const stateOf = (row) => {
   if (!objectOf(row)) return { waiting: [], jumps: [], lost: row.object ? [[partStart(), partEnd()]] : [] };
-  const { followed = [], lost = [], jumps = [], share: done } = known.get(requestOf(row)) ?? {};
+  const { followed = [], lost = [], jumps = [], share: done } = known.get(requestOf(objectOf(row))) ?? {};
   const edges = done === 1 ? [] : [partStart(), ...followed.flat().map(timeOf), partEnd()];
   const waiting = edges.flatMap((edge, i) => (i % 2 || edges[i + 1] <= edge ? [] : [[edge, edges[i + 1]]]));
   const seconds = (frames) => frames.map(timeOf);
@@ -62,6 +79,6 @@ export const again = () => {
   asking?.abort.abort();
   asking = null;
   known.clear();
-  if (rows().some(objectOf)) start();
+  start();
 };
-watch(["video", "start", "end", "filmFrames", "object", "others"], start);
+watch(["video", "start", "end", "filmFrames", "object", "repairs", "others"], start);

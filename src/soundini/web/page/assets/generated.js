@@ -1,5 +1,5 @@
 // The paper's method makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
-import { draft, madeFrom, partEnd, partOf, partStart, soundRows } from "./draft.js";
+import { draft, madeFrom, partEnd, partOf, partStart, rows, soundRows } from "./draft.js";
 import { READY } from "./effects.js";
 import { find, notify } from "./jobs.js";
 
@@ -11,8 +11,15 @@ let made = stored(); // [fingerprint, id of the job]
 const CLOSE = 0.001; // seconds
 
 // The mix of the sounds and the part are left out: a download changes them without sampling.
-export const fingerprint = () =>
-  [...madeFrom(soundRows())].reduce((hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0, 0);
+// `changes` apply to the open row.
+export const fingerprint = (changes = {}) =>
+  [
+    ...madeFrom(
+      rows()
+        .with(draft.row, { ...draft, ...changes })
+        .filter((row) => row.sound),
+    ),
+  ].reduce((hash, sign) => (Math.imul(hash, 65599) + sign.codePointAt(0)) | 0, 0);
 export const noteGenerated = (id, from = fingerprint()) => {
   made = [...stored(), [from, id]].slice(-KEPT);
   try {

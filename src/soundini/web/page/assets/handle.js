@@ -18,12 +18,13 @@ export const element = make(
   foot,
   corner,
 );
-export const hint = make("span", { class: "hint", hidden: true }, text("spot.hint"));
+export const hint = make("span", { class: "hint", hidden: true });
 
 const between = (value, least, most) => Math.min(most, Math.max(least, value));
 const draw = () => {
   element.hidden = !shown || shown.frame !== draft.frame;
-  hint.hidden = !isMovable;
+  hint.textContent = text(isMovable ? "spot.hint" : "object.hint");
+  hint.hidden = !draft.sound;
   if (element.hidden) return;
   const [left, top] = shown.box.slice(0, 2).map((edge) => between(edge, 0, 1 - INSIDE));
   const [right, bottom] = [left, top].map((edge, i) => between(shown.box[2 + i], edge + INSIDE, 1));

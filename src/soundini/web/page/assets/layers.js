@@ -1,7 +1,18 @@
 // Where an edit acts: lists of parts of the scene, strokes and shapes. They are drawn on canvases, and uploaded as pictures if
 // an edit needs them.
 import { upload, url } from "./api.js";
-import { change, draft, effectFields, facts, formOf, isInPart, objectOf, rows, soundSettings } from "./draft.js";
+import {
+  change,
+  draft,
+  effectFields,
+  facts,
+  formOf,
+  isInPart,
+  objectOf,
+  repairsOf,
+  rows,
+  soundSettings,
+} from "./draft.js";
 import { isMute } from "./effects.js";
 import { generatedFilm, isReady } from "./generated.js";
 import { partsOf } from "./parts.js";
@@ -33,21 +44,27 @@ const putLayer = (frame, layer) => {
   change({ layers, track: draft.track && layers.length > 0 });
 };
 // Add a part of the scene, a stroke or a shape. A mask that follows the motion gets a keyframe where it is painted again.
-export const addItem = (frame, item) => {
+const addItem = (frame, item) => {
   const held = layerAt(frame);
-  const { width, height } = facts();
-  const all = {
-    tool: "box",
-    width: 0,
-    points: [
-      [0, 0],
-      [width, height],
-    ],
-  };
   const isKey = draft.track && held?.frame !== frame && item.tool !== "eraser";
-  const before = isKey ? [] : (held?.items ?? (item.tool === "eraser" ? [all] : []));
+  const before = isKey ? [] : (held?.items ?? []);
   const at = draft.track || draft.layers.length > 1 ? frame : (draft.layers[0]?.frame ?? frame);
   putLayer(at, { base: isKey ? null : (held?.base ?? null), items: [...before, item] });
+};
+// Return whether a stroke repairs the region. Otherwise it is painted on the mask, or begins one.
+export const isRepair = (tool) => {
+  if (draft.object || draft.layers.length) return Boolean(draft.object) || onlyParts();
+  return tool === "eraser" || (tool === "brush" && draft.description !== null);
+};
+// A repair also takes back what the other tool did in its frame.
+export const addStroke = (frame, item) => {
+  if (!isRepair(item.tool)) return addItem(frame, item);
+  const field = item.tool === "eraser" ? "keep" : "add";
+  const isHere = (one) => one.items && one.frame === frame;
+  const isNew = !draft.repairs.some((one) => isHere(one) && one.field === field);
+  const all = [...draft.repairs, ...(isNew ? [{ field, frame, base: null, items: [] }] : [])];
+  const drawn = (one) => ({ ...one, items: [...one.items, { ...item, erases: one.field !== field }] });
+  return change({ repairs: all.map((one) => (isHere(one) ? drawn(one) : one)) });
 };
 export const addPart = (frame, name) => addItem(frame, { tool: "part", name, frame });
 const storedAt = (frame) => (onlyParts() ? draft.layers[0] : layerAt(frame));
@@ -92,7 +109,7 @@ const baseOf = (file) => {
 };
 
 const trace = (pen, item) => {
-  pen.globalCompositeOperation = item.tool === "eraser" ? "destination-out" : "source-over";
+  pen.globalCompositeOperation = (item.erases ?? item.tool === "eraser") ? "destination-out" : "source-over";
   pen.fillStyle = pen.strokeStyle = COLOUR;
   const [first] = item.points;
   const last = item.points.at(-1);
@@ -130,7 +147,7 @@ export const paintLayer = async (canvas, video, layer, stroke = null) => {
   const mine = {};
   latest.set(canvas, mine);
   const items = [...(layer?.items ?? []), ...(stroke ? [stroke] : [])];
-  const base = layer?.base ? await baseOf(layer.base) : null;
+  const base = layer?.base ? await baseOf(layer.base) : layer?.picture;
   const pictures = await Promise.all(
     items.map(async (item) => item.name && (await partsOf(video, item.frame))?.picture(item.name)),
   );
@@ -170,14 +187,19 @@ const fileOf = async (layer) => {
   return files.get(key);
 };
 
-// Return the fields of a form for a row's place. Masks are uploaded once.
-export const place = async (row = draft) => {
+const regionOf = async (row) => {
   const { layers, track } = row;
   if (objectOf(row)) return { object: objectOf(row) };
   if (onlyParts(layers)) return { region: namesIn(layers[0]).join(",") };
   const masks = [];
   for (const layer of layers) masks.push({ frame: layer.frame, file: await fileOf(layer) });
   return masks.length ? { masks, track } : {};
+};
+// Return the fields of a form for a row's place. Masks are uploaded once.
+export const place = async (row = draft) => {
+  const fields = { ...(await regionOf(row)), add: [], keep: [] };
+  for (const one of repairsOf(row)) fields[one.field].push(one.mark ?? { frame: one.frame, file: await fileOf(one) });
+  return fields;
 };
 // Return whether a row is in the edit.
 export const isWanted = (row) => Boolean(row.sound) && isInPart(row) && Boolean(!row.object || objectOf(row));
@@ -191,13 +213,9 @@ export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
   const [first = draft, ...others] = all.filter(counts);
   const also = [];
   for (const row of others) {
-    const { masks = [], region = null, object = null, track = null } = await place(row);
     also.push({
       sound: row.sound.id,
-      masks,
-      region,
-      object,
-      track,
+      ...(await place(row)),
       strength: row.strength,
       ...effectFields(row),
       settings: soundSettings(row),

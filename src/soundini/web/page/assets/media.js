@@ -174,7 +174,7 @@ const audioFor = ({ facts: { has_sound: hasSound } }) =>
 const took = {
   video: (file, signal = null) => {
     if (file.facts.has_recipe && signal) return restore(file.id, signal, file);
-    const anywhere = { layers: [], track: false, object: "", offset: 0, place: "", times: null };
+    const anywhere = { layers: [], track: false, object: "", repairs: [], offset: 0, place: "", times: null };
     const hasSound = ({ sound }) => sound?.id !== "self" || file.facts.has_sound;
     const stays = ({ sound, span }) => sound && sound.id !== "self" && !(span?.[0] >= file.facts.seconds);
     const others = draft.others.filter(stays).map((row) => ({ ...row, ...anywhere }));
@@ -383,7 +383,7 @@ export const lookAfter = async () => {
   );
   if (here.includes(false)) put({ others: draft.others.filter((row, i) => here[i]), row: 0 });
   for (const [kind, left] of [
-    ["video", { video: null, layers: [], object: "", frame: 0 }],
+    ["video", { video: null, layers: [], object: "", repairs: [], frame: 0 }],
     ["sound", { sound: null }],
   ]) {
     const held = draft[kind];

@@ -1,5 +1,5 @@
-// Click an object, and choose what happens to it. Clicks on other frames correct it there.
-import { outline, post, roughOutline } from "./api.js";
+// Click an object, and choose what happens to it. It becomes the region of its bar, joins that, or is kept from it.
+import { orElse, outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
 import { change, draft, formOf, framesBefore, marksOf, objectOf, openRow, watch } from "./draft.js";
 import { make, text } from "./dom.js";
@@ -7,14 +7,16 @@ import * as describe from "./describe.js";
 import { redraw as drawAgain } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
-import { addPart, dropPart, namesIn } from "./layers.js";
+import { addPart, dropPart, namesIn, wholeForm } from "./layers.js";
 import { partsOf, SURFACES } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { goTo } from "./playback.js";
+import { complain } from "./problems.js";
 
 const KEPT = 12;
 const outlines = new Map(); // by their requests
 export let isRepaired = false; // whether the next click ends the choice
+export let picked = null; // {numbers, mark, frame, picture}: what was clicked, until its fate is chosen
 
 // Return the picture of an object in a frame, opaque inside. Null if it is not seen there.
 const outlineOf = (object, at) => {
@@ -42,20 +44,41 @@ const read = (bitmap) => {
   return isSeen ? picture : null;
 };
 export const pictureAt = async (frame) =>
-  objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(() => null) : null;
+  objectOf(draft) ? outlineOf(objectOf(draft), frame).catch(orElse(null)) : null;
+// Return the picture of all that the open bar changes in a frame.
+export const regionAt = async (at) => {
+  const isOpen = (row, place) => place === draft.row;
+  return outline({ ...(await wholeForm("all", {}, isOpen)), at }).then(read, orElse(null));
+};
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
-export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, () => null);
+export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
 
-// Take the object at a point or in a box of the current frame. Unless the bar has an object, a part of the scene will do.
-// Returns whether there was any.
-export const take = async (numbers) => {
+const clickAt = (numbers) => `${numbers.map((share) => share.toFixed(4))}@${draft.frame}`;
+// Find the object or the surface at a point or in a box of the current frame, and return whether there is any. If the bar has an
+// effect, the visitor is asked for its fate. A surface needs no question if it is `chosen` for an effect that places itself.
+export const pick = async (numbers, isChosen) => {
+  picked = null;
+  const { frame, row } = draft;
+  if (!draft.sound || isRepaired || (draft.object && !marksOf(draft).length)) return take(numbers);
+  const { video, start, end } = formOf("all");
+  const asked = post("/picks", { video, start, end, object: clickAt(numbers) });
+  const [{ mark }, parts] = await Promise.all([asked, partsOf(video, frame)]);
+  const name = numbers.length === 2 && parts?.at(...numbers);
+  if (!mark && !SURFACES.includes(name)) return false;
+  if (!mark && isChosen && !draft.object && draft.description === null) return take(numbers);
+  const picture = mark ? await outlineOf(mark, frame) : parts.picture(name);
+  if (choosing && draft.frame === frame && draft.row === row) picked = { numbers, mark: mark ?? name, frame, picture };
+  return true;
+};
+// Make it the region of the bar, or correct the bar's object in this frame. Unless the bar has an object, a surface will do.
+const take = async (numbers) => {
   const { frame, row } = draft;
   const { video, start, end } = formOf("all");
   const withMark = (mark) => {
     const marks = marksOf(draft).map((old) => (old.frame === frame ? mark : old.text));
     return [...new Set([...marks, mark])];
   };
-  const click = `${numbers.map((share) => share.toFixed(4))}@${frame}`;
+  const click = clickAt(numbers);
   const object = withMark(click)
     .slice(0, withMark(click).indexOf(click) + 1)
     .join(";");
@@ -81,18 +104,29 @@ export const repair = (place, lost) => {
 
 const fate = (name, work) => {
   const onclick = () => {
+    const thing = picked;
     choose(false);
-    work();
+    work(thing);
   };
   return make("button", { type: "button", class: "small strong", onclick }, text(`object.${name}`));
 };
-export const fates = make(
-  "div",
-  { class: "row fates", role: "group", "aria-label": text("object.fate") },
+const group = (...buttons) =>
+  make("div", { class: "row fates", role: "group", "aria-label": text("object.fate") }, ...buttons);
+export const fates = group(
   fate("burns", () => chooseEffect("fire")),
   fate("glows", () => chooseEffect("music")),
   fate("turns", () => describe.choose()),
 );
+const mend =
+  (field) =>
+  ({ mark, frame }) =>
+    change({ repairs: [...draft.repairs.filter((one) => one.mark !== mark), { field, frame, mark }] });
+export const adding = fate("joins", mend("add"));
+const alone = ({ numbers, mark, frame }) =>
+  SURFACES.includes(mark)
+    ? change({ object: "", layers: [{ frame, base: null, items: [{ tool: "part", name: mark, frame }] }] })
+    : take(numbers).catch((error) => complain("masks", error.message));
+export const repairs = group(fate("stays", mend("keep")), adding, fate("alone", alone));
 const sam = askingFor("sam", () => {
   outlines.clear();
   following.again();
@@ -101,7 +135,9 @@ const sam = askingFor("sam", () => {
 export const { element: asking } = sam;
 let wasAsked = false;
 // The server loads its network while the visitor aims.
+watch(["frame", "row", "video"], () => (picked = null));
 watchChoosing(() => {
+  picked = null;
   if (!choosing) return;
   isRepaired = false;
   if (!wasAsked) sam.need();

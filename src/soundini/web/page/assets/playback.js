@@ -7,7 +7,7 @@ import { playAt, rest } from "./edit.js";
 import * as following from "./following.js";
 import { isConverting, isUnplayable } from "./playable.js";
 import { complain } from "./problems.js";
-import { screen, showEdit, source } from "./stage.js";
+import { showEdit, source } from "./stage.js";
 
 export let plays = false;
 let shownFrame = -1;
@@ -79,7 +79,6 @@ const follow = () => {
 };
 export const toggle = () => (plays ? stop() : playEdit());
 play.addEventListener("click", toggle);
-screen.addEventListener("click", ({ target }) => !target.closest(".wipe, .spot, .above") && toggle());
 source.addEventListener("pause", () => plays && source.paused && source.readyState && stop()); // paused by the system, for example by a phone call
 source.addEventListener("loadstart", () => {
   play.disabled = false;

@@ -1,4 +1,5 @@
-// Choose where the open bar acts: on an object, on a part of the scene, or where it is painted. Meanwhile no edit is shown.
+// Choose where the open bar acts: on an object, on a part of the scene, or where it is painted, and repair that region.
+// Meanwhile no edit is shown.
 import { change, draft, facts, marksOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
@@ -6,7 +7,8 @@ import * as suited from "./chosen.js";
 import * as following from "./following.js";
 import { isReady } from "./generated.js";
 import { watchJobs } from "./jobs.js";
-import { addItem, clear, dropPart, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
+import { addStroke, clear, dropPart, isRepair, isWanted, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
+import { plays, toggle } from "./playback.js";
 import { screen } from "./stage.js";
 import * as objects from "./objects.js";
 import { button as zoomButton, zoomByKey, zoomTo } from "./zoom.js";
@@ -37,6 +39,7 @@ const toolButton = (name, onclick) =>
   );
 const pick = (name) => {
   tool = name;
+  redraw();
   showTools();
 };
 const tools = ["choose", "brush", "eraser", "box", "ellipse"].map((name) => [name, toolButton(name, () => pick(name))]);
@@ -49,10 +52,13 @@ const size = make("input", {
   "aria-label": text("paint.size"),
   title: text("paint.size"),
 });
-// Remove the correction in this frame, or else everything.
+// Remove the repairs or the correction in this frame, or else everything.
 const clearButton = toolButton("clear", () => {
+  const repairs = draft.repairs.filter(({ frame }) => frame !== draft.frame);
   const others = marksOf(draft).filter((mark, i) => !i || mark.frame !== draft.frame);
-  if (!draft.object) clear(draft.frame);
+  if (repairs.length < draft.repairs.length) change({ repairs });
+  else if (!draft.object && !draft.layers.length) change({ repairs: [] });
+  else if (!draft.object) clear(draft.frame);
   else change({ object: others.length < marksOf(draft).length ? others.map((mark) => mark.text).join(";") : "" });
 });
 const follow = make(
@@ -61,13 +67,14 @@ const follow = make(
   text("mask.track"),
 );
 const leave = () => choose(false);
+const done = make("button", { type: "button", class: "small", onclick: leave });
 const toolGroup = make("div", { class: "group" }, ...tools.map(([, toolsButton]) => toolsButton));
 const hint = make("p", { class: "region-hint", role: "status" });
 const chosen = make("div", { class: "row chosen", role: "group", "aria-label": text("part.chosen") });
 export const element = make(
   "div",
   { class: "regions", hidden: true },
-  make("div", { class: "row said" }, hint, chosen, objects.fates),
+  make("div", { class: "row said" }, hint, chosen, objects.fates, objects.repairs),
   make(
     "div",
     { class: "row tools", role: "toolbar", "aria-label": text("paint.tools") },
@@ -76,7 +83,7 @@ export const element = make(
     toolGroup,
     clearButton,
     zoomButton,
-    make("button", { type: "button", class: "small", onclick: leave }, text("paint.done")),
+    done,
   ),
 );
 export const button = make(
@@ -97,11 +104,12 @@ watchChoosing(() => {
   const hadFocus = [element, above].some((part) => part.contains(document.activeElement));
   if (!choosing) zoomTo(1);
   if (!choosing && hadFocus) button.focus({ preventScroll: true });
+  if (!choosing) tool = "choose";
   notice = "";
   button.setAttribute("aria-pressed", String(choosing));
   document.body.classList.toggle("is-choosing", choosing);
   element.hidden = mask.hidden = above.hidden = !choosing;
-  redraw();
+  look();
   showTools();
 });
 
@@ -127,21 +135,36 @@ let drawings = 0;
 let isOutlined = false;
 // The region stays in sight until there is an edit to show in it.
 const isShaded = () => choosing || !draft.sound || !isReady(draft);
+const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
+let found = null; // {picture, items}: the region as the server found it, and the strokes since
+let looks = 0;
+// Ask the server for the region, unless it is only painted.
+const look = async () => {
+  const mine = ++looks;
+  redraw();
+  const isAutomatic = !draft.object && !draft.layers.length;
+  const isAsked = isWanted(draft) && (draft.repairs.length || (isAutomatic && choosing));
+  const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame));
+  if (mine !== looks) return;
+  found = picture ? { picture, items: [] } : null;
+  redraw();
+};
+const lookSoon = debounce(look, 150);
 const redraw = async () => {
   const mine = ++drawings;
   shade.hidden = !isShaded();
-  const object = isShaded() && (guessed ?? (await objects.pictureAt(draft.frame)));
+  const picture = objects.picked?.picture ?? guessed;
   const painting = stroke?.tool === "choose" ? null : stroke;
-  const layer = layerAt(draft.frame) ?? (choosing ? null : suited.layerAt(draft.frame));
-  if (mine === drawings) await paintLayer(mask, draft.video?.id, layer, painting);
+  const begins = placesItself() && tool !== "choose" && !isRepair(tool);
+  const own = layerAt(draft.frame) ?? (choosing ? null : suited.layerAt(draft.frame));
+  const layer = picture ? { picture } : (!begins && found) || own;
+  await paintLayer(mask, draft.video?.id, layer, painting);
   if (mine !== drawings) return;
-  isOutlined = Boolean(object) && !guessed;
-  if (object) mask.getContext("2d").drawImage(object, 0, 0, mask.width, mask.height);
+  isOutlined = Boolean(found) && !picture;
   shade.getContext("2d").clearRect(0, 0, shade.width, shade.height);
-  if (object || painting || layer) darken();
+  if (painting || layer) darken();
   showTools();
 };
-const redrawSoon = debounce(redraw, 150);
 const brushWidth = () => (Number(size.value) / 100) * Math.min(mask.width, mask.height);
 const paints = () => ["brush", "eraser"].includes(tool);
 // Draw the pointer, and the box that it is pulling around an object.
@@ -166,7 +189,7 @@ const say = (words) => {
   screen.classList.toggle("is-looking", words === text("object.looking"));
   showTools();
 };
-const click = async (first, last) => {
+const click = async (first, last, isChosen = true) => {
   const [from, to] = [first, last].map(([x, y]) => [x / mask.width, y / mask.height]);
   const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
   const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
@@ -178,7 +201,7 @@ const click = async (first, last) => {
   };
   if (!isBox) objects.guess(from).then(show);
   try {
-    say((await objects.take(isBox ? box : from)) ? "" : text(draft.object ? "object.none" : "part.none"));
+    say((await objects.pick(isBox ? box : from, isChosen)) ? "" : text(draft.object ? "object.none" : "part.none"));
   } catch (error) {
     say(sentence(error.message));
   }
@@ -193,12 +216,16 @@ const finish = () => {
   const item = stroke;
   stroke = null;
   if (item?.tool === "choose") click(item.points[0], item.points.at(-1));
-  else if (item && !draft.object) addItem(draft.frame, item);
+  else if (item) {
+    if (isRepair(item.tool)) found?.items.push(item);
+    else found = null;
+    addStroke(draft.frame, item);
+  }
   aim();
 };
 const inside = (place) => place.map((at, i) => Math.min(Math.max(Math.round(at), 0), i ? mask.height : mask.width));
 const at = ({ clientX, clientY }) => {
-  const { left, top, width, height } = above.getBoundingClientRect();
+  const { left, top, width, height } = screen.getBoundingClientRect();
   return inside([((clientX - left) / width) * mask.width, ((clientY - top) / height) * mask.height]);
 };
 const moveTo = (place) => {
@@ -217,6 +244,14 @@ above.addEventListener("pointermove", (event) => {
   if (event.isPrimary) moveTo(at(event));
 });
 above.addEventListener("pointerup", finish);
+// A click pauses, and one on the paused edit asks what should happen to the thing there.
+screen.addEventListener("click", (event) => {
+  if (event.target.closest(".wipe, .spot, .above")) return;
+  if (plays || !draft.sound) return void toggle();
+  const place = at(event);
+  choose(true);
+  click(place, place, false);
+});
 // Two fingers scroll and zoom, and do not paint.
 above.addEventListener("pointercancel", () => {
   stroke = null;
@@ -265,23 +300,29 @@ const chip = (name) =>
     icon(ICONS.close),
   );
 const advice = (layer) => {
-  if (draft.object && isOutlined) return text(objects.isRepaired ? "object.check" : "object.fate");
+  if (objects.picked) return text("object.fate");
+  if (objects.isRepaired && isOutlined) return text("object.check");
+  if (isOutlined && draft.sound && (tool === "choose" || isRepair(tool))) return text("paint.repair");
+  if (draft.object && isOutlined) return text("object.fate");
   if (draft.object) return text(following.knownNow()(draft.frame) ? "object.again" : "object.not_yet");
-  if (!layer) return text("paint.help");
+  if (!layer) return text(tool === "choose" ? "paint.help" : "paint.place");
   return draft.track && !onlyParts() && layer.frame !== draft.frame ? text("mask.unseen") : "";
 };
 const showTools = () => {
   const layer = layerAt(draft.frame);
-  toolGroup.hidden = Boolean(draft.object); // paint cannot be followed with it
-  if (draft.object) tool = "choose";
+  toolGroup.hidden = Boolean(objects.picked || (draft.object && !draft.sound)); // the fates take its place
+  if (toolGroup.hidden) tool = "choose";
+  done.textContent = text(objects.picked ? "action.cancel" : "paint.done");
+  objects.repairs.hidden = !objects.picked;
+  objects.adding.hidden = placesItself();
   for (const [name, toolsButton] of tools) toolsButton.setAttribute("aria-pressed", String(name === tool));
   screen.classList.toggle("is-painting", choosing && tool !== "choose");
   size.hidden = !paints();
-  clearButton.disabled = !layer && !draft.object;
+  clearButton.disabled = !layer && !draft.object && !draft.repairs.length;
   follow.setAttribute("aria-pressed", String(draft.track));
   follow.hidden = !layer || onlyParts();
   button.classList.toggle("is-set", !clearButton.disabled);
-  objects.fates.hidden = !isOutlined || !draft.object || objects.isRepaired || Boolean(notice);
+  objects.fates.hidden = !isOutlined || !draft.object || Boolean(draft.sound) || objects.isRepaired || Boolean(notice);
   const names = namesIn(layer);
   if (chosen.dataset.names !== String(names)) chosen.replaceChildren(...names.map(chip));
   chosen.dataset.names = String(names);
@@ -294,20 +335,23 @@ const showVideo = () => {
   const smaller = Math.min(1, SHADE_SIDE / Math.max(width, height));
   for (const canvas of [mask, above]) Object.assign(canvas, { width, height });
   Object.assign(shade, { width: Math.round(width * smaller), height: Math.round(height * smaller) });
+  found = null;
   choose(false);
 };
 watch(["video"], showVideo);
-watch(["frame", "layers", "track", "object"], (names) => {
+watch(["frame", "layers", "track", "object", "repairs", "sound", "heardAs", "description"], (names) => {
   notice = "";
   showTools();
-  if (String(names) === "frame" && (onlyParts() || !draft.layers.length)) redrawSoon();
-  else redraw();
+  if (String(names) === "frame") lookSoon();
+  else look();
 });
-const followEdit = () => shade.hidden === isShaded() && redraw();
+const followEdit = () => shade.hidden === isShaded() && look();
 watch(null, followEdit);
 watchJobs(followEdit);
 suited.watchChosen(redraw);
-following.watchFollowing(() => isShaded() && !isOutlined && following.knownNow()(draft.frame) && redrawSoon());
+following.watchFollowing(
+  () => isShaded() && (!isOutlined || draft.repairs.length) && following.knownNow()(draft.frame) && lookSoon(),
+);
 export const start = () => {
   element.append(objects.asking);
   screen.append(mask, shade, above);

@@ -18,6 +18,7 @@ import { brief, debounce, icon, ICONS, make, seconds, text } from "./dom.js";
 import { isDrawn, watchEdit } from "./edit.js";
 import { generatedJob } from "./generated.js";
 import * as bars from "./bars.js";
+import { choose } from "./choosing.js";
 import { recording } from "./lane.js";
 import { goTo, now, play, plays, watchPlaying } from "./playback.js";
 import { complain, problemOf } from "./problems.js";
@@ -229,15 +230,18 @@ const showDrawn = debounce(() => {
   drawnPart.style.backgroundImage = `linear-gradient(90deg, ${stops.join(", ")}, ${colour(steps.at(-1))} 100%)`;
 }, 50);
 const showMarks = () => {
-  const keys = draft.object ? marksOf(draft) : draft.track ? draft.layers : [];
+  const keys = [...(draft.object ? marksOf(draft) : draft.track ? draft.layers : []), ...draft.repairs];
   marks.replaceChildren(
-    ...keys.map(({ frame }) => {
+    ...[...new Set(keys.map(({ frame }) => frame))].map((frame) => {
       const mark = make("button", {
         type: "button",
         class: "mark",
         "aria-label": text("paint.frame", { frame }),
         title: text("paint.frame", { frame }),
-        onclick: () => goTo(frame),
+        onclick: () => {
+          goTo(frame);
+          choose(true);
+        },
       });
       mark.style.left = share(timeOf(frame + 0.5));
       return mark;
@@ -266,5 +270,5 @@ watchEdit(showDrawn);
 watch(["video"], showVideo);
 watch(["start", "end"], () => facts() && (track.querySelector(".handle:active") ? showPart() : look()));
 watch(["frame"], showHead);
-watch(["layers", "track", "object"], showMarks);
+watch(["layers", "track", "object", "repairs"], showMarks);
 watch(["filmFrames"], showVideo);

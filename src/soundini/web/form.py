@@ -109,7 +109,7 @@ class EditForm(Section):
     object: str | None = Field(default=None, max_length=2000)
     """An object that is followed, as for ``--object``: ``0.4,0.6@48``, several joined by semicolons, or ``subject``."""
     add: Repairs = ()
-    """What joins the region through its shot: each an ``object``, parts of the scene, or a mask that is carried from its frame."""
+    """What joins the region through its shot: an ``object``, parts of the scene, or a mask that is carried from its frame."""
     keep: Repairs = ()
     """What stays as it is through its shot, as for ``--keep``; written like ``add``."""
     track: bool | None = None

@@ -1,0 +1,149 @@
+"""From an upload to a decoded download, for each way and each kind of region."""
+
+import cv2
+import pytest
+
+import media_factory as make
+import paper_factory
+from soundini.media.video import Video
+from web_visitor import DRAFT, LONG, PLAYS
+
+TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
+BALL, GROUND, SKY = (0.3, 0.72), (0.75, 0.85), (0.75, 0.12)
+CHANGED = 12
+"""Levels of 255. Encoding changes less."""
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory):
+    """A red ball lies in a field."""
+    frame = make.field().copy()
+    height, width = frame.shape[:2]
+    middle = round(BALL[0] * width), round(BALL[1] * height)
+    cv2.circle(frame, middle, round(0.14 * height), (200, 30, 30), -1)
+    return make.write_video(tmp_path_factory.mktemp("ball") / "ball.mp4", [frame] * 6, fps=6), frame
+
+
+def click(visitor, point, fate):
+    visitor.tap(*point)
+    visitor.click(fate)
+
+
+def automatic(visitor):
+    visitor.choose_where()
+    visitor.until_painted(GROUND)
+    assert visitor.painted(SKY) == [0]
+    visitor.click("Done")
+    return [GROUND], [SKY]
+
+
+def part(visitor):
+    click(visitor, SKY, "changes alone")
+    return [SKY], [GROUND]
+
+
+def clicked(visitor):
+    click(visitor, BALL, "changes alone")
+    visitor.until(f"{DRAFT}.object")
+    return [BALL], [SKY]
+
+
+def painted(visitor):
+    visitor.paint((0.55, 0.6), (0.98, 0.98), tool="Box").click("Done")
+    return [GROUND], [BALL, SKY]
+
+
+def kept(visitor):
+    click(visitor, BALL, "stays as it is")
+    visitor.page.get_by_role("button", name="Marked in frame").wait_for()
+    return [GROUND], [BALL, SKY]
+
+
+def added(visitor):
+    painted(visitor)
+    click(visitor, BALL, "changes too")
+    return [GROUND, BALL], [SKY]
+
+
+def erased(visitor):
+    visitor.paint((0.7, 0.85), (0.8, 0.85), tool="Eraser").click("Done")
+    return [(0.5, 0.9)], [GROUND, SKY]
+
+
+def open_way(visitor, server, way):
+    page = visitor.page
+    if way == "effect":
+        visitor.take("sea")
+    elif way == "material":
+        visitor.click("gold")
+        visitor.click("Pause")
+    else:
+        if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
+            paper_factory.import_tiny_clip(server.folder)
+        visitor.take("sea")
+        visitor.click("The paper's method")
+        visitor.set(*TINY, "window.stride=5")
+    visitor.go_to(3)
+
+
+def downloaded(visitor):
+    with visitor.page.expect_download(timeout=LONG) as download:
+        visitor.save("film")
+    with Video(download.value.path()) as film:
+        return [frame.rgb for frame in film.frames()]
+
+
+def change_at(point, edited, source):
+    row, column = round(point[1] * source.shape[0]), round(point[0] * source.shape[1])
+    return cv2.absdiff(edited, source)[row - 2 : row + 3, column - 2 : column + 3].max(2).mean()
+
+
+@pytest.mark.parametrize("region", [automatic, part, clicked, painted, kept, added, erased])
+@pytest.mark.parametrize("way", ["effect", "material", "paper"])
+def test_the_download_changes_the_region(visit, server, clip, way, region):
+    path, source = clip
+    visitor = visit()
+    visitor.choose("video", path)
+    visitor.frame(0)
+    open_way(visitor, server, way)
+    changed, unchanged = region(visitor)
+    if way == "paper":
+        visitor.click("Generate")
+        visitor.until(PLAYS)
+        visitor.click("Pause")
+    visitor.drawn()
+    frames = downloaded(visitor)
+    assert len(frames) == 6
+    changes = [change_at(point, frames[3], source) for point in (*changed, *unchanged)]
+    assert min(changes[: len(changed)]) > CHANGED > max(changes[len(changed) :]), changes
+    assert visitor.trouble == []
+
+
+def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, server, clip):
+    path, source = clip
+    visitor = visit()
+    page = visitor.page
+    visitor.choose("video", path)
+    visitor.frame(0)
+    open_way(visitor, server, "paper")
+    visitor.click("Generate")
+    visitor.until(PLAYS)
+    visitor.click("Pause")
+    visitor.go_to(1)
+    kept(visitor)
+    visitor.until(PLAYS)
+    visitor.click("Pause")
+    repaired, first = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")
+    assert (bool(first["losses"]), bool(repaired["losses"])) == (True, False)
+    for _ in range(3):
+        page.get_by_label("End of the bar").press("ArrowLeft")
+    frames = downloaded(visitor)
+    assert change_at(GROUND, frames[2], source) > CHANGED > change_at(GROUND, frames[5], source)
+    assert change_at(BALL, frames[2], source) < CHANGED
+
+    visitor.click("Marked in frame 1")
+    visitor.click("Clear")
+    visitor.until(f"!{DRAFT}.repairs.length")
+    visitor.click("Undo", within=".top")
+    visitor.until(f"{DRAFT}.repairs.length === 1")
+    assert visitor.trouble == []

@@ -9,7 +9,7 @@ from soundini.media.video import Video
 from web_visitor import DRAFT, LONG, PLAYS
 
 TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
-BALL, GROUND, SKY = (0.3, 0.72), (0.75, 0.85), (0.75, 0.12)
+BALL, GROUND, NEAR, SKY = (0.3, 0.72), (0.75, 0.85), (0.52, 0.92), (0.75, 0.12)
 CHANGED = 12
 """Levels of 255. Encoding changes less."""
 
@@ -30,16 +30,22 @@ def click(visitor, point, fate):
 
 
 def automatic(visitor):
+    """Whatever is chosen, it is what the outline shows."""
     visitor.choose_where()
-    visitor.until_painted(GROUND)
-    assert visitor.painted(SKY) == [0]
+    visitor.page.get_by_text("The outlined region changes").wait_for(timeout=LONG)
+    points = GROUND, BALL, NEAR, SKY
+    shown = dict(zip(points, visitor.painted(*points), strict=True))
     visitor.click("Done")
-    return [GROUND], [SKY]
+    changed = [point for point in points if shown[point] > 250]
+    assert changed
+    assert not shown[SKY]
+    return changed, [point for point in points if not shown[point]]
 
 
 def part(visitor):
-    click(visitor, SKY, "changes alone")
-    return [SKY], [GROUND]
+    click(visitor, GROUND, "changes alone")
+    visitor.until(f"{DRAFT}.layers.length")
+    return [GROUND], [SKY]
 
 
 def clicked(visitor):
@@ -54,6 +60,7 @@ def painted(visitor):
 
 
 def kept(visitor):
+    part(visitor)
     click(visitor, BALL, "stays as it is")
     visitor.page.get_by_role("button", name="Marked in frame").wait_for()
     return [GROUND], [BALL, SKY]
@@ -66,8 +73,9 @@ def added(visitor):
 
 
 def erased(visitor):
-    visitor.paint((0.7, 0.85), (0.8, 0.85), tool="Eraser").click("Done")
-    return [(0.5, 0.9)], [GROUND, SKY]
+    ((x, y), *changed), unchanged = automatic(visitor)
+    visitor.paint((x - 0.05, y), (x + 0.05, y), tool="Eraser").click("Done")
+    return changed, [(x, y), *unchanged]
 
 
 def open_way(visitor, server, way):
@@ -115,7 +123,7 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     frames = downloaded(visitor)
     assert len(frames) == 6
     changes = [change_at(point, frames[3], source) for point in (*changed, *unchanged)]
-    assert min(changes[: len(changed)]) > CHANGED > max(changes[len(changed) :]), changes
+    assert min(changes[: len(changed)], default=255) > CHANGED > max(changes[len(changed) :]), changes
     assert visitor.trouble == []
 
 
@@ -130,7 +138,7 @@ def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, s
     visitor.until(PLAYS)
     visitor.click("Pause")
     visitor.go_to(1)
-    kept(visitor)
+    click(visitor, BALL, "stays as it is")
     visitor.until(PLAYS)
     visitor.click("Pause")
     repaired, first = page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")

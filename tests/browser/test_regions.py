@@ -123,7 +123,9 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     frames = downloaded(visitor)
     assert len(frames) == 6
     changes = [change_at(point, frames[3], source) for point in (*changed, *unchanged)]
-    assert min(changes[: len(changed)], default=255) > CHANGED > max(changes[len(changed) :]), changes
+    assert min(changes[: len(changed)], default=255) > CHANGED > max(changes[len(changed) :]), (
+        changes
+    )
     assert visitor.trouble == []
 
 

@@ -6,7 +6,7 @@ from collections.abc import Container, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Annotated, Literal
 
-from pydantic import Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from soundini.config.presets import override
 from soundini.config.recipe import Method, Recipe
@@ -16,6 +16,7 @@ from soundini.errors import ConfigError, Message
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LIGHT_PACK, SMALL_PACK
 from soundini.request.edit import preset_for
+from soundini.request.paths import is_mask_file
 from soundini.web.limits import Limits, about
 
 if TYPE_CHECKING:
@@ -55,10 +56,15 @@ class PaintedMask(Section):
     """A picture of the video's size; what is white, or covered by its alpha, is edited."""
 
 
-THING = r"^([a-z, ]+|(subject|not:|[-0-9.,:;@s ])+)$"
-"""Parts of the scene, or the marks of an object. No path is written so."""
-Thing = Annotated[str, Field(max_length=2000, pattern=THING)]
-Repairs = Annotated[tuple[Thing | PaintedMask, ...], Field(max_length=50)]
+def _no_path(item: str | PaintedMask) -> str | PaintedMask:
+    if isinstance(item, str) and is_mask_file(item):
+        raise ValueError(Message("a path names no file here; upload the mask, and give its id"))
+    return item
+
+
+_Named = Annotated[str, Field(min_length=1, max_length=2000)]
+_Repair = Annotated[_Named | PaintedMask, AfterValidator(_no_path)]
+Repairs = Annotated[tuple[_Repair, ...], Field(max_length=50)]
 
 
 class FurtherSound(Section):

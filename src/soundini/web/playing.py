@@ -252,7 +252,8 @@ class FramePlayer:
         edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
         with self._working:
             if played.form.is_described or played.request.mask.has_region:
-                return edit.passes[0].region.masks[0]
+                mask, kept = edit.passes[0].region.of_frame(0)
+                return mask if kept is None else mask * (1 - kept)
             (source,) = (frame.rgb for frame in edit.sources())
             (edited,) = (event.rgb for event in edit.run([source]) if isinstance(event, FrameDone))
         is_changed = cv2.absdiff(edited, source).max(2) > _VISIBLE

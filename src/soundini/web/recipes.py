@@ -1,7 +1,6 @@
 """Restore the form of an edit from its recipe."""
 
 import json
-import re
 from collections.abc import Callable, Iterable, Mapping
 from operator import attrgetter
 from pathlib import Path, PurePath
@@ -24,10 +23,10 @@ from soundini.request.edit import (
     recipe_of_next_sound,
 )
 from soundini.request.part import part_bounds
-from soundini.request.paths import keyed_path, sidecar_path
+from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
 from soundini.request.starting import carried_over
-from soundini.web.form import FIELD_SETTINGS, READY, THING, EditForm, FurtherSound
+from soundini.web.form import FIELD_SETTINGS, READY, EditForm, FurtherSound
 from soundini.web.limits import in_labels
 from soundini.web.uploads import CONTENTS, Uploads, clean_label, recipe_file
 from soundini.web.views import FileKind, Restored
@@ -203,7 +202,7 @@ def _repairs(
     """Return the fields ``add`` and ``keep`` of a form, and whether all of their masks were found."""
 
     def item(text: str) -> object:
-        if re.fullmatch(THING, text):
+        if not is_mask_file(text):
             return text
         frame, path = keyed_path(text)
         return (file := find("mask", path)) and {"frame": frame or 0, "file": file}

@@ -172,8 +172,9 @@ const fileOf = async (layer) => {
     const canvas = document.createElement("canvas");
     [canvas.width, canvas.height] = [width, height];
     await paintLayer(canvas, draft.video.id, layer);
-    // White on black: the server would warn of a mask that is partly transparent.
     const pen = canvas.getContext("2d");
+    if (layer.field && !pen.getImageData(0, 0, width, height).data.some(Boolean)) return null; // all was taken back
+    // White on black: the server would warn of a mask that is partly transparent.
     for (const [operation, colour] of [
       ["source-in", "#fff"],
       ["destination-over", "#000"],
@@ -198,7 +199,10 @@ const regionOf = async (row) => {
 // Return the fields of a form for a row's place. Masks are uploaded once.
 export const place = async (row = draft) => {
   const fields = { ...(await regionOf(row)), add: [], keep: [] };
-  for (const one of repairsOf(row)) fields[one.field].push(one.mark ?? { frame: one.frame, file: await fileOf(one) });
+  for (const one of repairsOf(row)) {
+    const file = !one.mark && (await fileOf(one));
+    if (one.mark || file) fields[one.field].push(one.mark ?? { frame: one.frame, file });
+  }
   return fields;
 };
 // Return whether a row is in the edit.

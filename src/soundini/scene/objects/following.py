@@ -30,7 +30,16 @@ from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
-from soundini.scene.objects.odds import AGREED, SURE, Sighting, Step, nowhere, overlap, unexplained
+from soundini.scene.objects.odds import (
+    AGREED,
+    SURE,
+    Sighting,
+    Step,
+    displacement,
+    nowhere,
+    overlap,
+    unexplained,
+)
 from soundini.scene.objects.prompts import Parse, Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
 from soundini.scene.parser import Parser
@@ -61,6 +70,8 @@ _STEADY = 0.55
 """Mean trust in the flow of one frame from which a piece counts as having been there before."""
 _JUMP = 0.3
 """Share of an object that its mask must gain or lose in unchanged pixels to have jumped. In DAVIS it stays below 0.2."""
+_ELSEWHERE = 1 / 3
+"""Share of its size by which it must also have moved. A white dog that leaps before white ground changes few pixels too."""
 _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
@@ -303,7 +314,8 @@ class _Follower:
                 if overlap(before, odds) > AGREED:  # a mix of two different masks is speckled
                     odds = odds + _INERTIA * confidence * (before - odds)
                 moved = unexplained(trail.odds, odds, self._reel[trail.frame], self._reel[frame])
-                if odds.max() > 0 and moved > _JUMP * max(area, (odds > 0).sum()):
+                is_unexplained = odds.max() > 0 and moved > _JUMP * max(area, (odds > 0).sum())
+                if is_unexplained and displacement(trail.odds, odds) > _ELSEWHERE:
                     write_whole(_file(self._folder, frame, "jump"), b"")
             trail.frame, trail.odds = frame, odds
             _write_odds(self._folder, frame, odds)

@@ -96,6 +96,14 @@ def unexplained(before: np.ndarray, after: np.ndarray, here: np.ndarray, there: 
     return int((difference < _UNCHANGED * there[::4, ::4].std()).sum())
 
 
+def displacement(before: np.ndarray, after: np.ndarray) -> float:
+    """Return how far the centre of a mask moves, in units of its size. It is infinite if either is empty."""
+    old, new = np.argwhere(before > 0), np.argwhere(after > 0)
+    if not len(old) or not len(new):
+        return np.inf
+    return float(np.linalg.norm(new.mean(0) - old.mean(0)) / max(len(old), len(new)) ** 0.5)
+
+
 class Step:
     """The optical flow around an object from one frame to its neighbour."""
 

@@ -158,10 +158,10 @@ def _page(language: str) -> str:
 
 @cache
 def _assets() -> dict[str, bytes]:
-    """Read the files of the page without indentation and lines of comment. Their lines keep their numbers."""
+    """Read the files of the page without indentation and line comments. Their lines keep their numbers."""
     files = (_PAGE / "assets").iterdir()
     return {
-        file.name: re.sub(rb"(?m)^ *(// .*)?", b"", file.read_bytes())
+        file.name: re.sub(rb"(?m)^ *(// .*)?|(?<=[;,{]) // .*", b"", file.read_bytes())
         for file in files
         if file.is_file()
     }

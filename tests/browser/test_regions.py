@@ -68,8 +68,8 @@ def kept(visitor):
 
 def added(visitor):
     painted(visitor)
-    click(visitor, BALL, "changes too")
-    return [GROUND, BALL], [SKY]
+    click(visitor, NEAR, "changes too")
+    return [GROUND, NEAR], [SKY]
 
 
 def erased(visitor):
@@ -78,10 +78,10 @@ def erased(visitor):
     return changed, [(x, y), *unchanged]
 
 
-def open_way(visitor, server, way):
+def open_way(visitor, server, way, effect="sea"):
     page = visitor.page
     if way == "effect":
-        visitor.take("sea")
+        visitor.take(effect)
     elif way == "material":
         visitor.click("gold")
         visitor.click("Pause")
@@ -113,7 +113,7 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
     visitor = visit()
     visitor.choose("video", path)
     visitor.frame(0)
-    open_way(visitor, server, way)
+    open_way(visitor, server, way, "fire" if region is clicked else "sea")  # a sea spares it
     changed, unchanged = region(visitor)
     if way == "paper":
         visitor.click("Generate")

@@ -178,7 +178,7 @@ def _unfaded(frame: Frame) -> Frame:
 
 def _changed(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
     """Return 255 where two pictures differ, and 0 elsewhere."""
-    return ~cv2.inRange(cv2.absdiff(source, edited), np.zeros(3), np.zeros(3))
+    return cv2.bitwise_not(cv2.inRange(cv2.absdiff(source, edited), np.zeros(3), np.zeros(3)))
 
 
 def _blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:

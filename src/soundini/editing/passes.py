@@ -94,7 +94,8 @@ class Region:
 
     def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the mask of a frame, and what is kept in it."""
-        kept = None if self.kept is None else shrink(self.kept[row], self.frame_size[::-1])
+        height, width = self.frame_size
+        kept = None if self.kept is None else shrink(self.kept[row], (width, height))
         return self.masks[row], kept
 
 

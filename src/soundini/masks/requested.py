@@ -3,7 +3,7 @@
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import reduce
-from itertools import repeat, starmap
+from itertools import repeat
 
 import cv2
 import numpy as np
@@ -82,7 +82,7 @@ class MaskMaker:
             masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
         if request.add:
             added = yield from self._corrections(request.add, "add")
-            masks = starmap(cv2.max, zip(masks, added, strict=True))
+            masks = (np.maximum(*pair) for pair in zip(masks, added, strict=True))
         if not request.keep:
             return map(FrameMasks, masks)
         kept = yield from self._corrections(request.keep, "keep")

@@ -49,14 +49,12 @@ class Tile:
         blurred: the colours for places that are far away.
         fine: the ratio of the two in brightness, less 1.
         light: the colour of the light that it gives off, in which its bright texels count most.
-        exposure: factor on its colours, by the light of the scene.
     """
 
     sharp: np.ndarray
     blurred: np.ndarray
     fine: np.ndarray
     light: np.ndarray
-    exposure: float = 1.0
 
     @classmethod
     def of(cls, colours: np.ndarray) -> Tile:
@@ -69,8 +67,8 @@ class Tile:
         return cls(np.dstack([*colours, order]), np.dstack([*blurred]), fine, light)
 
     def towards(self, other: Tile, share: float) -> Tile:
-        tables = ("sharp", "blurred", "fine", "light")
-        return Tile(*(lerp(getattr(self, name), getattr(other, name), share) for name in tables))
+        ours, theirs = vars(self), vars(other)
+        return Tile(**{name: lerp(ours[name], theirs[name], share) for name in ours})
 
 
 def tiled(
@@ -82,12 +80,14 @@ def tiled(
     strength: float,
     *,
     spills: bool,
+    exposure: float,
 ) -> np.ndarray:
     """Return a frame with a tile inside a mask.
 
     Args:
         strength: 0 to 1. A weaker material covers less of the region, beginning with its bright texels.
         spills: whether its light falls outside the mask.
+        exposure: factor on its colours, by the light of the scene.
     """
     height, width = mask.shape
     facing = plane.orientation
@@ -95,9 +95,9 @@ def tiled(
     weights = shrink(mask, (grid[1], grid[0]))
     brightness = _brightness(source, mask, step)
     levels = np.arange(766, dtype=np.float32) / 765 + 0.06
-    shades = 255 * tile.exposure * np.minimum((levels / brightness) ** facing.shading, 1.6)
+    shades = 255 * exposure * np.minimum((levels / brightness) ** facing.shading, 1.6)
     if spills:
-        tint = (tile.exposure * tile.light / brightness).clip(*LIGHT_RANGE) - 1
+        tint = (exposure * tile.light / brightness).clip(*LIGHT_RANGE) - 1
         spill = lerp(_spill(weights), 1, facing.ambient)
         gain = cv2.resize(1 + strength * RADIANCE * tint * spill[..., None], (width, height))
         painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)

@@ -208,9 +208,12 @@ class _Tiler:
         tile = self._tiles(new, facing.grain)
         if turned < 1:
             tile = self._tiles(old, facing.grain).towards(tile, turned)
-        glow = lerp(*(painting.materials[name].finish.glows for name in (old, new)), turned)
-        tile = replace(tile, exposure=float(lerp(_exposure(frame), 1, glow)))
-        return tiled(frame.source, mask, tile, plane, course.flowing[row], strength, spills=spills)
+        before, after = (float(painting.materials[name].finish.glows) for name in (old, new))
+        exposure = float(lerp(_exposure(frame), 1, lerp(before, after, turned)))
+        flowing = course.flowing[row]
+        return tiled(
+            frame.source, mask, tile, plane, flowing, strength, spills=spills, exposure=exposure
+        )
 
     def _facing(self, parts: np.ndarray, mask: np.ndarray) -> Facing:
         facing = survey(parts, mask)

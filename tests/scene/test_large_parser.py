@@ -33,6 +33,11 @@ def test_a_table_is_the_ground_only_in_a_close_up():
     assert parts_of(ground=np.s_[45:], table=table)[40, 40] == "other"
 
 
+def test_a_scrap_of_ground_is_none():
+    assert parts_of(ground=np.s_[50:55, 10:20])[52, 15] == "other"
+    assert parts_of(ground=np.s_[50:])[52, 15] == "ground"
+
+
 def test_a_toy_in_a_hand_is_of_the_person_and_one_on_the_floor_is_not():
     person = np.s_[10:50, 20:40]
     assert parts_of(person=person, portable=np.s_[25:33, 35:43])[28, 41] == "person"

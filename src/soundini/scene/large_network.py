@@ -31,9 +31,10 @@ PATCHES = 576
 WIDTH = 384
 LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
-FIGURE_TEMPERATURE = 0.12
-SCENERY_TEMPERATURE = 0.04
-"""Of the softmax over cosine similarities by which patches vote. With the first, a floor would run into its walls."""
+TEMPERATURE = 0.04
+KIND_TEMPERATURE = 0.12
+"""Of the softmax over cosine similarities by which patches vote: on what they are, and on the kind of a figure. With the second
+for both, the scenery would outvote a small figure."""
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
@@ -140,7 +141,7 @@ def _voted(own: Patches, others: Sequence[Patches]) -> Tensor:
     keys = [F.normalize(each.features[-WIDTH:].flatten(1), dim=0) for each in (own, *others)]
     votes = torch.cat([each.logits.flatten(1) for each in (own, *others)], 1)
     similarity = torch.cat(keys, 1).T @ keys[0]
-    logits = votes @ (similarity / FIGURE_TEMPERATURE).softmax(0)
-    scenery = votes[~IS_FIGURE] @ (similarity / SCENERY_TEMPERATURE).softmax(0)
-    logits[~IS_FIGURE] = scenery.log_softmax(0) + logits[~IS_FIGURE].logsumexp(0)
+    logits = votes @ (similarity / TEMPERATURE).softmax(0)
+    kinds = votes[IS_FIGURE] @ (similarity / KIND_TEMPERATURE).softmax(0)
+    logits[IS_FIGURE] = kinds.log_softmax(0) + logits[IS_FIGURE].logsumexp(0)
     return logits.reshape(own.logits.shape)

@@ -38,6 +38,8 @@ DOUBT = 0.05
 """Added to the small parser's probabilities. So its logit is bounded, and decides only where DINOv2 is unsure: along outlines."""
 GROUND_BIAS = 0.7
 """Added to the logit of the ground, which the head loses between and under furniture."""
+SCRAPS = (0.015, 0.03)
+"""Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
 CLOSE_TABLE = 0.1
 """Fraction of a shot from which a table is its ground, if it is four times as large as the floor."""
 HELD = (0.15, 0.3)
@@ -73,8 +75,8 @@ class LargeParser(Parser):
         outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
         logits[np.isin(CLASSES, FOREGROUND)] += OUTLINE_WEIGHT * outlines
         logits[GROUND] += GROUND_BIAS
-        areas = [softmax(each.logits.numpy(), 0).mean((1, 2)) for each in self._shot or [own]]
-        return as_parts(softmax(logits, 0), np.mean(areas, 0))
+        seen = np.concatenate([each.logits.argmax(0).flatten() for each in self._shot or [own]])
+        return as_parts(softmax(logits, 0), np.bincount(seen, minlength=len(CLASSES)) / len(seen))
 
     @cached_property
     def _shot(self) -> list[Patches]:
@@ -88,6 +90,9 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
         areas: fraction of the shot that each class covers.
     """
     parts = classes[: len(PARTS)].copy()
+    is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
+    parts[OTHER] += (1 - is_there) * parts[GROUND]
+    parts[GROUND] *= is_there
     is_close_up = areas[TABLE] > max(CLOSE_TABLE, 4 * areas[GROUND])
     parts[GROUND if is_close_up else OTHER] += classes[TABLE]
     held = np.zeros_like(classes[PORTABLE])

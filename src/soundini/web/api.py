@@ -10,7 +10,6 @@ from typing import Annotated, Literal, TypeVar
 from fastapi import APIRouter, Header, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse, StreamingResponse
-from pydantic import Field
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect
 
@@ -39,9 +38,10 @@ from soundini.web.views import (
     FileView,
     Heard,
     JobView,
-    JsonRecord,
     Marks,
+    Naming,
     OverlayProgress,
+    OverlayView,
     PickView,
     Price,
     Restored,
@@ -60,22 +60,7 @@ Draft = Annotated[
     bool,
     Query(description="Do not wait until a long part is read and its objects are followed."),
 ]
-
-
-class OverlayView(JsonRecord):
-    """A film that shows the mask."""
-
-    name: str
-    """Its name; the same mask gives the same name."""
-    url: str
-    """Its address."""
-
-
-class Naming(JsonRecord):
-    """A new name for a job."""
-
-    label: Annotated[str, Field(min_length=1, max_length=1000)]
-    """The name that is shown, and under which its files are saved."""
+Fine = Annotated[bool, Query(description="Take fine mattes, which are slower to come.")]
 
 
 def make_router(service: EditService) -> APIRouter:
@@ -302,12 +287,12 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         return PickView(mark=service.pick(owner, form))
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)
-    def outline(owner: Owner, form: EditForm) -> Response:
+    def outline(owner: Owner, form: EditForm, fine: Fine = False) -> Response:
         """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
 
         An ``object`` needs no sound. It is known at once in the frames of its marks, and in others once it is followed there.
         """
-        return picture_reply(service.outline(owner, form))
+        return picture_reply(service.outline(owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
     async def follow(owner: Owner, form: EditForm) -> StreamingResponse:
@@ -405,14 +390,16 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         step: Annotated[int, Query(ge=1, le=60, description="Draw only every so many frames.")] = 1,
         draft: Draft = False,
         job: Annotated[str, Query(description="Play this finished job of the form.")] = "",
+        fine: Fine = False,
     ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
+        With ``fine``, there are no frames if the download would take quick mattes.
         """
         return await _streamed(
-            service.play(owner, form, side, step, draft=draft, job=job),
+            service.play(owner, form, side, step, draft=draft, job=job, fine=fine),
             lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
             "application/octet-stream",
         )

@@ -85,9 +85,11 @@ class KeptEdits:
 
     Args:
         side: most pixels of a side of their frames.
+        mattes: ``quick`` or ``fine``, whatever they ask for.
     """
 
-    def __init__(self, side: int) -> None:
+    def __init__(self, side: int, mattes: str = "quick") -> None:
+        self._settings = {"mattes": mattes, "effect__figures": "parsed"}
         self.small_frames = SmallFrames()
         self._side = side
         self._footage: dict[FootageKey, Footage] = {}
@@ -163,8 +165,7 @@ class KeptEdits:
             footage = self.footage(reader.info, key)
             if is_draft:
                 footage = still_footage(reader, key, matte_source(request.models))
-        quick = [each.replace(mattes="quick", effect__figures="parsed") for each in request.recipes]
-        request = request.with_recipes(quick)
+        request = request.with_recipes([each.replace(**self._settings) for each in request.recipes])
         reading = Reading(side=self._side, known={key: footage} if footage else {})
         edit = finish(preparing_edit(request, pack, reading=reading))
         if footage is None:

@@ -30,6 +30,7 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
+from soundini.request.mattes import has_large_parser, with_mattes
 from soundini.request.part import FootageKey
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.web.downloads import refuse_while_installing
@@ -98,11 +99,11 @@ class Played:
     frame_rate: float
     traces: Sequence[Trace | None]
 
-    def name(self, side: int) -> str:
+    def name(self, side: int, *, is_fine: bool = False) -> str:
         """Return the name of its drawn frames. It changes with every setting that changes them."""
         settings = self.form.model_dump_json(exclude={"scope", "at", "layer", "method"})
         settings = re.sub(r',?"sound\.volume=[^"]*"', "", settings).replace("[,", "[")
-        settings += "".join(trace.name for trace in self.traces if trace)
+        settings += "".join(trace.name for trace in self.traces if trace) + "fine" * is_fine
         return hashlib.sha256(f"{side} {self.is_draft} {settings}".encode()).hexdigest()[:32]
 
 
@@ -128,6 +129,7 @@ class FramePlayer:
     Args:
         observe: called with the seconds and the processor seconds that a sound's effect takes in a frame of the usual size.
         light_pack: returns the models of an edit with a description, which are too large to be loaded twice.
+        mattes: ``quick`` or ``fine``.
     """
 
     def __init__(
@@ -136,6 +138,7 @@ class FramePlayer:
         light_pack: Callable[[EditRequest], Pack],
         models: str,
         device: str = "auto",
+        mattes: str = "quick",
     ) -> None:
         self._observe = observe
         self._light_pack = light_pack
@@ -145,7 +148,7 @@ class FramePlayer:
         self._pack = models
         self._models = ModelCache()
         self.objects = Objects(MAX_SIDE, models, device)
-        self._edits = KeptEdits(MAX_SIDE)
+        self._edits = KeptEdits(MAX_SIDE, mattes)
 
     def is_read(self, key: FootageKey) -> bool:
         return self._edits.has_footage(key)
@@ -242,6 +245,11 @@ class FramePlayer:
             is_movable=is_movable,
             handle=handle and HandleView.model_validate(vars(handle)),
         )
+
+    def takes_fine_mattes(self, played: Played) -> bool:
+        """Return whether the download of an edit would."""
+        covers = has_large_parser() and self._plan(played).covers_ground
+        return with_mattes(played.request, [], covers_ground=covers).recipe.mattes == "fine"
 
     def region(self, played: Played) -> np.ndarray:
         """Return the mask of the first sound in frame ``form.at``, or what an effect changes there if it places itself."""

@@ -280,11 +280,11 @@ class EditService(JobResults):
         with in_labels(self._labels(owner, form)), about("object"):
             yield from self._player.follow(self._trace(owner, form))
 
-    def outline(self, owner: str, form: EditForm) -> np.ndarray:
+    def outline(self, owner: str, form: EditForm, *, fine: bool = False) -> np.ndarray:
         """Return the region of a form in frame ``form.at``, ``uint8 [H, W]``, as far as it is known."""
         if form.sound or form.effect or form.description:
             with self._playing(owner, form.each[0], draft=True, is_shown=False) as played:
-                matte = self._player.region(played)
+                matte = (self._fine_player if fine else self._player).region(played)
         else:
             with in_labels(self._labels(owner, form)):
                 matte = self._trace(owner, form).matte(form.at)
@@ -305,6 +305,7 @@ class EditService(JobResults):
         *,
         draft: bool = False,
         job: str = "",
+        fine: bool = False,
     ) -> Generator[tuple[int, bytes], None, None]:
         """Draw the frames of an edit for playing, see :meth:`soundini.web.playing.FramePlayer.play`.
 
@@ -315,6 +316,7 @@ class EditService(JobResults):
             step: draw only every so many frames.
             draft: wait neither for a part that takes long to :meth:`read`, nor for objects to be followed.
             job: takes the place of ``form.film``.
+            fine: take fine mattes. There are no frames if the download would not.
         """
         from soundini.web.playing import MAX_SIDE, Fineness, drop_old, film_frames
 
@@ -323,13 +325,16 @@ class EditService(JobResults):
             yield from film_frames(*film, form.at, fineness)
             return
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
-            folder = owner_folder(self.folder, owner) / "plays" / played.name(fineness.side)
+            if fine and not self._player.takes_fine_mattes(played):
+                return
+            name = played.name(fineness.side, is_fine=fine)
+            folder = owner_folder(self.folder, owner) / "plays" / name
             if not folder.exists():
                 self.uploads.refuse_full()
                 folder.mkdir(parents=True, exist_ok=True)
             os.utime(folder)
             drop_old(folder.parent)
-            yield from self._player.play(folder, played, fineness)
+            yield from (self._fine_player if fine else self._player).play(folder, played, fineness)
 
     def _film(self, owner: str, name: str) -> tuple[Path, int] | None:
         """Return the file that the ``film`` of a form names, and the number in the video of its first frame."""
@@ -398,6 +403,13 @@ class EditService(JobResults):
 
         with self._loading:
             return FramePlayer(self._pace.observe, self._open, self.models, self.device)
+
+    @cached_property
+    def _fine_player(self) -> FramePlayer:
+        """A second one, so that no change waits for the large parser."""
+        from soundini.web.playing import FramePlayer
+
+        return FramePlayer(lambda *_: None, self._open, self.models, self.device, "fine")
 
     def _materials(self, owner: str, form: EditForm, *, of_all: bool = False) -> Materials:
         """Check that the descriptions of a form can be carried out, and return the material of each sound.

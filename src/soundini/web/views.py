@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, Generic, Literal, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, PlainSerializer
 
 from soundini.errors import Message, Option, is_list
 from soundini.web.form import EditForm, Scope
@@ -324,3 +324,19 @@ class Result:
     source: Path
     view: Path
     source_view: Path
+
+
+class OverlayView(JsonRecord):
+    """A film that shows the mask."""
+
+    name: str
+    """Its name; the same mask gives the same name."""
+    url: str
+    """Its address."""
+
+
+class Naming(JsonRecord):
+    """A new name for a job."""
+
+    label: Annotated[str, Field(min_length=1, max_length=1000)]
+    """The name that is shown, and under which its files are saved."""

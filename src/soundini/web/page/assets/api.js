@@ -64,7 +64,7 @@ export const url = {
 };
 
 const bitmapOf = async (answer) => createImageBitmap(await answer.blob().catch(lost));
-export const outline = (form) => open("POST", "/outlines", form).then(bitmapOf);
+export const outline = (form, fine = false) => open("POST", `/outlines?fine=${fine}`, form).then(bitmapOf);
 export const roughOutline = (file, index, [x, y]) =>
   open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
@@ -79,9 +79,9 @@ export const streamLines = async (path, form, take, signal) => {
 };
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
-export const streamFrames = async (form, { side, step, job = "" }, draft, take, signal) => {
+export const streamFrames = async (form, { side, step, job = "", fine = false }, draft, take, signal) => {
   const reader = (
-    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job })}`, form, signal)
+    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job, fine })}`, form, signal)
   ).body.getReader();
   let rest = new Uint8Array(0);
   for (;;) {

@@ -1,6 +1,6 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
-import { Problem, streamFrames } from "./api.js";
+import { orElse, Problem, streamFrames } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
@@ -38,6 +38,7 @@ const KEPT = 60; // seconds before and after it of which pictures are kept
 const LARGE = 1e6; // pixels of a video that begins to play at the second level
 const STILL_FRAMES = 6; // drawn frames of it while nothing plays
 const SETTLE = 50; // milliseconds after a change, in which another may follow
+const REFINE = 500; // and without a frame, after which the fine mattes are asked for
 const TRY_AGAIN = 3000;
 const MAX_FAILURES = 5; // until something is changed
 const pictures = new Map(); // {jpeg, level, isOld} by the number of the frame in the video
@@ -51,6 +52,8 @@ let level = SHARP; // at which drawing kept up last
 let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
+let refining = null; // aborts the drawing with fine mattes; it stays once that is over
+export let mattes = "quick"; // then "coming" and "fine"
 
 const readyRows = () => soundRows().filter(isPlayed);
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
@@ -196,6 +199,29 @@ export const playAt = (frame) => {
   const isLost = !ready && !isAhead && partSeconds() > SHORT_PART;
   return isSlow || isLost ? drawAhead() : undefined;
 };
+const showMattes = (state) => {
+  mattes = state;
+  report(null);
+};
+// Draw a short edit once more with the fine mattes of its download, if it has any, and show all of these frames at once.
+const refine = debounce(async () => {
+  const isBusy = isDrawing() || choosing || isDraft() || following.share() !== null;
+  if (refining || isBusy || !pictures.size || generatedFilm() || partSeconds() > LONG_PART) return;
+  const { signal } = (refining = new AbortController());
+  const fine = new Map();
+  const take = (number, jpeg) => {
+    fine.set(number, { jpeg, level: SHARP, isOld: false });
+    if (mattes === "quick" && !signal.aborted) showMattes("coming");
+  };
+  const how = { ...LEVELS[SHARP], fine: true };
+  await streamFrames(await wholeForm("all"), how, true, take, signal).catch(orElse());
+  if (signal.aborted) return;
+  if (fine.size < frameCount()) return showMattes("quick");
+  stop();
+  for (const [number, picture] of fine) pictures.set(number, picture);
+  showMattes("fine");
+}, REFINE);
+watchEdit(refine);
 // Sharpen the frame at which playing stopped.
 export const rest = () => {
   if (playing !== null) drawSoon();
@@ -219,6 +245,8 @@ const drawAgain = (names = []) => {
   for (const picture of pictures.values()) picture.isOld = true;
   if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
   unknown.clear();
+  refining?.abort();
+  [refining, mattes] = [null, "quick"];
   failures = 0;
   exhausted = false;
   pending = Boolean(facts() && readyRows().length && !choosing);

@@ -4,7 +4,7 @@ import { askingFor } from "./asking.js";
 import { change, draft, formOf, framesBefore, marksOf, objectOf, openRow, watch } from "./draft.js";
 import { make, text } from "./dom.js";
 import * as describe from "./describe.js";
-import { redraw as drawAgain } from "./edit.js";
+import { mattes, redraw as drawAgain } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
 import { addPart, dropPart, namesIn, wholeForm } from "./layers.js";
@@ -48,7 +48,7 @@ export const pictureAt = async (frame) =>
 // Return the picture of all that the open bar changes in a frame.
 export const regionAt = async (at) => {
   const isOpen = (row, place) => place === draft.row;
-  return outline({ ...(await wholeForm("all", {}, isOpen)), at }).then(read, orElse(null));
+  return outline({ ...(await wholeForm("all", {}, isOpen)), at }, mattes === "fine").then(read, orElse(null));
 };
 // Guess the object at a point by its colours. The network takes a while, above all the first time.
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));

@@ -3,7 +3,7 @@ import { orElse, post } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
-import { isDrawing, isDrawn, watchEdit } from "./edit.js";
+import { isDrawing, isDrawn, mattes, watchEdit } from "./edit.js";
 import * as following from "./following.js";
 import { generatedFilm, generatedJob, isReady, jobOf } from "./generated.js";
 import { BUSY, watchJobs } from "./jobs.js";
@@ -21,7 +21,8 @@ const difference = () => {
   if (unmade) return text(unmade.generate ? "time.ungenerated" : "time.unmade");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every(({ description }) => description === null)) return text("time.sampled");
-  return draft.preset === "quality" ? text("time.finer") : "";
+  if (draft.preset === "quality") return text("time.finer");
+  return mattes === "quick" ? "" : text(`mattes.${mattes}`);
 };
 const lacking = () => {
   const percent = (done) => ({ percent: Math.floor(100 * done) });

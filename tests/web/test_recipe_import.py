@@ -226,7 +226,7 @@ def test_a_recipe_that_is_none_is_told_in_a_line(service, media, tmp_path):
 
 def test_what_is_kept_and_added_is_left_alone_and_comes_back(service, short_form, media):
     disc = service.uploads.keep(ME, "mask", (media / "disc.png").read_bytes(), "disc.png")
-    repairs = {"keep": [{"frame": 1, "file": disc}], "add": ["sky,ground"]}
+    repairs = {"keep": [{"frame": 1, "file": disc}], "add": ["background"]}
     form = short_form(service, box=(0, 0, 0.9, 1), effect="rain", **repairs)
     outline = service.outline(ME, form)
     assert (outline[32, 48], outline[32, 8]) == (0, 255)
@@ -234,6 +234,6 @@ def test_what_is_kept_and_added_is_left_alone_and_comes_back(service, short_form
     assert job.state == "done", job.error
     recipe = service.uploads.keep(YOU, "recipe", service.recipe(ME, job.id).encode(), "a.json")
     restored = service.restored(YOU, recipe).form
-    assert (restored.add, restored.keep[0].frame) == (("sky,ground",), 1)
+    assert (restored.add, restored.keep[0].frame) == (("background",), 1)
     with pytest.raises(ValueError, match="a path names no file here"):
         short_form(service, keep=[str(media / "disc.png")])

@@ -56,7 +56,7 @@ def test_it_equals_a_network_written_from_its_description(secondary, state, t):
     x = torch.randn(2, 3, 64, 32, generator=torch.Generator().manual_seed(3))
     abar = schedule.abar(t)
     expected = _plain(state, x, math.sqrt(abar), math.sqrt(1 - abar))
-    found = secondary.estimate(schedule, x, t)
+    found = secondary(x, schedule.abar(t))
     assert found.shape == x.shape
     assert (found - expected).abs().max() < 1e-5 * max(1, expected.abs().max().item())
     assert t == 0 or (found - x * math.sqrt(abar)).abs().max() > 1e-2

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from paper_factory import last_step, paper_recipe
-from soundini.paper.sampling.setup import RecomputedFlow, flow_of, set_up_models
+from soundini.paper.sampling.setup import flow_of, set_up_models
 
 pytestmark = pytest.mark.usefixtures("paper_home")
 
@@ -75,8 +75,7 @@ def test_the_recipe_compiles_the_network(packs, monkeypatch):
 def test_recomputed_flow_is_the_flow(packs, inputs):
     flow = packs["paper-256"].flow
     again = flow_of(packs["paper-256"], paper_recipe("compute.checkpoint=true"))
-    assert isinstance(again, RecomputedFlow)
-    assert again.differentiable
+    assert again is not flow
     a, b = inputs.source[:1], inputs.source[1:2]
     x, y = a.clone().requires_grad_(), a.clone().requires_grad_()
     plain, recomputed = flow(x, b), again(y, b)

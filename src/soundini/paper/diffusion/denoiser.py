@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import torch
 import torch.nn.functional as F
@@ -12,7 +12,7 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.prior import Prediction, PredictionType, Prior
+from soundini.paper.diffusion.prior import PredictionType, Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.transfer import send
 
@@ -56,14 +56,6 @@ class ConditionEmbedding(nn.Module):
 
     def forward(self, condition: Tensor) -> Tensor:
         return self.outer(nn.functional.silu(self.inner(condition)))
-
-
-class Denoise(Protocol):
-    """The interface of denoisers that a sampler needs."""
-
-    def __call__(self, x: Tensor, t: int) -> Prediction:
-        """Predict for ``x [T, 3, H, W]`` at timestep ``t``."""
-        ...
 
 
 _SEEN_CHANNELS = 4

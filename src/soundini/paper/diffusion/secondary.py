@@ -8,8 +8,6 @@ from collections.abc import Mapping, Sequence
 import torch
 from torch import Tensor, nn
 
-from soundini.paper.diffusion.schedule import NoiseSchedule
-
 WIDTHS = (64, 128, 128, 256, 256, 512)
 """Channels of each level of the published model, the finest first."""
 
@@ -53,9 +51,6 @@ class SecondaryDenoiser(nn.Module):
         time = x.new_tensor([math.atan2(sigma, alpha) * 2.0 / math.pi])
         planes = self.timestep_embed(time).view(1, -1, 1, 1).expand(len(x), -1, *x.shape[-2:])
         return alpha * x - sigma * self.net(torch.cat([x, planes], dim=1))
-
-    def estimate(self, schedule: NoiseSchedule, x: Tensor, t: int) -> Tensor:
-        return self(x, float(schedule.abar(t)))
 
 
 class _FourierFeatures(nn.Module):

@@ -1,13 +1,16 @@
 """Flows between neighbouring frames, and averages and errors along them."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import torch
 from torch import Tensor
 
-from soundini.paper.flow.protocol import EstimatesNeighbours, FlowEstimator
+from soundini.paper.flow.protocol import EstimatesNeighbours
 from soundini.paper.flow.warp import occlusion, resize_flow, warp
 from soundini.paper.geometry import resized
+
+EstimateFlow = Callable[[Tensor, Tensor], Tensor]
 
 _BATCH_SIZE = 4
 """Pairs of frames."""
@@ -75,7 +78,7 @@ class FlowPairs:
         return self.flow_fwd, self.flow_bwd, self.visible_fwd, self.visible_bwd
 
 
-def estimate_pairs(frames: Tensor, estimator: FlowEstimator) -> FlowPairs:
+def estimate_pairs(frames: Tensor, estimator: EstimateFlow) -> FlowPairs:
     """Estimate the flow between neighbours, in both directions.
 
     The flows are differentiable in ``frames`` if the estimator is.
@@ -98,7 +101,7 @@ def estimate_pairs(frames: Tensor, estimator: FlowEstimator) -> FlowPairs:
     )
 
 
-def _estimate(source: Tensor, target: Tensor, estimator: FlowEstimator) -> Tensor:
+def _estimate(source: Tensor, target: Tensor, estimator: EstimateFlow) -> Tensor:
     if source.shape[0] == 0:
         return source.new_zeros(0, 2, *source.shape[-2:])
     batches = zip(source.split(_BATCH_SIZE), target.split(_BATCH_SIZE), strict=True)

@@ -131,7 +131,7 @@ class GuidedDenoiser:
             xstart = prediction.pred_xstart
             if self.gradient == "secondary":
                 assert self.secondary is not None
-                xstart = self._hold(self.secondary.estimate(self.denoiser.schedule, x_leaf, t))
+                xstart = self._hold(self.secondary(x_leaf, self.denoiser.schedule.abar(t)))
             context = self._context(x_leaf, xstart, t, generator)
             total, diagnostics = total_loss(active, context)
             (gradient,) = torch.autograd.grad(total, x_leaf)

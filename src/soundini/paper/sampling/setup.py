@@ -2,38 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from functools import partial
+from typing import cast
 
-from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
-from soundini.paper.flow.protocol import FlowEstimator
+from soundini.paper.flow.pairs import EstimateFlow
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.packs.pack import ModelPack
-
-
-@dataclass(frozen=True)
-class RecomputedFlow:
-    """A flow estimator that computes its activations again in the backward pass."""
-
-    flow: FlowEstimator
-
-    @property
-    def name(self) -> str:
-        """The estimator's own."""
-        return self.flow.name
-
-    @property
-    def differentiable(self) -> bool:
-        """The estimator's own."""
-        return self.flow.differentiable
-
-    def __call__(self, frames_a: Tensor, frames_b: Tensor) -> Tensor:
-        """See :class:`soundini.paper.flow.protocol.FlowEstimator`."""
-        return checkpoint(self.flow, frames_a, frames_b, use_reentrant=False)  # type: ignore[return-value]
 
 
 def check_settings(pack: ModelPack, recipe: Recipe) -> None:
@@ -63,6 +42,7 @@ def set_up_models(pack: ModelPack, recipe: Recipe) -> None:
             pack.flow.to("cpu")  # it follows its frames when the next window asks
 
 
-def flow_of(pack: ModelPack, recipe: Recipe) -> FlowEstimator:
-    """Return the flow estimator that guidance uses."""
-    return RecomputedFlow(pack.flow) if recipe.compute.recomputes else pack.flow
+def flow_of(pack: ModelPack, recipe: Recipe) -> EstimateFlow:
+    """Return the flow estimator of guidance. With ``compute.checkpoint``, the backward pass computes its activations again."""
+    recomputed = partial(checkpoint, pack.flow, use_reentrant=False)
+    return cast("EstimateFlow", recomputed) if recipe.compute.recomputes else pack.flow

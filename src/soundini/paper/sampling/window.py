@@ -382,7 +382,7 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
         estimator = flow_of(pack, recipe)
         pairs = (
             (lambda frames: estimate_pairs(frames, estimator))
-            if config.flow_on == "predicted" and estimator.differentiable
+            if config.flow_on == "predicted" and pack.flow.differentiable
             else inputs.pairs
         )
         flow = FlowGuidance(pairs, anchor=inputs.anchor, ramp=config.flow_ramp)

@@ -124,9 +124,6 @@ class ClipTowers(nn.Module):
     def device(self) -> torch.device:
         return self.mean.device
 
-    def text_parts(self) -> list[nn.Module]:
-        return [part for name, part in self.network.named_children() if name != "visual"]
-
     def embed_images(self, images: Tensor) -> Tensor:
         """Embed images in [-1, 1]. Differentiable.
 
@@ -464,7 +461,30 @@ _WEIGHTS_FILE = "model.safetensors"
 _BATCH_SIZE = 16
 
 
-class PaperJointSpace(nn.Module):
+class ClipSpace(nn.Module):
+    """CLIP's towers for images and texts. A subclass adds the sound."""
+
+    def __init__(self, clip: ClipTowers) -> None:
+        super().__init__()
+        self.clip = clip
+        self.dim = clip.dim
+        self.image_size = clip.image_size
+
+    def embed_images(self, images: Tensor) -> Tensor:
+        return self.clip.embed_images(images)
+
+    def embed_text(self, texts: Sequence[str]) -> Tensor:
+        return self.clip.embed_text(texts)
+
+    def offloadable(self) -> list[nn.Module]:
+        return [part for name, part in self.clip.network.named_children() if name != "visual"]
+
+    def offload(self) -> None:
+        for network in self.offloadable():
+            network.to("cpu")
+
+
+class PaperJointSpace(ClipSpace):
     """CLIP's image and text towers, with a sound encoder that was trained for their space.
 
     Args:
@@ -479,13 +499,10 @@ class PaperJointSpace(nn.Module):
         front_end: FrontEnd | None = None,
         sound_name: str = "",
     ) -> None:
-        super().__init__()
-        self.clip = clip.eval().requires_grad_(False)
+        super().__init__(clip.eval().requires_grad_(False))
         self.sound_encoder = sound_encoder.eval().requires_grad_(False)
         self.front_end = front_end or PAPER_FRONT_END
         self.sound_name = sound_name
-        self.dim = clip.dim
-        self.image_size = clip.image_size
         self.sample_rate = self.front_end.sample_rate
         self.window_seconds = self.front_end.window_columns / self.front_end.columns_per_second
 
@@ -498,13 +515,6 @@ class PaperJointSpace(nn.Module):
             encoder, front_end = _ENCODERS[name]
             sound_encoder = encoder.from_state(read_state(sound / _WEIGHTS_FILE))
         return cls(towers, sound_encoder, front_end, name)
-
-    def embed_images(self, images: Tensor) -> Tensor:
-        return self.clip.embed_images(images)
-
-    def embed_text(self, texts: Sequence[str]) -> Tensor:
-        """Embed texts in the same space, ``[len(texts), dim]``."""
-        return self.clip.embed_text(texts)
 
     @torch.no_grad()
     def embed_sound(
@@ -525,8 +535,4 @@ class PaperJointSpace(nn.Module):
         return F.normalize(torch.cat(embeds), dim=-1).to(waveform.device)
 
     def offloadable(self) -> list[nn.Module]:
-        return [self.sound_encoder, *self.clip.text_parts()]
-
-    def offload(self) -> None:
-        for network in self.offloadable():
-            network.to("cpu")
+        return [self.sound_encoder, *super().offloadable()]

@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SoundClass
 from soundini.hearing.tagger import Tagger
-
-if TYPE_CHECKING:
-    from soundini.paper.joint.paper import ClipTowers
+from soundini.paper.joint.paper import ClipSpace, ClipTowers
 
 SHARPNESS = 4
 """Exponent of the shares of classes. A mixture of many phrases shows none of them."""
@@ -32,23 +29,14 @@ def shown_shares(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndar
     return (sharp / sharp.sum(1, keepdims=True)).astype(np.float32)
 
 
-class PhraseSpace(nn.Module):
+class PhraseSpace(ClipSpace):
     """CLIP's towers, with the tagger as the sound encoder."""
 
     def __init__(self, clip: ClipTowers, tagger: Tagger) -> None:
-        super().__init__()
-        self.clip = clip
+        super().__init__(clip)
         self.tagger = tagger
-        self.dim = clip.dim
-        self.image_size = clip.image_size
         self.sample_rate = tagger.sample_rate
         self.window_seconds = tagger.window_seconds
-
-    def embed_images(self, images: Tensor) -> Tensor:
-        return self.clip.embed_images(images)
-
-    def embed_text(self, texts: Sequence[str]) -> Tensor:
-        return self.clip.embed_text(texts)
 
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
@@ -66,10 +54,3 @@ class PhraseSpace(nn.Module):
                 embed = F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
                 mixed += torch.from_numpy(column)[:, None] * embed
         return F.normalize(mixed, dim=-1)
-
-    def offloadable(self) -> list[nn.Module]:
-        return self.clip.text_parts()
-
-    def offload(self) -> None:
-        for network in self.offloadable():
-            network.to("cpu")

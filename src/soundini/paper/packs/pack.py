@@ -20,7 +20,7 @@ from soundini.paper.diffusion.prior import Prior
 from soundini.paper.diffusion.secondary import SecondaryDenoiser
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.joint.listener import JointListener
-from soundini.paper.joint.paper import ClipTowers, PaperJointSpace
+from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.joint.protocol import EmbedsText, JointSpace, NamesSounds
 from soundini.paper.state_files import read_state
@@ -100,7 +100,7 @@ class ModelPack(Encoders):
     @property
     def has_looks(self) -> bool:
         """Whether its encoder is CLIP, for whose space :attr:`looks` is made."""
-        return isinstance(self.joint, PhraseSpace | PaperJointSpace)
+        return isinstance(self.joint, ClipSpace)
 
     @cached_property
     def looks(self) -> Looks:

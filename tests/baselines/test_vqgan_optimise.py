@@ -3,9 +3,11 @@
 import pytest
 import torch
 
-from soundini.baselines.vqgan import CodedFrames, VQGANConfig, build_vqgan, optimise_codes
+from soundini.baselines.vqgan import VQGANConfig, build_vqgan, optimise_codes
 from soundini.config.recipe import VqganClipConfig
+from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.guidance.compose import WeightedTerm
+from soundini.paper.sampling.window import WindowInputs
 
 CONFIG = VQGANConfig(
     ch=8,
@@ -43,13 +45,16 @@ def coded(strength, seed=0, **more):
     mask[..., 4:14, 5:17] = 1
     mask[..., 4, :] *= 0.5
     frames = source.expand(count, -1, -1, -1).clone()
-    return CodedFrames(tuple(range(count)), frames, mask, torch.tensor(strength), **more)
+    embeds, pairs = torch.zeros(count, 1), FlowPairs.still(mask[1:])
+    return WindowInputs(
+        tuple(range(count)), frames, mask, embeds, torch.tensor(strength), pairs, **more
+    )
 
 
 def edit(vqgan, frames, *, init="source", iterations=STEPS, chunk=0, seen=None, step=0.3):
-    def terms(rows):
+    def terms(part):
         if seen is not None:
-            seen.append(rows.tolist())
+            seen.append(list(part.indices))
         return [WeightedTerm(1.0, Red())]
 
     config = VqganClipConfig(iterations=iterations, init=init, step=step)
@@ -134,7 +139,7 @@ def test_silence_breaks_the_chain_and_the_frame_before_the_window_starts_it(vqga
     broken = edit(vqgan, coded([1.0, 0.0, 1.0]), init="previous")[-1].x
     torch.testing.assert_close(broken[2:], alone)
     other = torch.rand(1, 3, *SIZE, generator=torch.Generator().manual_seed(9)) * 2 - 1
-    begun = edit(vqgan, coded([1.0], before=other), init="previous")[-1].x
+    begun = edit(vqgan, coded([1.0], anchor=other), init="previous")[-1].x
     assert (begun - alone).abs().mean() > 0.01
 
 

@@ -1,6 +1,6 @@
 """The baselines as methods that edit a window."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from soundini.baselines.layered_atlases import (
     lay_edit,
     lay_out,
 )
-from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, CodedFrames, load_vqgan, optimise_codes
+from soundini.baselines.vqgan import OFFICIAL, WEIGHTS_FILE, load_vqgan, optimise_codes
 from soundini.config.recipe import Recipe
 from soundini.models.config import embedded_folder
 from soundini.models.pack import VQGAN_FOLDER
@@ -26,7 +26,6 @@ from soundini.models.store import PACKS, models_folder, ready_weights
 from soundini.paper.arithmetic import pick_dtype
 from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
-from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.guidance.terms import region_similarity
 from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.latent import sample_frames
@@ -142,25 +141,10 @@ def optimise_window(
     """
     device = inputs.source.device
     vqgan = load_vqgan(vqgan_folder(pack, recipe.vqgan.weights)).to(device)
-
-    def terms(rows: Tensor) -> Sequence[WeightedTerm]:
-        here = rows.to(device)
-        part = replace(
-            inputs,
-            indices=tuple(inputs.indices[int(row)] for row in rows),
-            source=inputs.source[here],
-            mask=inputs.mask[here],
-            sound_embeds=inputs.sound_embeds[here],
-            strength=inputs.strength[here],
-            focus=None if inputs.focus is None else inputs.focus[here],
-        )
-        return guidance_terms(pack, part, recipe)
-
-    frames = CodedFrames(inputs.indices, inputs.source, inputs.mask, inputs.strength, inputs.anchor)
     yield from optimise_codes(
         vqgan,
-        frames,
-        terms,
+        inputs,
+        lambda part: guidance_terms(pack, part, recipe),
         recipe.vqgan,
         seed=recipe.seed,
         chunk=recipe.compute.frames_at_once,

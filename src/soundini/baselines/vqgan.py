@@ -20,6 +20,7 @@ from soundini.paper.diffusion.noise import stable_seed
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.guidance.compose import WeightedTerm, total_loss
 from soundini.paper.guidance.terms import GuidanceContext
+from soundini.paper.sampling.window import WindowInputs
 from soundini.paper.state_files import loading, read_state
 
 _EPS = 1e-6
@@ -337,26 +338,10 @@ def load_vqgan(folder: Path) -> VQGAN:
     return vqgan.eval().requires_grad_(False)
 
 
-Terms = Callable[[Tensor], Sequence[WeightedTerm]]
-"""Function that returns the guidance terms of some frames, given their indices in the window."""
-
-
-@dataclass(frozen=True)
-class CodedFrames:
-    indices: tuple[int, ...]
-    """Index of each frame in the video, which seeds its random views."""
-    source: Tensor
-    mask: Tensor
-    strength: Tensor
-    """Strength of the edit of each frame, 0 (none) to 1."""
-    before: Tensor | None = None
-    """The edited frame that precedes the first one, or None."""
-
-
 def optimise_codes(
     vqgan: VQGAN,
-    frames: CodedFrames,
-    terms: Terms,
+    frames: WindowInputs,
+    terms: Callable[[WindowInputs], Sequence[WeightedTerm]],
     config: VqganClipConfig,
     *,
     seed: int = 0,
@@ -370,6 +355,7 @@ def optimise_codes(
     decoded picture is pasted into the source inside the mask. Frames of strength 0 are not changed and take no time.
 
     Args:
+        terms: returns the guidance terms of some of the frames.
         config: settings. With ``init=previous``, frames are optimised one after the other, otherwise ``chunk`` at a time.
         seed: seed of the random views, together with a frame's index.
         chunk: frames that are optimised together, 0 for the whole window.
@@ -384,19 +370,22 @@ def optimise_codes(
     batch_size = 1 if in_sequence else chunk or len(audible)
     edited = frames.source.clone()
     previous: dict[int, Tensor] = {}
-    if frames.before is not None and in_sequence:
-        previous[-1] = model.encode(frames.before)
+    if frames.anchor is not None and in_sequence:
+        previous[-1] = model.encode(frames.anchor)
     evaluated = 0
     for rows in audible.split(max(1, batch_size)):
         on_device = rows.to(frames.source.device)
-        part = CodedFrames(
+        part = replace(
+            frames,
             indices=tuple(frames.indices[int(row)] for row in rows),
             source=frames.source[on_device],
             mask=frames.mask[on_device],
+            sound_embeds=frames.sound_embeds[on_device],
             strength=frames.strength[on_device],
+            focus=None if frames.focus is None else frames.focus[on_device],
         )
         before = previous.get(int(rows[0]) - 1)
-        for picture, losses, z in _improve(model, part, before, terms(rows), config, seed):
+        for picture, losses, z in _improve(model, part, before, terms(part), config, seed):
             edited[on_device] = picture
             previous = {int(rows[-1]): z} if in_sequence else {}
             evaluated += len(rows)
@@ -416,7 +405,7 @@ def optimise_codes(
 
 def _improve(
     model: _Autocast,
-    frames: CodedFrames,
+    frames: WindowInputs,
     before: Tensor | None,
     guidance: Sequence[WeightedTerm],
     config: VqganClipConfig,

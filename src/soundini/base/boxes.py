@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
+import cv2
 import numpy as np
 
 MAX_ASPECT = 2.0
@@ -91,14 +92,5 @@ def _place(centre: float, side: int, frame_side: int) -> int:
 
 def bounds(mask: np.ndarray) -> Box | None:
     """Return the box of everything above 0, or None for an empty mask."""
-    covered = mask > 0
-    rows = np.flatnonzero(covered.any(1))
-    columns = np.flatnonzero(covered.any(0))
-    if len(rows) == 0:
-        return None
-    return Box(
-        int(columns[0]),
-        int(rows[0]),
-        int(columns[-1] - columns[0] + 1),
-        int(rows[-1] - rows[0] + 1),
-    )
+    x, y, width, height = cv2.boundingRect((mask > 0).view(np.uint8))
+    return Box(x, y, width, height) if width else None

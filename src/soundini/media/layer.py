@@ -211,13 +211,9 @@ def writing_pictures(
         drop_unfinished(path, token)
 
 
-def picture_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
-    return () if is_film(path) else tuple(_png_folder_notes(path, like))
-
-
 def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     """Describe in one line each what the user must know to place a layer over its video."""
-    notes = picture_notes(path, like)
+    notes = tuple(picture_notes(path, like))
     if not isinstance(like, VideoInfo) or like.hdr is None:
         return notes
     converted = Message(
@@ -228,7 +224,9 @@ def layer_notes(path: Path, like: PictureFormat) -> tuple[Message, ...]:
     return (*notes, converted)
 
 
-def _png_folder_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
+def picture_notes(path: Path, like: PictureFormat) -> Iterator[Message]:
+    if is_film(path):
+        return
     if like.sample_aspect_ratio != 1:
         yield Message(
             "{folder}: the video's pixels are not square; set the pixel aspect {ratio:.6g} for the folder too, "

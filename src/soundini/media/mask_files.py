@@ -86,7 +86,7 @@ def write_masks(
         for grey, time, duration in timed:
             white = np.full_like(grey, 255)
             write(np.dstack([white, white, white, grey]) if is_film(path) else grey, time, duration)
-    return picture_notes(path, info)
+    return tuple(picture_notes(path, info))
 
 
 def exported_from(film: VideoInfo) -> int | None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import reduce
 from itertools import pairwise
 
 import numpy as np
@@ -179,11 +180,7 @@ def _span(keyframes: Sequence[int], first: int, stop: int, overlap: int) -> tupl
 
 
 def _union(boxes: Sequence[Box | None]) -> Box | None:
-    union: Box | None = None
-    for box in boxes:
-        if box is not None:
-            union = box if union is None else union.union(box)
-    return union
+    return reduce(Box.union, filter(None, boxes)) if any(boxes) else None
 
 
 def _recentred(box: Box, width: int, height: int) -> Box:

@@ -1,7 +1,5 @@
 """The edits by which the paper's claims are checked, and what is measured of each."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache, partial

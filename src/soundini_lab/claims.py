@@ -1,7 +1,5 @@
 """The claims of the paper, each as a comparison of two ways to edit the same clips."""
 
-from __future__ import annotations
-
 import math
 import statistics
 import textwrap

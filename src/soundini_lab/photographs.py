@@ -1,7 +1,5 @@
 """Photographs in memory, and crops of them for training."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

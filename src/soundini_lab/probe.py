@@ -1,7 +1,5 @@
 """Fit linear classifiers and temperatures, and define the directions of the classes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Write the pages of benchmarks and evaluations, with their tables and sheets of pictures."""
 
-from __future__ import annotations
-
 import base64
 import io
 import re

@@ -1,7 +1,5 @@
 """``soundini edit --dry-run``: print the plan and the cost of an edit, and write no output."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress

@@ -1,7 +1,5 @@
 """``soundini effects``: the effects from their declarations, and the ready materials."""
 
-from __future__ import annotations
-
 import json
 import sys
 import textwrap

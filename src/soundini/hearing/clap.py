@@ -1,7 +1,5 @@
 """CLAP (arXiv 2211.06687) as a listener. It has only run with random weights."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

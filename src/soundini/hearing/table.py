@@ -1,7 +1,5 @@
 """The table that says what each class of sound looks like."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Store the cue sheets of a job, so that a resumed edit goes on as it began."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Crop a region of frames and masks, and resize it to the model's resolution."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

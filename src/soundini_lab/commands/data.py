@@ -1,7 +1,5 @@
 """The command ``data``, which prepares folders of training data."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Literal

@@ -1,7 +1,5 @@
 """An explosion in flat colours, with thick sparks."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

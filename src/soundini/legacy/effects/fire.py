@@ -1,7 +1,5 @@
 """Fire on logs, in flat colours."""
 
-from __future__ import annotations
-
 import math
 
 import cv2

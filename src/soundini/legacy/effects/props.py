@@ -1,7 +1,5 @@
 """Things that effects bring with them: logs for a fire, and stones for a river."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """A river between stones."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """A sea that runs up a strip of beach."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

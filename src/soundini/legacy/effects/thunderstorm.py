@@ -1,7 +1,5 @@
 """A storm whose clouds and bolts hang in front of the scene where it shows no sky."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

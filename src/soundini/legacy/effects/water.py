@@ -1,7 +1,5 @@
 """Mirror images and foam of the sea and the river."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

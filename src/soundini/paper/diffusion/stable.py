@@ -1,7 +1,5 @@
 """Stable Diffusion 1 and 2 as a prior: plain, inpainting or distilled. It has only run with random weights."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

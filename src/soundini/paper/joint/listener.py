@@ -1,7 +1,5 @@
 """Tell the kinds of sound apart by a joint space."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 import torch.nn.functional as F

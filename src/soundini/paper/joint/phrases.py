@@ -1,7 +1,5 @@
 """soundini's own place for a sound in the space of CLIP: the phrases of what is heard in it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Load the networks of Stable Diffusion. Their classes are fixed here, so a model cannot name code to run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Join what is sampled to its scene: it stands in the scene, fills a region of it, or lies over a subject."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import torch

@@ -1,7 +1,5 @@
 """Sample a film as a chain of keyframes: each window goes on from the last keyframe of the one before."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence

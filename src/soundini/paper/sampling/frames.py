@@ -1,7 +1,5 @@
 """Sample the frames themselves at the model's resolution, and paste the change into the native ones."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Sample flat textures with the light prior: the sampler and the terms of the paper, on a latent."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Put an edit back into the native frame, and leave the rest of it as it is."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import torch

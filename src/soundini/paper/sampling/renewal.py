@@ -1,7 +1,5 @@
 """Start a keyframe from the one before, and decide how much of it to sample again."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Measure how steady an edit is: the borders of its windows, and its warp error. Importing this needs no torch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """Check a recipe against a pack, and prepare the pack's networks for it."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import cast
 

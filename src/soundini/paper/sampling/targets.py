@@ -1,7 +1,5 @@
 """The embedding that each frame is guided towards."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

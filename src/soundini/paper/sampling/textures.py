@@ -1,7 +1,5 @@
 """Sample a flat texture once for each kind of sound, before the frames that show it are painted."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Keep finished windows and the state of the running one in a folder. This needs no torch."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """Targets for sampling in CLIP's space, and the look and the finish that are nearest to one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property, lru_cache
 from pathlib import Path

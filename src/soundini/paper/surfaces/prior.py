@@ -1,7 +1,5 @@
 """The light prior: a Gaussian latent, which decodes to a texture. :mod:`soundini.materials.texture` describes it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from types import SimpleNamespace
 

@@ -4,7 +4,7 @@ from safetensors.torch import save_file
 from torchvision.models.optical_flow import raft_small
 
 from paper_factory import random_raft
-from soundini.errors import ConfigError, ModelError
+from soundini.errors import ModelError
 from soundini.paper.flow import raft
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.raft import RAFTFlow
@@ -147,10 +147,3 @@ def test_pickled_code_is_never_run(tmp_path):
     torch.save(raft_small(weights=None), tmp_path / "module.pth")
     with pytest.raises(ModelError, match=r"carries code \(none was run\)"):
         RAFTFlow.from_file(tmp_path / "module.pth", variant="small")
-
-
-def test_settings_out_of_range_are_refused():
-    with pytest.raises(ConfigError, match="variant"):
-        random_raft(variant="huge")
-    with pytest.raises(ConfigError, match="iteration"):
-        random_raft(iterations=0)

@@ -8,7 +8,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from soundini.errors import ConfigError
 from soundini.paper.flow.warp import resize_flow
 from soundini.paper.state_files import load_weights, naming, read_state
 
@@ -21,7 +20,7 @@ def refine(
 ) -> Tensor:
     """Compute the flow between frames from their features, and the context encoder's output for the first frames.
 
-    This is the loop of torchvision's network, but only the result of the last iteration is upsampled.
+    This is the loop of torchvision's network, but only the last iteration is upsampled, and no copy waits for the device.
 
     Shape:
         ``features_a``, ``features_b``: ``[B, C, h, w]``; returns ``[B, 2, 8 h, 8 w]``.
@@ -102,7 +101,6 @@ def _upsample(flow: Tensor, mask: Tensor | None) -> Tensor:
     return torch.einsum("bkrcyx,bdkyx->bdyrxc", weights, cells).reshape(-1, 2, *size)
 
 
-_VARIANTS = ("large", "small")
 _MIN_SIDE = 128
 """Shorter side in pixels below which the last pyramid level is one pixel wide, and torchvision divides by zero."""
 
@@ -122,10 +120,6 @@ class RAFTFlow:
     differentiable = True
 
     def __init__(self, network: nn.Module, iterations: int = 20, name: str = "raft-large") -> None:
-        if iterations < 1:
-            raise ConfigError(
-                "RAFT needs at least 1 iteration, not {iterations}.", iterations=iterations
-            )
         self.network: Any = network.eval().requires_grad_(False)
         self.iterations = iterations
         self.name = name
@@ -196,12 +190,7 @@ class RAFTFlow:
 
 
 def empty_raft(variant: str = "large") -> nn.Module:
-    """Build torchvision's network without weights."""
-    if variant not in _VARIANTS:
-        known = ", ".join(_VARIANTS)
-        raise ConfigError(
-            "RAFT has no variant {variant!r}: choose one of {known}.", variant=variant, known=known
-        )
+    """Build torchvision's network without weights, ``large`` or ``small``."""
     from torchvision.models import optical_flow  # slow to import, and only needed here
 
     # building on the meta device leaves the global random state unchanged

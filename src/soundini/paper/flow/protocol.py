@@ -34,7 +34,7 @@ class FlowEstimator(Protocol):
 
 
 @runtime_checkable
-class EstimatesNeighbours(Protocol):
+class EstimatesNeighbours(FlowEstimator, Protocol):
     """An estimator that is faster for all neighbours of a window together than for one pair after the other."""
 
     def between_neighbours(self, frames: Tensor, batch_size: int) -> tuple[Tensor, Tensor]:

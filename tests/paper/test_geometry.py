@@ -6,7 +6,7 @@ import torch
 
 import media_factory as make
 from soundini.base.boxes import Box, roi_box
-from soundini.drawing.draw import blend
+from soundini.drawing.compositor import _blend
 from soundini.errors import ModelError
 from soundini.legacy.finishing import add_smooth_change
 from soundini.paper.geometry import mask_to_model, to_model
@@ -45,7 +45,7 @@ def test_where_the_weight_is_0_a_frame_keeps_its_bytes(seed):
     source, edited = rng.integers(0, 256, (2, 40, 70, 3), np.uint8)
     weight = (rng.random((40, 70)) * (rng.random((40, 70)) > 0.5)).astype(np.float32)
     weight[:4] = 1
-    faded = blend(source, edited, weight)
+    faded = _blend(source, edited, weight)
     assert np.array_equal(faded[weight == 0], source[weight == 0])
     assert np.array_equal(faded[:4], edited[:4])
     exact = source + weight[..., None] * (edited.astype(float) - source)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
@@ -12,7 +13,7 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from soundini.config.recipe import Recipe
-from soundini.paper.diffusion.prior import PredictionType, Prior
+from soundini.paper.diffusion.prior import Prediction, PredictionType, Prior
 from soundini.paper.diffusion.schedule import NoiseSchedule
 from soundini.paper.diffusion.transfer import send
 
@@ -57,6 +58,8 @@ class ConditionEmbedding(nn.Module):
     def forward(self, condition: Tensor) -> Tensor:
         return self.outer(nn.functional.silu(self.inner(condition)))
 
+
+Denoise = Callable[[Tensor, int], Prediction]
 
 _SEEN_CHANNELS = 4
 

@@ -14,11 +14,11 @@ from typing import Literal
 import torch
 from torch import Tensor
 
+from soundini.paper.diffusion.denoiser import Denoise
 from soundini.paper.diffusion.prior import Prediction
 from soundini.paper.diffusion.schedule import NoiseSchedule, Transition
 
 SamplerName = Literal["ddpm", "ddim", "dpmpp_2m", "lcm"]
-Denoise = Callable[[Tensor, int], Prediction]
 Noise = Callable[[int], Tensor]
 Constrain = Callable[[Tensor, int], Tensor]
 

@@ -1,4 +1,4 @@
-"""Make the folder on which the small parser learned from the large one, rooms above all.
+"""Make a folder on which the small parser can learn from the large one, rooms above all.
 
     python bench/taught_scenes.py REPOSITORIES PHOTOGRAPHS OUT
 

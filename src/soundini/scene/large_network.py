@@ -101,8 +101,8 @@ class Head(nn.Module):
         x = self.narrow(features[None])
         shift = self.shift(x).permute(0, 2, 3, 1) * 2 / x.new_tensor(x.shape[:1:-1])
         grid = F.affine_grid(torch.eye(2, 3).to(x)[None], [1, 1, *shift.shape[1:3]], False)
-        logits = self.classify(x) if logits is None else logits[None]
-        return F.grid_sample(logits, grid + shift, "bilinear", "border", False)[0]
+        coarse = self.classify(x) if logits is None else logits[None]
+        return F.grid_sample(coarse, grid + shift, "bilinear", "border", False)[0]
 
 
 class Patches(NamedTuple):

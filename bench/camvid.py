@@ -12,7 +12,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini_lab.scenes import UNKNOWN
 
 CLASSES = {

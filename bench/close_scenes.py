@@ -19,8 +19,8 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import fit_within, shrink
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.parser import load_parser
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN
 
 Scene = tuple[np.ndarray, np.ndarray]

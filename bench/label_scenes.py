@@ -22,8 +22,8 @@ import torch
 
 from soundini.base.resize import fit_within, shrink
 from soundini.paper.perceptual.distances import imagenet_classifier
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.parser import load_parser
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN
 
 SIDE = 512

@@ -32,7 +32,7 @@ from soundini.base.files import HOME_VARIABLE
 from soundini.base.generators import finish
 from soundini.errors import MaskError
 from soundini.scene.objects.following import ObjectNetwork, follow, load_network
-from soundini.scene.objects.odds import overlap
+from soundini.scene.objects.logits import overlap
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.parser import load_parser
 

@@ -15,8 +15,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
 from soundini.scene.parser import SceneParser, load_parser
+from soundini.scene.parts import PARTS
 from soundini_lab.scenes import UNKNOWN
 
 

@@ -20,8 +20,8 @@ from soundini.paper.perceptual.distances import (
     imagenet_classifier,
 )
 from soundini.paper.state_files import load_weights, naming, read_state
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.parser import WEIGHTS_FILE
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini_lab.loop import Trainer, TrainEvent, adamw, lr_factor
 from soundini_lab.recipes import SceneRecipe
 
@@ -182,7 +182,7 @@ class LabelledScenes:
 
     Args:
         folder: folder with a ``NAME_labels.png`` for every photograph ``NAME.jpg``, with the same size and one channel. Its
-            values are indices in :data:`soundini.scene.layers.PARTS`, :data:`NO_FIGURE` or :data:`UNKNOWN`.
+            values are indices in :data:`soundini.scene.parts.PARTS`, :data:`NO_FIGURE` or :data:`UNKNOWN`.
     """
 
     def __init__(self, folder: Path) -> None:

@@ -13,7 +13,7 @@ from soundini.media.synthetic.sounds import shower, write_wav
 from soundini.media.video import Video
 from soundini.models.ready import FOLDER, find_ready, ready_materials, ready_names
 from soundini.request.record import Record
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 
 from .conftest import assert_refused
 

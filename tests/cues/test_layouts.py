@@ -15,8 +15,9 @@ from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
 from soundini.kit.scene import Moment, Scene
 from soundini.scene.camera import CameraPath
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes
+from soundini.scene.parts import PARTS
 
 HEIGHT, WIDTH = SIZE = 108, 192
 

@@ -6,7 +6,7 @@ import pytest
 from cue_factory import Parser, footage, track_of
 from soundini.config.recipe import Recipe
 from soundini.cues.wind import with_wind
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import Classes
 
 SNOW = (225, 230, 240)

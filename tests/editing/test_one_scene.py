@@ -12,8 +12,8 @@ from soundini.base.boxes import bounds
 from soundini.effects import registry
 from soundini.kit import effect
 from soundini.models.config import embedded_folder
-from soundini.scene.layers import PARTS
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser
+from soundini.scene.parts import PARTS
 from soundini.scene.stock import Stock
 
 FAST = load_preset("fast")

@@ -11,8 +11,8 @@ import paper_factory
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.request.edit import preset_for
-from soundini.scene.layers import PARTS
 from soundini.scene.parser import SceneParser
+from soundini.scene.parts import PARTS
 
 HEIGHT, WIDTH = 72, 128
 RATE = 12

@@ -8,7 +8,8 @@ import pytest
 from soundini.effects.registry import builtin_effects
 from soundini.kit.scene import Moment, Scene
 from soundini.kit.testing import check_effect, sample_scene
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
+from soundini.scene.parts import PARTS
 
 
 @pytest.mark.parametrize("name", builtin_effects())

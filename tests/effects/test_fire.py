@@ -10,7 +10,8 @@ from soundini.effects.explosion import explosion
 from soundini.effects.fire import fire
 from soundini.kit.layout import Shot, View
 from soundini.kit.scene import Moment, Scene
-from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.layers import Layers, unknown
+from soundini.scene.parts import PARTS
 
 SIZE = HEIGHT, WIDTH = 108, 192
 HORIZON = 36

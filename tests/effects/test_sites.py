@@ -6,7 +6,7 @@ import pytest
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.kit.layout import Shot, View
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 
 SIZE = HEIGHT, WIDTH = 108, 192
 

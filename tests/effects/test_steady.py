@@ -14,7 +14,8 @@ from soundini.kit import Canvas, Moment
 from soundini.kit.ground import nearness
 from soundini.kit.testing import sample_scene
 from soundini.kit.water import find_basin
-from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.layers import Layers, unknown
+from soundini.scene.parts import PARTS
 
 
 def misread(place, part, lost):

@@ -11,7 +11,8 @@ from soundini.effects.thunderstorm import StormSettings
 from soundini.kit import Canvas
 from soundini.kit.scene import Moment
 from soundini.kit.testing import SIZE, sample_scene
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
+from soundini.scene.parts import PARTS
 
 
 def with_person(place, box):

@@ -7,7 +7,8 @@ from soundini.effects.river import river
 from soundini.effects.sea import sea
 from soundini.effects.underwater import underwater
 from soundini.kit.scene import Moment, Scene
-from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.layers import Layers, unknown
+from soundini.scene.parts import PARTS
 
 HEIGHT = 120
 WIDTH = 200

@@ -14,8 +14,9 @@ from soundini.kit import Canvas
 from soundini.kit.compose import Composition, Take
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.scene.footage import Seen
-from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.layers import Layers, unknown
 from soundini.scene.mattes import Mattes
+from soundini.scene.parts import PARTS
 
 HEIGHT = 120
 WIDTH = 200

@@ -12,8 +12,9 @@ from soundini.kit import Canvas
 from soundini.kit.testing import sample_scene
 from soundini.kit.water import pour
 from soundini.masks.parts import masks_of_parts
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
 from soundini.scene.objects.followed import _with_exact
+from soundini.scene.parts import PARTS
 
 HAIR, GREEN, BLUE = np.float32([(0.5, 0.2, 0.1), (0.1, 0.9, 0.1), (0.1, 0.2, 0.9)])
 ALPHA = np.zeros((540, 960), np.float32)

@@ -9,8 +9,8 @@ import torch
 
 from soundini.cli import main
 from soundini.errors import MediaError
-from soundini.scene.layers import PARTS
 from soundini.scene.parser import CERTAINTY, SceneParser, load_parser
+from soundini.scene.parts import PARTS
 from soundini_lab.scenes import (
     NO_FIGURE,
     UNKNOWN,

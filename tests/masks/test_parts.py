@@ -6,8 +6,8 @@ import pytest
 from cue_factory import Parser
 from soundini.errors import MaskError
 from soundini.masks.parts import masks_of_parts
-from soundini.scene.layers import PARTS
 from soundini.scene.mattes import ParsedMattes
+from soundini.scene.parts import PARTS
 
 
 def meadow(frames=2):

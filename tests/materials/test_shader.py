@@ -13,8 +13,8 @@ from soundini.materials.finishes import FINISHES
 from soundini.materials.shader import Material, shade
 from soundini.materials.texture import Texture
 from soundini.scene.footage import Seen
-from soundini.scene.layers import PARTS
 from soundini.scene.mattes import Mattes
+from soundini.scene.parts import PARTS
 
 LATENT = 3 * np.random.default_rng(0).standard_normal((3, 64, 96), np.float32)
 

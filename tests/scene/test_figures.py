@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 
 from soundini.scene.figures import FigureTracker
-from soundini.scene.layers import FOREGROUND, LIVING, PARTS, Layers, bystanders
+from soundini.scene.layers import Layers, bystanders
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS
 
 SIZE = 90, 160
 GREY = np.full((*SIZE, 3), 0.5, np.float32)

@@ -4,8 +4,9 @@ import numpy as np
 import pytest
 
 from soundini.scene.figures import FigureTracker
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
 from soundini.scene.objects.followed import _with_exact
+from soundini.scene.parts import PARTS
 
 SIZE = 90, 160
 GREY = np.full((*SIZE, 3), 0.5, np.float32)

@@ -12,9 +12,10 @@ import pytest
 from safetensors.numpy import load_file, save_file
 
 from soundini.errors import ModelError
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
 from soundini.scene.mattes import READ_AHEAD, ParsedMattes, matte_source
 from soundini.scene.parser import WEIGHTS_FILE, SceneParser, load_parser
+from soundini.scene.parts import PARTS
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
 from soundini.request.edit import EditRequest, preset_for
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.deciding import said_shares
 from soundini.soundtrack.hearing import listen

@@ -12,7 +12,7 @@ from soundini.errors import MaskError
 from soundini.legacy.packs import debug_pack
 from soundini.media.video import Video
 from soundini.models.pack import embedded_pack
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.web.examples import example_names
 from soundini.web.limits import MissingError
 from soundini.web.overlays import OverlayState

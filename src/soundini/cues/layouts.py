@@ -22,9 +22,9 @@ from soundini.kit.layout import SceneMap, Shot, ShotLayout, Spot, View
 from soundini.kit.scene import Scene
 from soundini.kit.water import HAS_GROUND, HAS_WATER
 from soundini.scene.footage import Footage
-from soundini.scene.layers import FOREGROUND, PARTS
 from soundini.scene.matching import agreement
 from soundini.scene.mattes import MatteSource
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.shot import ShotFootage
 
 MAX_VIEWS = 8

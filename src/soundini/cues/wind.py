@@ -7,7 +7,7 @@ import numpy as np
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.scene.footage import Footage
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import snowy_forms
 

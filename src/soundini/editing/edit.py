@@ -24,6 +24,7 @@ from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
 from soundini.request.record import PARSER, Plugin, follower_versions, versions
+from soundini.scene.large_parser import LargeParser
 from soundini.soundtrack.hearing import SoundTrack
 
 
@@ -143,8 +144,9 @@ class FileEdit:
             or one.recipe.effect.figures == "followed"
             for alone, one in zip(self.request.each, self.passes, strict=True)
         )
-        parser = {PARSER: self.passes[0].footage.mattes.parser.fingerprint}
-        return versions() | parser | (follower_versions() if follows else {})
+        parser = self.passes[0].footage.mattes.parser
+        parser = LargeParser(parser) if self.request.recipe.mattes == "fine" else parser
+        return versions() | {PARSER: parser.fingerprint} | (follower_versions() if follows else {})
 
     @property
     def surprises(self) -> tuple[Message, ...]:

@@ -24,7 +24,7 @@ from soundini.kit import (
 from soundini.kit.action import busiest, eager, loudest, origin, region_side
 from soundini.kit.fragments import ambient
 from soundini.kit.strokes import draw_strokes, shine
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.parts import FOREGROUND
 
 FLASH = 0.11  # seconds in which the flash falls to a third
 JOLT = 0.13  # the same for the camera

@@ -10,7 +10,7 @@ from soundini.base.pixels import blur, grey
 from soundini.kit.layout import GRID_ROWS, Shot, View
 from soundini.kit.pointing import pointed
 from soundini.kit.scene import Moment, Scene
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND, LIVING
 
 SPOT = 4.0  # deviation of the place over which movement is summed, cells of the grid
 STILL = 0.01  # change of light that counts as noise

@@ -7,7 +7,7 @@ import numpy as np
 
 from soundini.base.pixels import LUMA, blend, blur, grey, patches, scale, smoothstep, strips, tint
 from soundini.kit.scene import Scene
-from soundini.scene.layers import LIVING, PARTS
+from soundini.scene.parts import LIVING, PARTS
 
 DUSK = (0.28, 0.38)  # mean light at dusk and by day, when bright things are sunlit and no lamps
 NEVER_LAMPS = ("ground", "water", "mountain", *LIVING)

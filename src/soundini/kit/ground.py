@@ -11,7 +11,7 @@ from soundini.base.pixels import blur, lerp
 from soundini.base.resize import shrink
 from soundini.kit.layout import SceneMap
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.parts import FOREGROUND
 
 FOCAL_LENGTH = 1.5  # picture heights
 MAX_TURN = 0.3  # distance that the vanishing point can have from the middle, picture widths

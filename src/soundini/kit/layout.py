@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.scene.layers import FOREGROUND, total_share
+from soundini.scene.parts import FOREGROUND, total_share
 
 GRID_ROWS = 54
 """Rows of the grid on which a shot's frames are judged."""

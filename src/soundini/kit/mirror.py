@@ -9,7 +9,7 @@ from soundini.base.pixels import blend, lerp, read, scale, smoothstep, tint
 from soundini.base.resize import shrink
 from soundini.kit.scene import Scene
 from soundini.kit.water import Basin
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.parts import FOREGROUND
 
 SPACING = 4  # units between its points
 ABOVE = 0.6  # how far the backdrop goes on above the picture, relative to its height

@@ -11,8 +11,9 @@ import numpy as np
 from soundini.base.pixels import distance_inside, smoothstep
 from soundini.base.resize import shrink
 from soundini.kit.scene import Scene, to_outlines
-from soundini.scene.layers import PARTS, Layers, bystanders
+from soundini.scene.layers import Layers, bystanders
 from soundini.scene.outlines import FittedOutlines
+from soundini.scene.parts import PARTS
 
 Edge = Literal["parts", "wide", "narrow", "none"]
 

@@ -17,7 +17,8 @@ from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
 from soundini.kit.music import Music
 from soundini.kit.thing import Thing
 from soundini.scene.figures import FIGURE_SHARE
-from soundini.scene.layers import BESIDE, FOREGROUND, PARTS, Layers, bystanders, guided
+from soundini.scene.layers import BESIDE, Layers, bystanders, guided
+from soundini.scene.parts import FOREGROUND, PARTS
 
 COARSE_STEP = 8  # pixels of the picture for each cell of a coarse field
 FOREGROUND_GAP = 7  # coarse cells around people, over which the ground is continued up to them
@@ -99,7 +100,7 @@ class Scene(Generic[SettingsT]):
 
     Args:
         picture: the whole frame, ``[H, W, 3]`` in [0, 1]. It must not be changed.
-        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.layers.PARTS`.
+        layers: its parts. ``layers.of("sky")`` is a field in [0, 1]; see :data:`soundini.scene.parts.PARTS`.
         matte: the region that the effect is meant for, ``[H, W]`` in [0, 1]. It is 1 everywhere if none was chosen.
         amount: how much of the effect, above 0 and up to 1. Half the amount changes the picture about half as much.
         shot_layout: None chooses :attr:`layout` from this frame alone.

@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.pixels import LUMA, add_scaled, blur, grey, patches, scale, smoothstep
 from soundini.kit.layout import GRID_ROWS, Shot
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND, LIVING
 
 SMALLEST = 0.002  # fraction of the picture below which figures are no subject
 LARGE = 0.25  # fraction of figures around a place from which they are a subject

@@ -20,7 +20,7 @@ from soundini.kit import particles
 from soundini.kit.camera import warp
 from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND, LIVING, total_share
+from soundini.scene.parts import FOREGROUND, LIVING, total_share
 
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition

@@ -21,7 +21,8 @@ from soundini.kit.flashes import (
     luminance_of,
 )
 from soundini.kit.scene import Moment, Scene
-from soundini.scene.layers import PARTS, Layers, unknown
+from soundini.scene.layers import Layers, unknown
+from soundini.scene.parts import PARTS
 
 SIZE = (216, 384)
 TINY = (36, 64)

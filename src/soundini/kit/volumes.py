@@ -13,7 +13,7 @@ from soundini.kit.cauliflower import TILE, heads_at
 from soundini.kit.ground import nearness
 from soundini.kit.layout import certainty
 from soundini.kit.scene import Scene
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 
 FOG_SPACING = 2  # units between the points at which fog is computed
 SMOKE_RISE = 0.25  # speed of smoke, relative to the effect's movement

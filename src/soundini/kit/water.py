@@ -27,7 +27,7 @@ from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.parts import FOREGROUND
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
 HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it

@@ -118,7 +118,7 @@ class GivenMasks:
             yield current
 
     def _of_stills(self, stills: Mapping[int, np.ndarray]) -> Making:
-        if not self.region.track:
+        if not self.region.track or all(mask.min() == 1 for mask in stills.values()):
             return self.held(stills)
         return (yield from self._tracked(stills, stills.__getitem__))
 

@@ -27,7 +27,6 @@ _LEAST_NAMED = 0.005
 _FROM = 0.35
 _TO = 0.65
 """Shares of a part at which a pixel begins to belong to it, and at which it belongs to it fully."""
-_RIM = np.ones((3, 3), np.uint8)
 _DOUBT = 0.15
 """Added to both shares where a tight mask grows beyond its fitted edge."""
 
@@ -77,9 +76,7 @@ def _tightened(mask: np.ndarray, layers: Layers, names: list[str]) -> np.ndarray
     if "ground" not in names:  # elsewhere the fitted edge is better, as for a sky behind twigs
         seen *= np.clip(8 * hidden, 0, 1)
     extended = np.maximum(mask, _belongs(cv2.resize(seen, mask.shape[::-1])))
-    front = layers.of(*others)
-    # A doubtful figure counts in full, but not its soft edge: that would leave a rim of the old surface.
-    return extended * (1 - cv2.max(front, cv2.erode(np.minimum(3 * front, 1), _RIM)))
+    return extended * np.maximum(1 - 3 * layers.of(*others), 0)
 
 
 def masks_of_parts(

@@ -129,7 +129,7 @@ class MaskMaker:
             self.notes,
             clip.frame_size[0] / clip.given_size[0],
             may_be_thing=is_painted and takes_outlines(self.recipe),
-            spares=_has_usual_feather(region) and (is_painted or region.invert),
+            spares=_has_usual_feather(region) and (region.invert or not request.region),
         )
 
     def _found(self, request: MaskRequest, by_frame: Sequence[str], option: str) -> Making:

@@ -31,6 +31,8 @@ _MIN_RAMP = 1e-3
 """Pixels. A narrower ramp ends before the next pixel, and dividing by its width overflows."""
 _HOLE_RAMP = 0.25
 """Fraction of the way to the middle of a hole that the soft edge covers at most."""
+_SPARED = 0.1
+"""Fraction of the frame below which all that a mask leaves out is a thing, also in a corner."""
 _OVERHANG = 0.1
 """Share of a box's side that may lie beyond the frame without a doubt."""
 _TINT = np.array([255, 96, 0], np.float32)
@@ -179,10 +181,9 @@ def feather(mask: np.ndarray, pixels: float, *, spares: bool = False) -> np.ndar
     if count > 2:
         np.maximum.at(depths, holes.ravel(), distance.ravel())
     if spares:
-        across = np.intersect1d(holes[:, 0], holes[:, -1])
-        down = np.intersect1d(holes[0], holes[-1])
-        is_small = np.bincount(holes.ravel()) < np.count_nonzero(holes == 0)
-        depths[is_small & ~np.isin(np.arange(count), [*across, *down])] = 0
+        borders = (holes[0], holes[-1], holes[:, 0], holes[:, -1])
+        touched = sum(np.bincount(border, minlength=count) > 0 for border in borders)
+        depths[(touched <= 1) | (mask.mean() > 1 - _SPARED)] = 0
     reach = np.clip(_HOLE_RAMP * depths, _MIN_RAMP, pixels)
     near = (distance > 0) & (distance < pixels)
     ramp = (distance == 0).astype(np.float32)

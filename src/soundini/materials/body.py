@@ -13,7 +13,7 @@ from soundini.base.pixels import blur, box_above, grey, scale, smoothstep
 from soundini.base.resize import shrink
 from soundini.materials.patterns import interpolated
 from soundini.scene.footage import Seen
-from soundini.scene.layers import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.tracking import dis_flow
 
 GRID = 192

@@ -57,7 +57,7 @@ class LargeParser(Parser):
         self._small = small
         self._glimpses = glimpses
         self._weights = converted_file(LARGE_PARSER)
-        made_of = small.fingerprint, file_hash(HEAD_FILE), self._weights.stat().st_mtime_ns
+        made_of = small.fingerprint, file_hash(HEAD_FILE), self._weights.stat().st_size
         digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
         for picture in glimpses:
             digest.update(picture.tobytes())

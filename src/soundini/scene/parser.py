@@ -11,7 +11,7 @@ from soundini.base.dnn import Graph, Network, Value, reading_weights, softmax
 from soundini.base.resize import shrink
 from soundini.media.file_cache import once_per_file
 from soundini.models.config import EMBEDDED, embedded_folder
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 
 FOLDER = "scene"
 WEIGHTS_FILE = "scene.safetensors"
@@ -32,7 +32,7 @@ _BACKBONE_EPS = 1e-3
 
 
 class Parser(Protocol):
-    """Segments single frames into :data:`soundini.scene.layers.PARTS`. Pictures are ``uint8 [H, W, 3]``."""
+    """Segments single frames into :data:`soundini.scene.parts.PARTS`. Pictures are ``uint8 [H, W, 3]``."""
 
     fingerprint: str
     """Changes with anything, other than the picture and the release, that the probabilities depend on."""

@@ -41,7 +41,7 @@ class Trace:
         size: height and width of its mattes.
         is_exact: whether the network follows it.
         boxes: around the object, or None where it is not seen.
-        odds: return the log odds of the frames in which it is seen.
+        logits: return the logits of the frames in which it is seen.
         folders: in which these are stored.
         jumps: the stretches in which it may have changed to a look-alike.
     """
@@ -52,7 +52,7 @@ class Trace:
     size: tuple[int, int]
     is_exact: bool
     boxes: dict[int, Box | None] = field(default_factory=dict)
-    odds: dict[int, Callable[[], np.ndarray]] = field(default_factory=dict)
+    logits: dict[int, Callable[[], np.ndarray]] = field(default_factory=dict)
     folders: frozenset[Path] = frozenset()
     jumps: tuple[range, ...] = ()
     is_done: bool = False
@@ -67,16 +67,16 @@ class Trace:
         return f"{self.marks} {self.is_exact} {len(self.boxes)} {self.is_done}"
 
     def matte(self, frame: int) -> np.ndarray:
-        if (odds := self.odds.get(frame)) is None:
+        if (logits := self.logits.get(frame)) is None:
             return np.zeros(self.size, np.float32)
-        return plain_matte(odds(), self.size)
+        return plain_matte(logits(), self.size)
 
-    def add(self, frame: int, odds: Callable[[], np.ndarray]) -> None:
-        box = bounds(plain_matte(odds(), self.size))
+    def add(self, frame: int, logits: Callable[[], np.ndarray]) -> None:
+        box = bounds(plain_matte(logits(), self.size))
         if box:
-            self.odds[frame] = odds
+            self.logits[frame] = logits
         else:
-            self.odds.pop(frame, None)
+            self.logits.pop(frame, None)
         self.boxes[frame] = box
 
     def masks(self, frames: range, edge: RegionConfig) -> tuple[_Mattes, list[Box | None]]:
@@ -152,14 +152,14 @@ class Objects:
             for other in self._traces:  # of another part, which serves until this one is followed
                 if (other.key[0], other.marks, other.is_exact) == (key[0], marks, is_exact):
                     trace.boxes |= other.boxes
-                    trace.odds |= other.odds
+                    trace.logits |= other.logits
                     trace.folders |= other.folders
             parsed = parse_marks(marks, (info.height, info.width))[0]
             for frame in {mark.point.moment for mark in parsed}:
                 if isinstance(frame, int):
                     own = [mark for mark in parsed if mark.point.moment == frame]
-                    odds = self._picked(info, frame, own)[1]
-                    trace.add(frame, partial(np.asarray, odds))
+                    logits = self._picked(info, frame, own)[1]
+                    trace.add(frame, partial(np.asarray, logits))
             return trace
 
         with self._picking:
@@ -176,8 +176,8 @@ class Objects:
 
         def look(text: str) -> tuple[np.ndarray, np.ndarray]:
             own = parse_marks(text, size)[0]
-            picture, odds = self._picked(info, int(own[0].point.moment or 0), own)
-            return picture, plain_matte(odds, (picture.shape[0], picture.shape[1])) > 0.5
+            picture, logits = self._picked(info, int(own[0].point.moment or 0), own)
+            return picture, plain_matte(logits, (picture.shape[0], picture.shape[1])) > 0.5
 
         parsed = parse_marks(marks, size)[0]
         if not parsed or not isinstance(parsed[-1].point.moment, int):
@@ -190,7 +190,7 @@ class Objects:
     def _picked(
         self, info: VideoInfo, frame: int, marks: Sequence[Mark]
     ) -> tuple[np.ndarray, np.ndarray]:
-        """Return a frame, and the log odds of what its marks name."""
+        """Return a frame, and the logits of what its marks name."""
         network = load_network(self._device)
         prompts = tuple(mark.prompt(0) for mark in marks)
 
@@ -200,7 +200,7 @@ class Objects:
             if not pictures or not any(prompt.adds for prompt in prompts):
                 return np.zeros((1, 1, 3), np.uint8), np.full((1, 1), -np.inf, np.float32)
             seeker = seeker_of(network, matte_source(self._models).parts)
-            return pictures[0], seeker.pick(pictures[0], prompts).odds
+            return pictures[0], seeker.pick(pictures[0], prompts).logits
 
         return self._picks.get((info.path, frame, prompts, network is None), pick)
 
@@ -215,7 +215,7 @@ class Objects:
             for frames, followed in shots.items():
                 for row in followed.stored():
                     if frames[row] not in added:
-                        trace.add(frames[row], partial(followed.odds, row))
+                        trace.add(frames[row], partial(followed.logits, row))
                         trace.folders |= {followed.folder}
                         added.add(frames[row])
             return len(added) > count
@@ -245,13 +245,13 @@ def _jumps(shots: dict[range, Followed], footage: Footage) -> tuple[range, ...]:
 def _finish(trace: Trace, footage: Footage, followed: set[int]) -> None:
     """Add the frames that are not followed: those of a photograph's film, and of shots without a mark."""
     first = footage.frames[0]
-    odds = trace.odds.get(first) if footage.is_still else None
-    box = odds and trace.boxes[first]
-    odds = odds and cache(odds)
+    logits = trace.logits.get(first) if footage.is_still else None
+    box = logits and trace.boxes[first]
+    logits = logits and cache(logits)
     for frame in set(footage.frames) - followed:
         trace.boxes[frame] = box
-        if odds:
-            trace.odds[frame] = odds
+        if logits:
+            trace.logits[frame] = logits
         else:
-            trace.odds.pop(frame, None)
+            trace.logits.pop(frame, None)
     trace.is_done = True

@@ -10,7 +10,7 @@ from soundini.hearing.tagger import embedded_tagger
 from soundini.materials.painting import PaintedRegion
 from soundini.media.synthetic.sounds import crackle
 from soundini.paper.sampling.phrases import phrases_of
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import hear
 
 

@@ -11,7 +11,8 @@ from soundini.media.sound import Sound
 from soundini.paper.compositing.surface import seamless
 from soundini.paper.sampling.canvases import BOLT, CALM_WATER
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
-from soundini.scene.layers import PARTS, Layers
+from soundini.scene.layers import Layers
+from soundini.scene.parts import PARTS
 
 pytestmark = pytest.mark.usefixtures("clip_home")
 RATE = 12

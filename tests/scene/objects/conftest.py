@@ -3,7 +3,7 @@ import numpy as np
 import pytest
 
 from cue_factory import Parser
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 
 
 class Film:

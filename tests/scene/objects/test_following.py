@@ -15,12 +15,12 @@ from soundini.editing.arrays import array_clip
 from soundini.errors import MaskError
 from soundini.masks.objects import following_marks
 from soundini.scene import store
-from soundini.scene.layers import PARTS
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
 from soundini.scene.objects.following import follow, load_network
-from soundini.scene.objects.odds import overlap
+from soundini.scene.objects.logits import overlap
 from soundini.scene.objects.prompts import Prompt, subjects
+from soundini.scene.parts import PARTS
 
 
 def mattes(film, followed):
@@ -105,8 +105,8 @@ def test_a_mark_names_what_it_does_in_a_preview_of_its_frame(make_film, parse):
     prompts = [Prompt(0, *film.centre(0)), Prompt(2, 0.65, 0.55, 0.25, 0.4)]
     followed = finish(follow(film, prompts, parse, None))
     for prompt in prompts:
-        shown = ColourSeeker(parse).pick(film.picture(prompt.frame), [prompt]).odds
-        assert np.abs(followed.odds(prompt.frame) - shown).max() < 0.1
+        shown = ColourSeeker(parse).pick(film.picture(prompt.frame), [prompt]).logits
+        assert np.abs(followed.logits(prompt.frame) - shown).max() < 0.1
 
 
 def test_later_points_add_and_take_away(make_film, parse):
@@ -203,17 +203,17 @@ def test_the_object_that_was_not_used_for_longest_goes_first(make_film, parse, m
 
 def test_the_edge_is_that_of_the_large_picture(make_film):
     small, large = make_film(), make_film(scale=4)
-    odds = cv2.blur(np.where(small.mask(0), 8, -8).astype(np.float32), (3, 3))
-    wrong = np.abs(fitted_matte(odds, large.picture(0)) - large.mask(0)).sum()
-    enlarged = cv2.resize(odds, (large.width, large.height)) > 0
+    logits = cv2.blur(np.where(small.mask(0), 8, -8).astype(np.float32), (3, 3))
+    wrong = np.abs(fitted_matte(logits, large.picture(0)) - large.mask(0)).sum()
+    enlarged = cv2.resize(logits, (large.width, large.height)) > 0
     assert wrong < 0.5 * (enlarged != large.mask(0)).sum()
 
 
 def test_a_blurred_edge_stays_soft(make_film):
     film = make_film(scale=4)
-    odds = np.where(film.mask(0), 8, -8).astype(np.float32)
+    logits = np.where(film.mask(0), 8, -8).astype(np.float32)
     picture = cv2.blur(film.picture(0), (5, 1)).astype(np.float32) / 255
-    matte = fitted_matte(odds, picture)
+    matte = fitted_matte(logits, picture)
     blurred = cv2.blur(film.mask(0).astype(np.float32), (5, 1))
     assert matte.dtype == np.float32
     assert np.abs(matte - blurred).sum() < 0.7 * np.abs(film.mask(0) - blurred).sum()

@@ -13,11 +13,11 @@ from soundini.base.generators import finish
 from soundini.errors import MaskError, ModelError
 from soundini.models.store import OBJECTS, converted_file
 from soundini.scene import store
-from soundini.scene.layers import PARTS
 from soundini.scene.objects.following import follow, load_network
-from soundini.scene.objects.odds import overlap, pasted
+from soundini.scene.objects.logits import overlap, pasted
 from soundini.scene.objects.prompts import Prompt
 from soundini.scene.objects.seeking import NetworkSeeker
+from soundini.scene.parts import PARTS
 
 FETCHED = load_network("cpu")
 """Every test has an empty home instead of this machine's."""
@@ -88,21 +88,21 @@ def test_memories_act_as_in_the_predictor_of_the_library(network, model, sam):
         points = [] if frame else [(0.25, 0.25, 2), (0.75, 0.5, 3)]
         proposals = sam.propose(encoded, points, memories[:1] + memories[:0:-1])
         best = max(proposals, key=lambda proposal: proposal.quality)
-        hard = replace(best, odds=1e6 * best.odds)
+        hard = replace(best, logits=1e6 * best.logits)
         memories.append(sam.remember(encoded, best if frame else hard))
         theirs = model(session, frame).pred_masks[0, 0].numpy()
-        assert np.abs(best.odds - theirs).max() < 0.01 * np.abs(theirs).max()
+        assert np.abs(best.logits - theirs).max() < 0.01 * np.abs(theirs).max()
 
 
 def test_bfloat16_gives_nearly_the_same_masks(network, sam, make_film, monkeypatch):
-    def odds():
+    def logits():
         encoded = sam.encode(make_film().picture(0))
         memory = sam.remember(encoded, sam.propose(encoded, [(0.2, 0.3, 1)])[0])
-        return sam.propose(encoded, [], [memory, memory])[0].odds
+        return sam.propose(encoded, [], [memory, memory])[0].logits
 
-    exact = odds()
+    exact = logits()
     monkeypatch.setattr(network, "multiplies_bfloat16", lambda _: True)
-    assert 0 < np.abs(odds() - exact).mean() < 0.05 * np.abs(exact).mean()
+    assert 0 < np.abs(logits() - exact).mean() < 0.05 * np.abs(exact).mean()
 
 
 def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
@@ -167,9 +167,9 @@ def test_a_loose_box_of_which_the_network_is_unsure_takes_the_figure_in_it(sam, 
     seeker = NetworkSeeker(unsure, lambda _: shares)
     loose = seeker.pick(picture, [Prompt(0, 0, 0, 0.6, 0.6)])
     tight = seeker.pick(picture, [Prompt(0, 11 / 160, 17 / 96, 26 / 160, 26 / 96)])
-    assert np.array_equal(loose.odds, tight.odds)
+    assert np.array_equal(loose.logits, tight.logits)
     elsewhere = seeker.pick(picture, [Prompt(0, 0.4, 0, 0.6, 0.6)])
-    assert not np.array_equal(elsewhere.odds, tight.odds)
+    assert not np.array_equal(elsewhere.logits, tight.logits)
 
 
 @pytest.mark.parametrize(
@@ -182,13 +182,13 @@ def test_a_point_takes_what_is_held_alone_and_what_is_worn_with_its_figure(
 ):
     """The parser counts both to the person, as does the network once they are clicked."""
     boxes = {"person": Box(20, 5, 60, 90), "shirt": Box(30, 20, 40, 30), "cup": Box(60, 60, 15, 20)}
-    odds = {name: pasted(np.float32([[8]]), box, (100, 100)) for name, box in boxes.items()}
+    logits = {name: pasted(np.float32([[8]]), box, (100, 100)) for name, box in boxes.items()}
     shares = np.zeros((len(PARTS), 100, 100), np.float32)
-    shares[PARTS.index("person")] = odds["person"] > 0
+    shares[PARTS.index("person")] = logits["person"] > 0
     by_points = {
-        1: network.Proposal(odds[clicked], 0.95, None),
-        2: network.Proposal(np.minimum(odds["person"], -odds["cup"]), sureness, None),
-        3: network.Proposal(odds["person"], sureness, None),
+        1: network.Proposal(logits[clicked], 0.95, None),
+        2: network.Proposal(np.minimum(logits["person"], -logits["cup"]), sureness, None),
+        3: network.Proposal(logits["person"], sureness, None),
     }
     seeker = NetworkSeeker(SimpleNamespace(propose=lambda _, at: [by_points[len(at)]]), None)
     assert seeker._object_at(boxes[clicked], None, shares, (100, 100)) == boxes[taken]
@@ -214,5 +214,5 @@ def test_a_point_before_a_crowd_takes_its_figure_and_never_the_floor(network):
 
     sam = SimpleNamespace(encode=lambda _: None, propose=propose, remember=lambda *_: np.zeros(1))
     found = NetworkSeeker(sam, lambda _: shares).pick(np.zeros((*shape, 3), np.uint8), [point])
-    assert found.odds[50, 45] > 0
-    assert found.odds[90].max() <= 0
+    assert found.logits[50, 45] > 0
+    assert found.logits[90].max() <= 0

@@ -30,7 +30,7 @@ from soundini.kit.flames import FIRE
 from soundini.kit.layout import Spot
 from soundini.kit.particles import debris
 from soundini.kit.pointing import pointed
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND, LIVING
 
 LIGHT = (1.0, 0.6, 0.2)  # that it throws
 GLARE = (1.0, 0.86, 0.6)

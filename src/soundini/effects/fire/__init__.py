@@ -30,7 +30,8 @@ from soundini.kit.flames import FIRE, Blaze, Flames, blaze_of, draw_flames, spar
 from soundini.kit.layout import Spot
 from soundini.kit.scene import COARSE_STEP, LATTICE, lattice
 from soundini.kit.volumes import rising_smoke
-from soundini.scene.layers import FOREGROUND, LIVING, bystanders
+from soundini.scene.layers import bystanders
+from soundini.scene.parts import FOREGROUND, LIVING
 
 LIGHT = (1.0, 0.6, 0.2)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)

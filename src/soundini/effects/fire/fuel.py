@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.pixels import smoothstep
 from soundini.kit.layout import GRID_ROWS, SceneMap, Shot, View
 from soundini.kit.subject import portrait_share
-from soundini.scene.layers import LIVING
+from soundini.scene.parts import LIVING
 
 MAX_FIRES = 6  # in a shot; more than one burns only if the camera leaves the first
 MIN_WORTH = 0.002  # of a site, below which nothing burns there

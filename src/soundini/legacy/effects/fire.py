@@ -28,7 +28,7 @@ from soundini.kit.flames import (
     spark_points,
 )
 from soundini.legacy.effects.props import draw_wood
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND, LIVING
 
 LIGHT = (1.0, 0.52, 0.18)  # that flames throw
 SPARK = (1.0, 0.7, 0.3)

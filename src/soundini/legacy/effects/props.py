@@ -10,7 +10,7 @@ import numpy as np
 from soundini.base.pixels import blur, scale, smoothstep, tint
 from soundini.base.seeds import Draws
 from soundini.kit.scene import Scene, lattice, read_lattice
-from soundini.scene.layers import LIVING
+from soundini.scene.parts import LIVING
 
 LOGS = 14  # in a heap; their lengths are fractions of the flames' height
 LOG_LENGTH = 0.5

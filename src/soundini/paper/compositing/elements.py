@@ -25,7 +25,7 @@ from soundini.kit.layout import Spot
 from soundini.kit.scene import Scene, lattice, read_lattice
 from soundini.materials.painting import PaintedRegion
 from soundini.paper.compositing.backdrop import Backdrop
-from soundini.scene.layers import FOREGROUND, LIVING
+from soundini.scene.parts import FOREGROUND, LIVING
 
 GROWTH = 0.75
 """Exponent of the level in the height of flames."""

@@ -18,7 +18,7 @@ from soundini.materials.looks import SKY, Flowing
 from soundini.materials.painting import PaintedRegion
 from soundini.materials.plane import CEILING, FLOOR, Facing, PlaneFollower, TiledPlane, survey
 from soundini.paper.compositing.backdrop import Backdrop
-from soundini.scene.layers import FOREGROUND
+from soundini.scene.parts import FOREGROUND
 
 OVERLAP = 0.125
 """Share of a picture's side over which its opposite edges are joined."""

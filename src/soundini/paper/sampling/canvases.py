@@ -40,7 +40,7 @@ from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
 from soundini.paper.sampling.store import FinishedWindow, WarpSums
 from soundini.paper.sampling.window import WindowInputs
-from soundini.scene.layers import FOREGROUND, total_share
+from soundini.scene.parts import FOREGROUND, total_share
 
 Canvas = Literal["tile", "plate"]
 

@@ -59,7 +59,7 @@ from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, Window
 from soundini.paper.sampling.stages import ANEW, LEAP
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
-from soundini.scene.layers import FOREGROUND, total_share
+from soundini.scene.parts import FOREGROUND, total_share
 
 OPAQUE_FROM = 0.3
 """Level below which an edit fades out, if only guidance follows the loudness."""

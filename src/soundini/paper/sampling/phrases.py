@@ -6,7 +6,7 @@ from soundini.materials.painting import PaintedRegion
 from soundini.paper.diffusion.prior import Phrases
 from soundini.paper.joint.phrases import SMALLEST_SHARE
 from soundini.paper.sampling.blending import stands
-from soundini.scene.layers import PARTS
+from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
 _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"}

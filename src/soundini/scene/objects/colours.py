@@ -8,8 +8,8 @@ import numpy as np
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import pieces
-from soundini.scene.layers import FOREGROUND, PARTS, Layers
-from soundini.scene.objects.odds import (
+from soundini.scene.layers import Layers
+from soundini.scene.objects.logits import (
     SPECK,
     SURE,
     Sighting,
@@ -21,6 +21,7 @@ from soundini.scene.objects.odds import (
     window_around,
 )
 from soundini.scene.objects.prompts import LARGEST, SCENERY, Parse, Prompt, share_of
+from soundini.scene.parts import FOREGROUND, PARTS
 
 _SIDE = 320
 """Pixels of the longer side of the picture in which an object is searched."""
@@ -50,9 +51,9 @@ _SOLID = 0.75
 _WINDOW_SIDE = 200
 """Pixels of the longer side of the window in which an object is found again."""
 _GUESS_WEIGHT = 0.25
-"""Weight of the odds that the flow has carried."""
+"""Weight of the logits that the flow has carried."""
 _STRAYING = 0.7
-"""Log odds that each pixel of distance from the carried mask takes away, so that it does not spread to neighbours."""
+"""Logits that each pixel of distance from the carried mask takes away, so that it does not spread to neighbours."""
 _MISSED = 0.15
 """Probability that a pixel in a box belongs to its figure although the parser does not see it."""
 _LIKENESS = 0.6
@@ -135,7 +136,7 @@ class ColourSeeker:
         memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Fit the odds ``guess`` to the figures and the colours around them. If there are none, look for the colours."""
+        """Fit the logits ``guess`` to the figures and the colours around them. If there are none, look for the colours."""
         anchor = memories[0]
         window = window_around(bounds(guess) or whole(picture.shape), picture.shape)
         small = fit_within(cut(picture, window), _WINDOW_SIDE)
@@ -148,45 +149,45 @@ class ColourSeeker:
         if (expected > 0).any():
             away = cv2.distanceTransform((expected <= 0).astype(np.uint8), cv2.DIST_L2, 3)
             prior = evidence + _GUESS_WEIGHT * expected.clip(0) - _STRAYING * away
-            odds = _refined(bins, expected > 0, prior, known)
-            kept = [piece for piece in pieces(odds > 0, SPECK) if (expected[piece] > 0).any()]
+            logits = _refined(bins, expected > 0, prior, known)
+            kept = [piece for piece in pieces(logits > 0, SPECK) if (expected[piece] > 0).any()]
         else:
-            odds = evidence + _colour_odds(bins, known, _histogram(bins, expected < 0))
-            kept = pieces(odds > 0, SPECK)[:1]
-        mask = np.any([np.zeros(odds.shape, bool), *kept], 0)
+            logits = evidence + _colour_logits(bins, known, _histogram(bins, expected < 0))
+            kept = pieces(logits > 0, SPECK)[:1]
+        mask = np.any([np.zeros(logits.shape, bool), *kept], 0)
         if np.sqrt(known * _histogram(bins, mask)).sum() < _LIKENESS:
             mask[:] = False
-        odds = pasted(_odds_of(mask), window, picture.shape)
+        logits = pasted(_logits_of(mask), window, picture.shape)
         if prompts:
-            return self._corrected(picture, odds, prompts)
-        return Sighting(odds, anchor if mask.any() else None)
+            return self._corrected(picture, logits, prompts)
+        return Sighting(logits, anchor if mask.any() else None)
 
     def _corrected(
-        self, picture: np.ndarray, odds: np.ndarray, prompts: Sequence[Prompt]
+        self, picture: np.ndarray, logits: np.ndarray, prompts: Sequence[Prompt]
     ) -> Sighting:
         """Add what prompts name to an object, or take it away."""
         parsed = ParsedPicture(picture, self._parse)
         figures = share_of(FOREGROUND, self._parse(picture), picture.shape)
         for prompt in sorted(prompts, key=lambda prompt: not prompt.adds):
             if prompt.is_box:
-                odds = np.maximum(odds, _in_box(picture, figures, prompt))
+                logits = np.maximum(logits, _in_box(picture, figures, prompt))
                 continue
             part = parsed.part_at(prompt.x, prompt.y)
             mask = parsed.smaller_at(prompt.x, prompt.y)
             is_whole = part in FOREGROUND and (prompt.adds or not mask.any())
             if is_whole or (part not in SCENERY and not mask.any()):
                 mask = np.maximum(mask, parsed.at(prompt.x, prompt.y))
-            named = pasted(_odds_of(mask > 0), whole(picture.shape), picture.shape)
-            odds = np.maximum(odds, named) if prompt.adds else np.minimum(odds, -named)
-        inside = odds > 0
+            named = pasted(_logits_of(mask > 0), whole(picture.shape), picture.shape)
+            logits = np.maximum(logits, named) if prompt.adds else np.minimum(logits, -named)
+        inside = logits > 0
         if not 0 < inside.mean() < LARGEST:
             return Sighting(nowhere(picture.shape))
         colours = _histogram(_bins(picture), inside)
-        return Sighting(odds, np.append((figures[inside] > 0.5).mean(), colours))
+        return Sighting(logits, np.append((figures[inside] > 0.5).mean(), colours))
 
 
 def _in_box(picture: np.ndarray, figures: np.ndarray, prompt: Prompt) -> np.ndarray:
-    """Return the odds of the figures that fill a box, or else of the colours in it that its surroundings lack."""
+    """Return the logits of the figures that fill a box, or else of the colours in it that its surroundings lack."""
     box = prompt.box(picture.shape)
     window = window_around(box, picture.shape)
     small = fit_within(cut(picture, window), _WINDOW_SIDE)
@@ -201,10 +202,10 @@ def _in_box(picture: np.ndarray, figures: np.ndarray, prompt: Prompt) -> np.ndar
     for _ in range(_ROUNDS):
         better = _refined(bins, found, prior) > 0
         found = better if better.any() else found
-    return pasted(_odds_of(_filled(found)), window, picture.shape)
+    return pasted(_logits_of(_filled(found)), window, picture.shape)
 
 
-def _odds_of(mask: np.ndarray) -> np.ndarray:
+def _logits_of(mask: np.ndarray) -> np.ndarray:
     return cv2.blur(np.where(mask, np.float32(SURE), np.float32(-SURE)), (3, 3))
 
 
@@ -224,15 +225,15 @@ def _bins(picture: np.ndarray) -> np.ndarray:
 def _refined(
     bins: np.ndarray, found: np.ndarray, prior: np.ndarray, known: np.ndarray | None = None
 ) -> np.ndarray:
-    """Return the odds near a mask, from a prior and from its colours, or ``known`` ones, against those around it."""
+    """Return the logits near a mask, from a prior and from its colours, or ``known`` ones, against those around it."""
     reach = max(3, round(_RING_WIDTH * np.sqrt(found.sum())))
     near = cv2.distanceTransform((~found).astype(np.uint8), cv2.DIST_L2, 5) <= reach
     inside = _histogram(bins, found) if known is None else known
-    evidence = prior + _colour_odds(bins, inside, _histogram(bins, near & ~found))
+    evidence = prior + _colour_logits(bins, inside, _histogram(bins, near & ~found))
     return np.where(near, cv2.blur(evidence.astype(np.float32), (3, 3)), -SURE)
 
 
-def _colour_odds(bins: np.ndarray, inside: np.ndarray, outside: np.ndarray) -> np.ndarray:
+def _colour_logits(bins: np.ndarray, inside: np.ndarray, outside: np.ndarray) -> np.ndarray:
     ratio = np.log((inside + _EPSILON) / (outside + _EPSILON))
     return np.clip(ratio, -_MOST_EVIDENCE, _MOST_EVIDENCE)[bins]
 

@@ -1,7 +1,7 @@
-"""Turn the odds of an object into a matte whose edge is that of the picture.
+"""Turn the logits of an object into a matte whose edge is that of the picture.
 
 Near the outline, a pixel is taken for a mix of the colours just inside and just outside. That is trusted as far as the two
-differ, each is even, and a mix of them explains the pixel. Elsewhere the odds decide.
+differ, each is even, and a mix of them explains the pixel. Elsewhere the logits decide.
 """
 
 import cv2
@@ -10,12 +10,12 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.pixels import blur, smoothstep
 from soundini.base.resize import shrink
-from soundini.scene.objects.odds import cut, window_around
+from soundini.scene.objects.logits import cut, window_around
 
 _REACH = 1 / 110
 """How far an edge may move, as a fraction of the side of the object's window. The network sees no finer."""
 _SOFTNESS = 2.0
-"""Log odds at which a pixel is wholly inside or outside, where colours do not tell."""
+"""Logits at which a pixel is wholly inside or outside, where colours do not tell."""
 _NOISE = 0.04**2
 """Squared difference of colours that means nothing."""
 _UNEVEN = 2.0
@@ -24,17 +24,17 @@ _CLEAR = 0.12
 """Share of the other colour that a pixel may have and still be pure."""
 
 
-def plain_matte(odds: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """Return the object's share of each pixel at some height and width, by its odds alone."""
-    return smoothstep(shrink(odds, (size[1], size[0])), -_SOFTNESS, _SOFTNESS)
+def plain_matte(logits: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Return the object's share of each pixel at some height and width, by its logits alone."""
+    return smoothstep(shrink(logits, (size[1], size[0])), -_SOFTNESS, _SOFTNESS)
 
 
-def fitted_matte(odds: np.ndarray, picture: np.ndarray) -> np.ndarray:
+def fitted_matte(logits: np.ndarray, picture: np.ndarray) -> np.ndarray:
     """Return the object's share of each pixel of a picture, which is ``uint8`` or in [0, 1] and of any size."""
     height, width = picture.shape[:2]
     matte = np.zeros((height, width), np.float32)
-    odds = shrink(odds, (width, height))
-    box = bounds(odds > -_SOFTNESS)
+    logits = shrink(logits, (width, height))
+    box = bounds(logits > -_SOFTNESS)
     if box is None:
         return matte
     window = window_around(box, picture.shape)
@@ -45,7 +45,7 @@ def fitted_matte(odds: np.ndarray, picture: np.ndarray) -> np.ndarray:
     colours = cut(picture, near).astype(np.float32)
     if picture.dtype == np.uint8:
         colours /= 255
-    share = smoothstep(cut(odds, near), -_SOFTNESS, _SOFTNESS)
+    share = smoothstep(cut(logits, near), -_SOFTNESS, _SOFTNESS)
     cut(matte, near)[:] = _unmixed(share, colours, reach)
     return matte
 

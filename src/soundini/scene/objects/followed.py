@@ -71,7 +71,7 @@ class FollowedObjects:
     def close_up(self, shot: ShotFootage) -> float:
         """Rate a shot as a close-up of its objects, from 0 to 1, by their usual area."""
         frames = range(0, 1 if self.footage.is_still else len(shot), -(-len(shot) // GLIMPSES))
-        area = sum((o.odds(n) > 0).mean() for o in self.shots[shot] for n in frames) / len(frames)
+        area = sum((o.logits(n) > 0).mean() for o in self.shots[shot] for n in frames) / len(frames)
         left, top, right, bottom = shot.edges
         return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))
 

@@ -30,7 +30,7 @@ from soundini.scene import store
 from soundini.scene.figures import pieces
 from soundini.scene.objects.colours import ColourSeeker
 from soundini.scene.objects.edges import fitted_matte
-from soundini.scene.objects.odds import (
+from soundini.scene.objects.logits import (
     AGREED,
     SURE,
     Sighting,
@@ -63,11 +63,11 @@ _AGREEMENT = 0.85
 _RECENT = 2
 """Memories of keyframes that the seeker gets, beside that of the prompts."""
 _INERTIA = 0.5
-"""Weight of the frame before in a frame's odds, where the flow is trusted. It calms the edge."""
+"""Weight of the frame before in a frame's logits, where the flow is trusted. It calms the edge."""
 _RIVAL_SHARE = 0.3
 """Least share of a sighting that a separate piece has to have to be taken for another object."""
 _STEADY = 0.55
-"""Mean trust in the flow of one frame from which a piece counts as having been there before."""
+"""Mean confidence in the flow of one frame from which a piece counts as having been there before."""
 _JUMP = 0.3
 """Share of an object that its mask must gain or lose in unchanged pixels to have jumped. In DAVIS it stays below 0.2."""
 _ELSEWHERE = 1 / 3
@@ -75,7 +75,7 @@ _ELSEWHERE = 1 / 3
 _TRAIL_STEP = 16
 """Of the keyframes within so many frames, the trail of the last stays on disk."""
 _LEVELS = 255 / (2 * SURE)
-"""Stored levels for each unit of log odds."""
+"""Stored levels for each unit of a logit."""
 
 
 @dataclass(frozen=True)
@@ -131,9 +131,9 @@ class Followed:
         Shape:
             ``picture``: ``[H, W, 3]``, ``uint8`` or in [0, 1]; returns ``float32 [H, W]``.
         """
-        return fitted_matte(self.odds(frame), picture)
+        return fitted_matte(self.logits(frame), picture)
 
-    def odds(self, frame: int) -> np.ndarray:
+    def logits(self, frame: int) -> np.ndarray:
         with suppress(OSError, cv2.error):
             data = np.fromfile(_file(self.folder, frame), np.uint8)
             if (levels := cv2.imdecode(data, cv2.IMREAD_GRAYSCALE)) is not None:
@@ -152,7 +152,7 @@ class Followed:
         return sorted(int(file.stem) for file in self.folder.glob("[0-9]" * 6 + ".png"))
 
     def seen(self) -> list[int]:
-        return [frame for frame in self.stored() if self.odds(frame).max() > 0]
+        return [frame for frame in self.stored() if self.logits(frame).max() > 0]
 
 
 def follow(
@@ -219,9 +219,9 @@ class _Trail:
     """How far an object has been followed in one direction, and all that is needed to go on."""
 
     frame: int
-    odds: np.ndarray
+    logits: np.ndarray
     rival: np.ndarray
-    """The odds of another object that the seeker has mistaken for this one."""
+    """The logits of another object that the seeker has mistaken for this one."""
     memories: list[np.ndarray]
     """That of the last frame with prompts, and then those of keyframes, the latest first."""
     leap: int = _LEAPS[0]
@@ -235,8 +235,8 @@ class _Trail:
     def load(cls, path: Path) -> _Trail | None:
         with suppress(OSError, ValueError, KeyError, EOFError, BadZipFile, zlib.error):
             saved = np.load(io.BytesIO(path.read_bytes()))
-            frame, odds, rival, memories, leap = (saved[each.name] for each in fields(cls))
-            return cls(int(frame), odds, rival, list(memories), int(leap))
+            frame, logits, rival, memories, leap = (saved[each.name] for each in fields(cls))
+            return cls(int(frame), logits, rival, list(memories), int(leap))
         return None
 
 
@@ -271,15 +271,17 @@ class _Follower:
                 y=self._prompts[start][0].y,
             )
         store.make(self._folder)
-        _write_odds(self._folder, start, first.odds)
+        _write_logits(self._folder, start, first.logits)
         done = 1
         for way, end in (("forwards", len(self._reel) - 1), ("backwards", 0)):
             files = sorted(self._folder.glob(f"{way}-*.npz"), reverse=True)
             trail = next(filter(None, map(_Trail.load, files)), None)
-            trail = trail or _Trail(start, first.odds, nowhere(first.odds.shape), [first.memory])
+            trail = trail or _Trail(
+                start, first.logits, nowhere(first.logits.shape), [first.memory]
+            )
             while trail.frame != end:
                 yield done + abs(trail.frame - start)
-                self._leap(trail, end, int((first.odds > 0).sum()))
+                self._leap(trail, end, int((first.logits > 0).sum()))
                 trail.save(self._folder / f"{way}-{abs(trail.frame - start) // _TRAIL_STEP:06}.npz")
             done += abs(end - start)
         write_whole(self._folder / "done", b"")
@@ -293,7 +295,7 @@ class _Follower:
             if len(frames) > 1 and self._prompts.keys() & {frames[-1], frame}:
                 break  # a correction is a leap of its own, so that it does not leak backwards
             frames.append(frame)
-        forwards = list(carry(trail.odds, frames, self._move))
+        forwards = list(carry(trail.logits, frames, self._move))
         carried = forwards[-1].matte
         prompts = self._prompts.get(frames[-1], [])
         picture = (self._marked if prompts else self._reel)[frames[-1]]
@@ -303,23 +305,25 @@ class _Follower:
             last = self._seeker.find(picture, carried, trail.memories, prompts)
         rival = nowhere(carried.shape)
         if not prompts:
-            last, rival = self._told_apart(last, carried, frames, trail.odds, trail.rival)
-        if last.odds.max() <= 0 and rival.max() <= 0 < trail.rival.max():
+            last, rival = self._told_apart(last, carried, frames, trail.logits, trail.rival)
+        if last.logits.max() <= 0 and rival.max() <= 0 < trail.rival.max():
             *_, (rival, _) = carry(trail.rival, frames, self._move)
         between = self._between(trail, frames, forwards, last)
         trail.rival = rival
-        for frame, odds in zip(frames[1:], [*between, last.odds], strict=True):
+        for frame, logits in zip(frames[1:], [*between, last.logits], strict=True):
             if frame not in self._prompts:
-                before, confidence = self._move(Carried(trail.odds), trail.frame, frame)
-                if overlap(before, odds) > AGREED:  # a mix of two different masks is speckled
-                    odds = odds + _INERTIA * confidence * (before - odds)
-                moved = unexplained(trail.odds, odds, self._reel[trail.frame], self._reel[frame])
-                is_unexplained = odds.max() > 0 and moved > _JUMP * max(area, (odds > 0).sum())
-                if is_unexplained and displacement(trail.odds, odds) > _ELSEWHERE:
+                before, confidence = self._move(Carried(trail.logits), trail.frame, frame)
+                if overlap(before, logits) > AGREED:  # a mix of two different masks is speckled
+                    logits = logits + _INERTIA * confidence * (before - logits)
+                moved = unexplained(
+                    trail.logits, logits, self._reel[trail.frame], self._reel[frame]
+                )
+                is_unexplained = logits.max() > 0 and moved > _JUMP * max(area, (logits > 0).sum())
+                if is_unexplained and displacement(trail.logits, logits) > _ELSEWHERE:
                     write_whole(_file(self._folder, frame, "jump"), b"")
-            trail.frame, trail.odds = frame, odds
-            _write_odds(self._folder, frame, odds)
-        is_calm = last.memory is not None and overlap(carried, last.odds) > (1 + _AGREEMENT) / 2
+            trail.frame, trail.logits = frame, logits
+            _write_logits(self._folder, frame, logits)
+        is_calm = last.memory is not None and overlap(carried, last.logits) > (1 + _AGREEMENT) / 2
         trail.leap = _LEAPS[is_calm]
         trail.memories = _with_memory(last, trail.memories, is_marked=bool(prompts))
 
@@ -327,7 +331,7 @@ class _Follower:
         self, trail: _Trail, frames: list[int], forwards: list[Carried], last: Sighting
     ) -> list[np.ndarray]:
         """Return the logits of the frames between two keyframes."""
-        found = {frames[0]: Sighting(trail.odds), frames[-1]: last}
+        found = {frames[0]: Sighting(trail.logits), frames[-1]: last}
 
         def find_keyframe(span: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
             half = len(span) // 2
@@ -337,12 +341,12 @@ class _Follower:
             guess = np.maximum(earlier, later)
             memories = _with_memory(found[span[-1]], trail.memories)
             middle = self._seeker.find(self._reel[span[half]], guess, memories, [])
-            first = found[span[0]].odds
+            first = found[span[0]].logits
             middle, _ = self._told_apart(middle, guess, span[: half + 1], first, trail.rival)
             found[span[half]] = middle
-            return half, middle.odds
+            return half, middle.logits
 
-        return list(propagate(forwards, last.odds, frames, self._move, find_keyframe))
+        return list(propagate(forwards, last.logits, frames, self._move, find_keyframe))
 
     def _told_apart(
         self,
@@ -352,16 +356,16 @@ class _Follower:
         first: np.ndarray,
         known_rival: np.ndarray,
     ) -> tuple[Sighting, np.ndarray]:
-        """Split a sighting in the last of some frames into the object, and the odds of another that looks like it.
+        """Split a sighting in the last of some frames into the object, and the logits of another that looks like it.
 
         A seeker jumps to such a rival when the object is hidden. But the rival was there in the first frame too, beside the
-        object, whose odds were ``first``.
+        object, whose logits were ``first``.
         """
-        odds, rival = sighting.odds, nowhere(guess.shape)
-        for piece in pieces(odds > 0, _RIVAL_SHARE):
+        logits, rival = sighting.logits, nowhere(guess.shape)
+        for piece in pieces(logits > 0, _RIVAL_SHARE):
             if guess[piece].max() > 0:
                 continue
-            alone = np.where(piece, odds, np.float32(-SURE))
+            alone = np.where(piece, logits, np.float32(-SURE))
             *_, (before, confidence) = carry(alone, frames[::-1], self._move)
             was = before > 0
             if not was.any() or np.median(np.asarray(confidence)[was]) < _STEADY ** (
@@ -373,7 +377,7 @@ class _Follower:
         if rival.max() <= 0:
             return sighting, rival
         with_rim = cv2.dilate(rival, np.ones((9, 9), np.uint8)) > 0
-        return Sighting(np.where(with_rim, np.float32(-SURE), odds)), rival
+        return Sighting(np.where(with_rim, np.float32(-SURE), logits)), rival
 
     def _move(self, carried: Carried, here: int, there: int) -> Carried:
         step = self._steps.get((here, there))
@@ -393,6 +397,6 @@ def _file(folder: Path, frame: int, kind: str = "png") -> Path:
     return folder / f"{frame:06}.{kind}"
 
 
-def _write_odds(folder: Path, frame: int, odds: np.ndarray) -> None:
-    levels = cv2.convertScaleAbs(odds, alpha=_LEVELS, beta=SURE * _LEVELS) * (odds.max() > 0)
+def _write_logits(folder: Path, frame: int, logits: np.ndarray) -> None:
+    levels = cv2.convertScaleAbs(logits, alpha=_LEVELS, beta=SURE * _LEVELS) * (logits.max() > 0)
     write_whole(_file(folder, frame), cv2.imencode(".png", levels)[1].tobytes())

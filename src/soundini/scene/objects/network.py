@@ -46,8 +46,8 @@ class Encoded:
 class Proposal:
     """A mask that the network proposes."""
 
-    odds: np.ndarray
-    """Log odds, at a quarter of the input's size."""
+    logits: np.ndarray
+    """Logits, at a quarter of the input's size."""
     quality: float
     """The overlap with the true mask that the network expects, or 0 if it does not see the object."""
     token: torch.Tensor
@@ -131,10 +131,10 @@ class Sam:
         """
         model = self._model
         with self._running():
-            odds = F.interpolate(
-                self._tensor(proposal.odds)[None, None], self._side, mode="bilinear"
+            logits = F.interpolate(
+                self._tensor(proposal.logits)[None, None], self._side, mode="bilinear"
             )
-            mask = odds.sigmoid() * model.config.sigmoid_scale_for_mem_enc
+            mask = logits.sigmoid() * model.config.sigmoid_scale_for_mem_enc
             places, _ = model.memory_encoder(
                 picture.maps[-1], mask + model.config.sigmoid_bias_for_mem_enc
             )

@@ -9,8 +9,8 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.base.resize import fit_within
 from soundini.scene.figures import pieces
-from soundini.scene.layers import FOREGROUND, total_share
-from soundini.scene.objects.odds import cut
+from soundini.scene.objects.logits import cut
+from soundini.scene.parts import FOREGROUND, total_share
 
 Parse = Callable[[np.ndarray], np.ndarray]
 """Returns the shares of the parts of a ``uint8`` picture, ``[10, h, w]``."""

@@ -12,8 +12,7 @@ import numpy as np
 
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.scene.figures import pieces
-from soundini.scene.layers import FOREGROUND
-from soundini.scene.objects.odds import (
+from soundini.scene.objects.logits import (
     AGREED,
     SPECK,
     Sighting,
@@ -26,6 +25,7 @@ from soundini.scene.objects.odds import (
     window_around,
 )
 from soundini.scene.objects.prompts import SCENERY, Parse, Prompt, share_of
+from soundini.scene.parts import FOREGROUND
 
 if TYPE_CHECKING:
     from soundini.scene.objects.network import Encoded, Point, Proposal, Sam
@@ -89,7 +89,7 @@ class NetworkSeeker:
                 best = self._corrected(best, encoded, point, window, shape)
         if not _is_seen(best):
             return Sighting(nowhere(shape))
-        return Sighting(pasted(best.odds, window, shape), self._sam.remember(encoded, best))
+        return Sighting(pasted(best.logits, window, shape), self._sam.remember(encoded, best))
 
     def find(
         self,
@@ -98,7 +98,7 @@ class NetworkSeeker:
         memories: Sequence[np.ndarray],
         prompts: Sequence[Prompt],
     ) -> Sighting:
-        """Find the object again, near the odds ``guess`` or else anywhere. A point where it is lost names it anew."""
+        """Find the object again, near the logits ``guess`` or else anywhere. A point where it is lost names it anew."""
         shape = picture.shape
 
         def look(window: Box) -> tuple[Box, Encoded, Proposal]:
@@ -111,7 +111,7 @@ class NetworkSeeker:
         window, encoded, best = look(window_around(expected or whole(shape), shape))
         if not _is_seen(best) and window != whole(shape):
             window, encoded, best = look(whole(shape))
-        seen = bounds(pasted(best.odds, window, shape))
+        seen = bounds(pasted(best.logits, window, shape))
         if not _is_seen(best) or seen is None:
             return self.pick(picture, prompts) if prompts else Sighting(nowhere(shape))
         better = window_around(seen, shape)
@@ -125,7 +125,7 @@ class NetworkSeeker:
             best = self._corrected(best, encoded, point, window, shape)
         is_memorable = bool(prompts) or best.quality > _MEMORABLE
         memory = self._sam.remember(encoded, best) if is_memorable else None
-        return Sighting(pasted(best.odds, window, shape), memory)
+        return Sighting(pasted(best.logits, window, shape), memory)
 
     def _figure_in(self, box: Box, picture: np.ndarray) -> Prompt | None:
         """Return the box of the largest figure within a box that is far too large for it."""
@@ -146,10 +146,10 @@ class NetworkSeeker:
         proposals = self._sam.propose(picture, [clicked])
         if point.adds:
             proposals = [p for p in proposals if _holds(p, clicked)] or proposals
-            return replace(mask, odds=np.maximum(mask.odds, _surest(proposals).odds))
-        parts = [part for part in proposals if overlap(part.odds, mask.odds) < AGREED]
-        with_rim = cv2.dilate(_surest(parts or proposals).odds, np.ones((3, 3), np.uint8))
-        return replace(mask, odds=np.minimum(mask.odds, -with_rim))
+            return replace(mask, logits=np.maximum(mask.logits, _surest(proposals).logits))
+        parts = [part for part in proposals if overlap(part.logits, mask.logits) < AGREED]
+        with_rim = cv2.dilate(_surest(parts or proposals).logits, np.ones((3, 3), np.uint8))
+        return replace(mask, logits=np.minimum(mask.logits, -with_rim))
 
     def _object_at(
         self, point: Box, picture: Encoded, shares: np.ndarray, shape: tuple[int, ...]
@@ -168,14 +168,14 @@ class NetworkSeeker:
 
         def is_figure(proposal: Proposal) -> bool:
             """In a box around a crowd, the network may see the floor."""
-            mask = pasted(proposal.odds, frame, shape) > 0
+            mask = pasted(proposal.logits, frame, shape) > 0
             return bool(parsed[mask].sum() > _OF_FIGURE * mask.sum())
 
         (unclicked,) = self._sam.propose(picture, _corners(around, frame))
         if is_figure(unclicked) and _is_held(_surest(proposals), unclicked):
             return _largest_box([_surest(proposals)], shape)
         figure = boxed(around)
-        is_same = overlap(pasted(figure.odds, frame, shape), parsed) > AGREED
+        is_same = overlap(pasted(figure.logits, frame, shape), parsed) > AGREED
         is_sure = figure.quality > (_MEMORABLE if is_same else _ONE_OF_MANY)
         if is_sure and is_figure(figure) and _holds(figure, *clicked):
             return _largest_box([figure], shape)
@@ -189,8 +189,8 @@ class NetworkSeeker:
 
 def _is_held(piece: Proposal, figure: Proposal) -> bool:
     """Check whether a small piece lies outside the network's mask of a figure, as a held cup does and a shirt does not."""
-    inside = figure.odds[piece.odds > 0] > 0
-    is_apart = inside.sum() / _WORN < inside.size < _HELD * (figure.odds > 0).sum()
+    inside = figure.logits[piece.logits > 0] > 0
+    is_apart = inside.sum() / _WORN < inside.size < _HELD * (figure.logits > 0).sum()
     return is_apart and min(piece.quality, figure.quality) > _CONVINCING
 
 
@@ -207,14 +207,14 @@ def _largest_box(proposals: list[Proposal], shape: tuple[int, ...]) -> Box | Non
     """Return the box of the largest of some masks of the whole frame, without its specks."""
     if not proposals:
         return None
-    largest = max(proposals, key=lambda proposal: np.count_nonzero(proposal.odds > 0))
-    mask = pasted(largest.odds, whole(shape), shape) > 0
+    largest = max(proposals, key=lambda proposal: np.count_nonzero(proposal.logits > 0))
+    mask = pasted(largest.logits, whole(shape), shape) > 0
     return bounds(np.any(pieces(mask, SPECK) or [mask], 0))
 
 
 def _at_border(proposal: Proposal) -> float:
     """Return the share of the picture's border that a mask covers."""
-    mask = proposal.odds > 0
+    mask = proposal.logits > 0
     return float(np.mean([mask[1], mask[-2], mask[:, 1], mask[:, -2]]))
 
 
@@ -223,17 +223,17 @@ def _surest(proposals: list[Proposal]) -> Proposal:
 
 
 def _holds(proposal: Proposal, *points: Point) -> bool:
-    shape = proposal.odds.shape
-    return all(cut(proposal.odds, Prompt(0, x, y).box(shape)).max() > 0 for x, y, _ in points)
+    shape = proposal.logits.shape
+    return all(cut(proposal.logits, Prompt(0, x, y).box(shape)).max() > 0 for x, y, _ in points)
 
 
 def _is_seen(proposal: Proposal) -> bool:
-    return proposal.quality > 0 and proposal.odds.max() > 0
+    return proposal.quality > 0 and proposal.logits.max() > 0
 
 
 def _is_cut_off(proposal: Proposal, window: Box, shape: tuple[int, ...]) -> bool:
     """Check whether a mask touches a side of its window that is not the frame's."""
-    mask = proposal.odds > 0
+    mask = proposal.logits > 0
     sides = (
         (mask[0], window.y > 0),
         (mask[-1], window.bottom < shape[0]),

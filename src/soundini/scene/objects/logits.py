@@ -1,4 +1,4 @@
-"""Log odds that each pixel of a frame shows an object: their windows, and how the optical flow carries them."""
+"""The logits of an object in a frame: their windows, and how the optical flow carries them."""
 
 from dataclasses import dataclass
 
@@ -12,7 +12,7 @@ from soundini.scene.propagation import Carried
 from soundini.scene.tracking import dis_flow
 
 SURE = 8.0
-"""Limit of the log odds, in both directions."""
+"""Limit of the logits, in both directions."""
 
 SPECK = 0.03
 """Share of a mask below which a separate piece of it is noise."""
@@ -28,7 +28,7 @@ _FLOW_PIXELS = 160 * 160
 _SPREAD = (21, 21)
 """Pixels at that size over which the object's own motion is averaged."""
 _MISMATCH = 14.0
-"""Difference of colour along the flow, in levels of 255, at which the trust in it is 1 / e."""
+"""Difference of colour along the flow, in levels of 255, at which the confidence in it is 1 / e."""
 _LEAST_CONFIDENCE = 1e-3
 """Below it, one mismatch is as bad as another, and distance in time decides between two keyframes."""
 _UNCHANGED = 0.4
@@ -45,7 +45,7 @@ _CLEARER = 2.5
 class Sighting:
     """An object in one frame."""
 
-    odds: np.ndarray
+    logits: np.ndarray
     """``float32 [H, W]``."""
     memory: np.ndarray | None = None
     """What the seeker knows it by in other frames. None if it is not seen, or not seen well."""
@@ -69,10 +69,10 @@ def cut(picture: np.ndarray, window: Box) -> np.ndarray:
     return picture[window.y : window.bottom, window.x : window.right]
 
 
-def pasted(odds: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
-    """Stretch odds of any size over a window of a frame."""
+def pasted(logits: np.ndarray, window: Box, shape: tuple[int, ...]) -> np.ndarray:
+    """Stretch logits of any size over a window of a frame."""
     frame = nowhere(shape)
-    stretched = cv2.resize(odds, (window.width, window.height), interpolation=cv2.INTER_CUBIC)
+    stretched = cv2.resize(logits, (window.width, window.height), interpolation=cv2.INTER_CUBIC)
     np.clip(stretched, -SURE, SURE, out=cut(frame, window))
     return frame
 
@@ -107,10 +107,10 @@ def displacement(before: np.ndarray, after: np.ndarray) -> float:
 class Step:
     """The optical flow around an object from one frame to its neighbour."""
 
-    def __init__(self, odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> None:
-        box = bounds(odds) or whole(odds.shape)
-        landed = _landing(odds, box, here, there)
-        self._window = window = window_around(box.union(landed or box), odds.shape)
+    def __init__(self, logits: np.ndarray, here: np.ndarray, there: np.ndarray) -> None:
+        box = bounds(logits) or whole(logits.shape)
+        landed = _landing(logits, box, here, there)
+        self._window = window = window_around(box.union(landed or box), logits.shape)
         size = window.width, window.height
         scale = min(1.0, (_FLOW_PIXELS / (window.width * window.height)) ** 0.5)
         small = max(32, round(scale * size[0])), max(32, round(scale * size[1]))
@@ -119,12 +119,12 @@ class Step:
             back = np.multiply((box.x - landed.x, box.y - landed.y), small) / size
             flow = np.full((*small[::-1], 2), back, np.float32)
         else:
-            flow = _flow(shrink(cut(odds, window), small), here, there)
-        self._trust = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
+            flow = _flow(shrink(cut(logits, window), small), here, there)
+        self._confidence = cv2.resize(np.exp(-_difference(here, there, flow) / _MISMATCH), size)
         self._from = flow_ends(cv2.resize(flow * np.divide(size, small, dtype=np.float32), size))
 
-    def covers(self, odds: np.ndarray) -> bool:
-        return np.count_nonzero(cut(odds, self._window) > 0) == np.count_nonzero(odds > 0)
+    def covers(self, logits: np.ndarray) -> bool:
+        return np.count_nonzero(cut(logits, self._window) > 0) == np.count_nonzero(logits > 0)
 
     def __call__(self, carried: Carried) -> Carried:
         """Move logits, and the confidence in them, which falls where the colours do not match."""
@@ -132,16 +132,16 @@ class Step:
         before = np.full_like(carried.matte, carried.confidence)
         logits, confidence = nowhere(before.shape), np.ones_like(before)
         cut(logits, window)[:] = read(cut(carried.matte, window), *self._from)
-        moved = read(cut(before, window), *self._from) * self._trust
+        moved = read(cut(before, window), *self._from) * self._confidence
         cut(confidence, window)[:] = np.maximum(moved, _LEAST_CONFIDENCE)
         return Carried(logits, confidence)
 
 
-def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
+def _flow(logits: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     flow = dis_flow(there, here)
     difference = _difference(here, there, flow)
-    # What the object uncovers has no true flow, and would take its odds. With the object's own motion it leaves no trail.
-    is_inside = read(odds, *flow_ends(flow)) > 0
+    # What the object uncovers has no true flow, and would take its logits. With the object's own motion it leaves no trail.
+    is_inside = read(logits, *flow_ends(flow)) > 0
     weight = is_inside * np.exp(-difference / _MISMATCH) ** 2 + np.float32(1e-6)
     own = cv2.blur(flow * weight[..., None], _SPREAD) / cv2.blur(weight, _SPREAD)[..., None]
     return np.where(
@@ -149,14 +149,14 @@ def _flow(odds: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
     )
 
 
-def _landing(odds: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) -> Box | None:
+def _landing(logits: np.ndarray, box: Box, here: np.ndarray, there: np.ndarray) -> Box | None:
     """Find the next box of an object that moves by over half its size, too far for the flow, by matching it as a template."""
     shorter, longer = sorted((box.width, box.height))
     if shorter < 8 or longer > _SLIVER * shorter:
         return None
-    area = roi_box(box, (odds.shape[0], odds.shape[1]), pad=_FASTEST, min_size=1)
+    area = roi_box(box, (logits.shape[0], logits.shape[1]), pad=_FASTEST, min_size=1)
     step = max(1, shorter // 12)
-    inside, template = (cut(each, box)[::step, ::step] for each in (odds > 0, here))
+    inside, template = (cut(each, box)[::step, ::step] for each in (logits > 0, here))
     if not inside.any():
         return None
 

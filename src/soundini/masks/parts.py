@@ -121,9 +121,10 @@ def named_masks(
     done = 0
     for seen in frames:
         own = _names_in(by_frame[done] or names) if by_frame else wanted
-        mask = _mask_of(seen.layers, own, tight=tight)
+        layers = seen.layers()
+        mask = _mask_of(layers, own, tight=tight)
         shown = shown or bool((mask > 0.5).any())
-        found += (seen.layers.shares > 0.5).mean((1, 2))
+        found += (layers.shares > 0.5).mean((1, 2))
         done += 1
         yield seen.in_frame(mask)
     if not shown:

@@ -136,7 +136,7 @@ class Painting:
     def _front(self, frame: Frame, shot: int) -> np.ndarray | None:
         seen, kinds = frame.seen, self.place.bystanders(shot)
         alphas = [] if frame.front is None else [frame.front]
-        alphas += [seen.in_frame(seen.layers.hiding(0, kinds))] if kinds else []
+        alphas += [seen.in_frame(seen.layers().hiding(0, kinds))] if kinds else []
         alphas += [1 - frame.mask] if self.place.is_inverted else []
         return reduce(cv2.max, alphas) if alphas else None
 

@@ -7,7 +7,6 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cached_property
 from itertools import chain, count, groupby, islice
 from pathlib import Path
 from typing import NamedTuple
@@ -228,9 +227,8 @@ class Seen:
     mattes: Mattes | None = None
     stage: Stage = AS_FILMED
 
-    @cached_property
     def layers(self) -> Layers:
-        """The mattes at the size of the picture between the bars."""
+        """Enlarge the mattes to the picture between the bars. They are too large to keep with every frame."""
         assert self.mattes is not None
         scene = self.stage.unfaded(self.stage.inside(self.picture))
         return self.mattes.layers(np.multiply(scene, np.float32(1 / 255)))

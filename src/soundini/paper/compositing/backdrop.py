@@ -47,7 +47,7 @@ class Backdrop:
         right, down = (len(picture) * self.cue.camera[0]).tolist()
         moment = Moment(self.seconds, strike=int(self.cue.frames[0]), camera=(right, down))
         matte = np.ascontiguousarray(inside(frame.mask))
-        return Scene(picture, frame.seen.layers, matte, 1.0, self.seed, moment)
+        return Scene(picture, frame.seen.layers(), matte, 1.0, self.seed, moment)
 
     def framed(self, picture: np.ndarray, allowed: np.ndarray | None) -> np.ndarray:
         """Return the frame with an edit of :attr:`scene`.

@@ -131,11 +131,17 @@ def test_an_offer_to_undo_goes_when_something_else_was_done(visit, media):
     visitor = visit()
     visitor.choose("video", media[0])
     visitor.frame(0)
+    visitor.choose_where()
+    visitor.click("Eraser")
     visitor.click("Start over")
     visitor.page.locator(".toast").wait_for()
     visitor.choose("video", media[0])
     visitor.frame(0)
     visitor.page.locator(".toast").wait_for(state="hidden")
+    visitor.choose_where()
+    assert (
+        visitor.page.get_by_role("button", name="Eraser").get_attribute("aria-pressed") == "false"
+    )
 
 
 LISTENS = """(() => {

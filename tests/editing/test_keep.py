@@ -107,8 +107,9 @@ def test_points_parts_and_masks_are_told_apart(given, texts, kinds):
 
 def test_later_sounds_keep_what_the_first_keeps_unless_it_is_their_region():
     also = [{"sound": "a.wav"}, {"sound": "b.wav", "mask": {"region": "animal", "keep": "sky"}}]
-    request = EditRequest(video="in.mp4", output="out.mp4", mask={"keep": "animal"}, also=also)
-    assert [each.mask.keep for each in request.each] == [("animal",), ("animal",), ("sky",)]
+    keep = ("animal", "3=erased.png")
+    request = EditRequest(video="in.mp4", output="out.mp4", mask={"keep": keep}, also=also)
+    assert [each.mask.keep for each in request.each] == [keep, ("animal",), ("sky",)]
 
 
 def test_a_recipe_keeps_its_masks_when_it_moves_and_takes_more():

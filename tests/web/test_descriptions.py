@@ -252,6 +252,9 @@ def test_a_surface_is_shown_in_its_scene_and_another_region_samples_nothing(serv
     steps, wide = generated(box=(0, 0.5, 1, 0.5))
     boxes = [step.preview_box for step in steps if step.preview_box]
     assert (boxes[0][3], boxes[-1]) == (0.3, (0, 0, 1, 1))
+    in_corner = [step.step for step in steps if step.preview_box and step.preview_box[3] < 1]
+    in_scene = [step.step for step in steps if step.preview_box == (0, 0, 1, 1)]
+    assert in_scene[0] == in_corner[-1] == 2  # the steps of one keyframe
     steps, narrow = generated(box=(0, 0.5, 0.5, 0.5))
     assert not steps
     height, width, _ = wide.shape

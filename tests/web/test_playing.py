@@ -298,6 +298,7 @@ def test_a_drawn_edit_reports_its_frames_and_has_no_warp_error(service, form):
     assert shown[-1].step == 12
     summary = told[-1].summary
     assert (summary.temporal, summary.flicker, summary.seams) == (None, None, None)
+    assert summary.mattes == "quick"
 
 
 def test_fine_frames_come_only_if_the_download_takes_fine_mattes(service, form, monkeypatch):
@@ -306,8 +307,11 @@ def test_fine_frames_come_only_if_the_download_takes_fine_mattes(service, form, 
 
     named = EditForm(video=form.video, effect="rain", region="sky,ground", end="2")
     assert list(service.play(ME, named, fine=True)) == []
+    forms = named, *(EditForm(video=form.video, effect=name, end="2") for name in ("sea", "fire"))
+    assert [service.lacks_fine_mattes(ME, each) for each in forms] == [True, True, False]
     refined = []
     monkeypatch.setattr(mattes, "has_large_parser", lambda: True)
     monkeypatch.setattr(inputs, "FineMattes", lambda plain, _: refined.append(1) or plain.mattes)
     assert (len(list(service.play(ME, named))), refined) == (2, [])
     assert (len(list(service.play(ME, named, fine=True))), refined) == (2, [1])
+    assert not service.lacks_fine_mattes(ME, named)

@@ -235,10 +235,11 @@ class EditRequest(Section):
         return (alone, *(EditRequest(**dict(alone) | dict(self._keeping(m))) for m in self.also))
 
     def _keeping(self, more: AddedSound) -> AddedSound:
-        """Let a later sound keep what the first one keeps, unless that is its own region."""
+        """Let a later sound keep what the first one keeps, unless that is its own region or a painted keyframe."""
         mask = more.mask
         own = (mask.object, mask.region, *mask.paths, *mask.keep)
-        keep = (*(text for text in self.mask.keep if text not in own), *mask.keep)
+        shared = (text for text in self.mask.keep if keyed_path(text)[0] is None)
+        keep = (*(text for text in shared if text not in own), *mask.keep)
         return more.model_copy(update={"mask": mask.model_copy(update={"keep": keep})})
 
     @property

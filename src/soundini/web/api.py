@@ -413,6 +413,11 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         shares = service.read(owner, form)
         return await _streamed(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
 
+    @router.post("/rough", tags=["looking first"])
+    def rough(owner: Owner, form: EditForm) -> bool:
+        """Say whether an edit would take fine mattes and their model is missing. It comes with SAM."""
+        return service.lacks_fine_mattes(owner, form)
+
     @router.post("/marks", tags=["looking first"])
     def marks(
         owner: Owner,

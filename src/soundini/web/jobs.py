@@ -28,6 +28,7 @@ from soundini.events import (
     MasksReady,
     StepDone,
 )
+from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
 from soundini.web.uploads import (
@@ -209,6 +210,7 @@ class LiveJob:
     def _summary_of(self, done: FileDone) -> Summary[SavedMessage]:
         end = self._end
         assert end is not None
+        record = Record.read(done.recipe)
         return Summary[SavedMessage](
             frames=end.frames,
             seconds=end.seconds,
@@ -219,6 +221,7 @@ class LiveJob:
             seam_step=None if end.seams is None else end.seams.border - end.seams.elsewhere,
             losses=dict(end.losses),
             warnings=done.warnings,
+            mattes=record and record.request.recipe.mattes,
         )
 
 

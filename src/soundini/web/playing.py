@@ -30,7 +30,7 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
-from soundini.request.mattes import has_large_parser, with_mattes
+from soundini.request.mattes import needs_fine
 from soundini.request.part import FootageKey
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.web.downloads import refuse_while_installing
@@ -246,10 +246,11 @@ class FramePlayer:
             handle=handle and HandleView.model_validate(vars(handle)),
         )
 
-    def takes_fine_mattes(self, played: Played) -> bool:
-        """Return whether the download of an edit would."""
-        covers = has_large_parser() and self._plan(played).covers_ground
-        return with_mattes(played.request, [], covers_ground=covers).recipe.mattes == "fine"
+    def wants_fine_mattes(self, played: Played) -> bool:
+        """Return whether the download of an edit would take fine mattes if they are installed."""
+        if (asked := played.request.recipe.mattes) != "auto":
+            return asked == "fine"
+        return needs_fine(played.request) or self._plan(played).covers_ground
 
     def region(self, played: Played) -> np.ndarray:
         """Return the mask of the first sound in frame ``form.at``, or what an effect changes there if it places itself."""

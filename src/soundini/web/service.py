@@ -26,6 +26,7 @@ from soundini.errors import ConfigError, Message, ModelError, SoundiniError, Unh
 from soundini.events import FileDone, FrameDone
 from soundini.models.ready import find_ready, ready_material
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
+from soundini.request import mattes
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
 from soundini.web.downloads import SharedModel, refuse_while_installing
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
@@ -325,7 +326,7 @@ class EditService(JobResults):
             yield from film_frames(*film, form.at, fineness)
             return
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
-            if fine and not self._player.takes_fine_mattes(played):
+            if fine and not (mattes.has_large_parser() and self._player.wants_fine_mattes(played)):
                 return
             name = played.name(fineness.side, is_fine=fine)
             folder = owner_folder(self.folder, owner) / "plays" / name
@@ -335,6 +336,12 @@ class EditService(JobResults):
             os.utime(folder)
             drop_old(folder.parent)
             yield from (self._fine_player if fine else self._player).play(folder, played, fineness)
+
+    def lacks_fine_mattes(self, owner: str, form: EditForm) -> bool:
+        playing = self._playing(owner, form, draft=True, is_shown=False)
+        with suppress(SoundiniError), playing as played:  # the player reports what is wrong
+            return not mattes.has_large_parser() and self._player.wants_fine_mattes(played)
+        return False
 
     def _film(self, owner: str, name: str) -> tuple[Path, int] | None:
         """Return the file that the ``film`` of a form names, and the number in the video of its first frame."""

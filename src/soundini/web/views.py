@@ -266,6 +266,8 @@ class Summary(JsonRecord, Generic[Words]):
     """The guidance terms at their last step."""
     warnings: tuple[Words, ...]
     """Differences from the request, one line each."""
+    mattes: str | None = None
+    """``quick`` or ``fine``; None if that is not known."""
 
 
 class JobView(JsonRecord, Generic[Words]):

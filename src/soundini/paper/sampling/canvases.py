@@ -159,6 +159,9 @@ class CanvasSampler(ChainSampler):
             and self.canvas_of(before) == self.canvas_of(window)
         )
 
+    def changes_shared(self, window: Window) -> bool:
+        return not self.canvas_of(window)
+
     def new_keyframes(self, window: Window) -> list[int]:
         if not self.canvas_of(window):
             return super().new_keyframes(window)

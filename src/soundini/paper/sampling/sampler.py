@@ -103,6 +103,10 @@ class Sampler(ABC):
     def editor(self, steps: Steps) -> WindowEditor:
         """Return what edits the windows of one run, in their order."""
 
+    def changes_shared(self, window: Window) -> bool:
+        """Return whether a window may change the frames that the one before has edited."""
+        return True
+
     def new_keyframes(self, window: Window) -> list[int]:
         """Return the frames that the steps of a window show."""
         return window.sampled_rows
@@ -197,7 +201,7 @@ class Sampler(ABC):
         edit = self.editor(Steps(self, progress, first_window))
         windows = self.windows
         frames: list[Frame] = []
-        last: Frame | None = None
+        last = early = None
         edited_until = 0
         pixels = 0
         for window, following in zip(windows, [*windows[1:], None], strict=True):
@@ -209,7 +213,10 @@ class Sampler(ABC):
             for _ in range(window.start, window.stop if following is None else following.start):
                 last = frames.pop(0)  # frees the frame before it: native frames are large
                 pixels += last.mask.size
-                yield last
+                if last is not early:
+                    yield last
+            if following and edited_until > following.start and not self.changes_shared(following):
+                yield (early := frames[0])  # a keyframe shows before the next one is sampled
             if pixels > TIDY_PIXELS:
                 return_memory()
                 pixels = 0

@@ -4,6 +4,7 @@ import { draft, facts, fieldsOf, framesBefore, partOf, partSeconds, soundRows, w
 import { brief, debounce, duration, icon, ICONS, make, sentence, text } from "./dom.js";
 import { beginRow } from "./describe.js";
 import { bell } from "./done.js";
+import { mattes } from "./edit.js";
 import {
   away,
   BUSY,
@@ -122,7 +123,8 @@ const take = async (kind) => {
     const form = { ...(await wholeForm(scope)), layer, film: film ? film.id : "" };
     if (film && (kind === "picture" || cutOf(form) === cutOf(film.form)))
       return save(film, kind, Math.max(0, draft.frame - framesBefore(partOf(film.form)[0])));
-    const made = jobs.find((job) => job.state === "done" && isSame(job.form, form));
+    const isAsSeen = ({ summary }) => mattes === "quick" || summary.mattes === "fine"; // their model may have come since
+    const made = jobs.find((job) => job.state === "done" && isAsSeen(job) && isSame(job.form, form));
     if (made) return save(made, kind);
     const [id] = await submit([form]);
     awaited.set(id, kind);

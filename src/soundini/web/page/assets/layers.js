@@ -226,5 +226,9 @@ export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
       ...withoutSound(row),
     });
   }
-  return { ...formOf(scope, await place(first), first), ...withoutSound(first), also };
+  // A click keeps its thing from all rows, and the server hands those of the first on.
+  const where = await place(first);
+  const isShared = (item) => !item.file && ![where.object, where.region, ...where.keep].includes(item);
+  where.keep.push(...new Set(also.flatMap(({ keep }) => keep).filter(isShared)));
+  return { ...formOf(scope, where, first), ...withoutSound(first), also };
 };

@@ -6,12 +6,13 @@ import { isStarting } from "./edit.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
 import { isPlayed, wholeForm } from "./layers.js";
+import { finer } from "./objects.js";
 import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
 
 const SETTLE = 250; // milliseconds after a change, in which another may follow
 const NONE = { times: null, detected: null, is_movable: false, handle: null };
-export const element = make("div", { class: "mark-tools" }, handle.hint, hits.tools);
+export const element = make("div", { class: "mark-tools" }, finer, handle.hint, hits.tools);
 let asking = null;
 let shownOf = ""; // the effect whose marks are shown
 

@@ -1,19 +1,31 @@
 // Click an object, and choose what happens to it. It becomes the region of its bar, joins that, or is kept from it.
 import { orElse, outline, post, roughOutline } from "./api.js";
 import { askingFor } from "./asking.js";
-import { change, draft, formOf, framesBefore, marksOf, objectOf, openRow, watch } from "./draft.js";
-import { make, text } from "./dom.js";
+import {
+  change,
+  draft,
+  formOf,
+  framesBefore,
+  madeFrom,
+  marksOf,
+  objectOf,
+  openRow,
+  soundRows,
+  watch,
+} from "./draft.js";
+import { debounce, make, text } from "./dom.js";
 import * as describe from "./describe.js";
-import { mattes, redraw as drawAgain } from "./edit.js";
+import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
-import { addPart, dropPart, namesIn, wholeForm } from "./layers.js";
+import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
 import { partsOf, SURFACES } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
 
 const KEPT = 12;
+const SETTLE = 700; // milliseconds after a change or a frame, in which another may follow
 const outlines = new Map(); // by their requests
 export let isRepaired = false; // whether the next click ends the choice
 export let picked = null; // {numbers, mark, frame, picture}: what was clicked, until its fate is chosen
@@ -128,12 +140,35 @@ const alone = ({ numbers, mark, frame }) =>
     : take(numbers).catch((error) => complain("masks", error.message));
 export const repairs = group(fate("stays", mend("keep")), adding, fate("alone", alone));
 const sam = askingFor("sam", () => {
+  finer.hidden = true;
   outlines.clear();
   following.again();
   drawAgain();
 });
 export const { element: asking } = sam;
 let wasAsked = false;
+// Offer the models for an edit that would take fine mattes.
+const offerModels = () => {
+  wasAsked = false;
+  choose(true);
+};
+export const finer = make(
+  "button",
+  { type: "button", class: "link", hidden: true, onclick: offerModels },
+  text("mattes.missing"),
+);
+let askedFor = "";
+const askIfRough = debounce(async () => {
+  const edit = madeFrom(soundRows());
+  if (edit === askedFor || isStarting()) return;
+  askedFor = edit;
+  const counts = (row) => isPlayed(row) || (row.generate && isWanted(row));
+  const asked = draft.video && soundRows().some(counts) && wholeForm("all", {}, counts);
+  const isRough = asked && (await asked.then((form) => post("/rough", form)).catch(orElse(false)));
+  if (edit === askedFor) finer.hidden = !isRough;
+}, SETTLE);
+watchEdit(askIfRough);
+watch(null, askIfRough);
 // The server loads its network while the visitor aims.
 watch(["frame", "row", "video"], () => (picked = null));
 watchChoosing(() => {

@@ -157,3 +157,26 @@ def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, s
     visitor.click("Undo", within=".top")
     visitor.until(f"{DRAFT}.repairs.length === 1")
     assert visitor.trouble == []
+
+
+def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
+    path, source = clip
+    visitor = visit()
+    visitor.choose("video", path)
+    visitor.frame(0)
+    visitor.click("gold")
+    visitor.click("Pause")
+    visitor.click("Get finer edges…")
+    visitor.click("Not now")
+    visitor.paint((0.02, 0.4), (0.98, 0.98), tool="Box").click("Done")
+    visitor.go_to(1)
+    visitor.click("Effect")
+    visitor.take("rain")
+    visitor.go_to(3)
+    click(visitor, BALL, "stays as it is")
+    frame = downloaded(visitor)[3]
+    form = visitor.page.evaluate("fetch('/api/v1/jobs').then(jobs => jobs.json())")[0]["form"]
+    assert form["keep"] == form["also"][0]["keep"] != []
+    red, green, _ = frame[round(BALL[1] * source.shape[0]), round(BALL[0] * source.shape[1])]
+    assert green < red / 2  # no gold, though it takes the light of the rain
+    assert visitor.trouble == []

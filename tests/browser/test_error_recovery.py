@@ -199,7 +199,9 @@ def test_what_was_painted_comes_back_from_everything(visit, media, tmp_path):
 def test_an_unexpected_error_is_shown_and_not_tried_again(visit, media):
     visitor = visit().bring(media)
     visitor.drawn()
-    visitor.page.evaluate("window.Blob = function () { throw new TypeError('no blobs'); }; 0")
+    broken = "function () { throw new TypeError('no blobs'); }"
+    # The frames that are still arriving would fail too.
+    visitor.page.evaluate(f"addEventListener('input', () => window.Blob = {broken}, true)")
     visitor.page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
     visitor.page.get_by_text("Something went wrong: no blobs").wait_for()
     visitor.page.wait_for_timeout(4000)  # a lost connection is tried again by then

@@ -72,7 +72,7 @@ class SoundSettings(Section):
     """Masks: an image, a video, a folder; or {region: sky}, {box: "x,y,w,h"}, {ellipse: ...}, {polygon: ...},
     {object: "x,y"}, {whole_frame: true}, {paths: [0=a.png, 48=b.png]}. Without one, effects go where they belong."""
     keep: Any = ()
-    """What stays in front of the edit: a point, parts of the scene or a mask, as ``--keep`` takes them; or a list."""
+    """What stays in front of the edit: an object, parts of the scene or a mask; or a list of them."""
     add: Any = ()
     """What joins the region, likewise."""
     heard_as: str | None = None

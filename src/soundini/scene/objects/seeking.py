@@ -69,14 +69,22 @@ class NetworkSeeker:
             boxes = [box for at in adding if (box := self._object_at(at, encoded, shares, shape))]
         if not boxes:
             return Sighting(nowhere(shape))
+
+        def look(box: Box) -> tuple[Box, Encoded, Proposal, list[Point]]:
+            window = window_around(box, shape)
+            encoded = self._sam.encode(cut(picture, window))
+            inside = [_clicked(point, window, shape) for point in points if point.adds]
+            (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
+            # Found again by its own memory, the mask is as whole as in the frames that follow.
+            again = self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)])
+            seen = [p for p in again if _is_seen(p) and _holds(p, *inside)]
+            return window, encoded, _surest(seen or [first]), inside
+
         box = reduce(Box.union, boxes + adding)
-        window = window_around(box, shape)
-        encoded = self._sam.encode(cut(picture, window))
-        inside = [_clicked(point, window, shape) for point in points if point.adds]
-        (first,) = self._sam.propose(encoded, _corners(box, window) + inside)
-        # Found again by its own memory, the mask is as whole as in the frames that follow.
-        again = self._sam.propose(encoded, memories=[self._sam.remember(encoded, first)])
-        best = _surest([p for p in again if _is_seen(p) and _holds(p, *inside)] or [first])
+        window, encoded, best, inside = look(box)
+        if adding and _is_cut_off(best, window, shape):  # the box has missed a head or a tail
+            found = bounds(pasted(best.logits, window, shape))
+            window, encoded, best, inside = look(box.union(found or box))
         if best.quality < _MEMORABLE and not adding and (tight := self._figure_in(box, picture)):
             return self.pick(picture, [tight, *points])
         for point in points:

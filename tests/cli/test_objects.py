@@ -145,8 +145,8 @@ def test_a_photograph_has_objects(run, tmp_path, out):
 def test_printed_and_estimated_times_include_following(run, ball, out, monkeypatch):
     """On a clock that only following moves, by ten seconds for a frame."""
     followed = []
-    write = following._write_odds
-    monkeypatch.setattr(following, "_write_odds", lambda *given: followed.append(write(*given)))
+    write = following._write_logits
+    monkeypatch.setattr(following, "_write_logits", lambda *given: followed.append(write(*given)))
     clock = SimpleNamespace(perf_counter=lambda: 10.0 * len(followed))
     for module in ("editing.files", "editing.cost", "cli.dry_run"):
         monkeypatch.setattr(f"soundini.{module}.time", clock)

@@ -395,7 +395,7 @@ class RegionConfig(Section):
     feather: float = Field(default=0.1, ge=0, le=1)
     """Width of the soft edge, as a share of the region's smaller side."""
     tight: bool = False
-    """Parts of the scene that are given by name reach up to the outlines of people and animals, and have no soft edge."""
+    """Parts of the scene that are given by name keep their own outline, without a feather."""
     fill: Literal["auto"] | bool = False
     """With ``window.chained``: whether the edit replaces the whole region, as water or a sky does, or stands in it like a fire.
     ``auto`` decides by what is heard."""

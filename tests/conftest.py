@@ -110,10 +110,16 @@ def weights_are_hashed_once():
         yield
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="session", autouse=True)
 def homes(tmp_path_factory):
-    """A folder apart, because pytest lists all of its own whenever it adds one."""
-    return tmp_path_factory.mktemp("homes")
+    """A folder apart, because pytest lists all of its own whenever it adds one.
+
+    Fixtures that outlast a test get a home there too, or their edits would take the models that the developer has installed.
+    """
+    folder = tmp_path_factory.mktemp("homes")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SOUNDINI_HOME", tempfile.mkdtemp(dir=folder))
+        yield folder
 
 
 @pytest.fixture(scope="module")

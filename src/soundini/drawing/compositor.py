@@ -101,8 +101,8 @@ class Compositor:
             edited = in_tones(below.fitted, edited, self.cue.tones[0])
         source = stage.inside(below.frame)
         if edited.shape != source.shape:
-            kept = _without_moved_detail(source, below.fitted, edited) if layer.moves else source
-            edited = _add_enlarged_change(kept, below.fitted, edited)
+            base = _without_moved_detail(source, below.fitted, edited) if layer.moves else source
+            edited = _add_enlarged_change(base, below.fitted, edited)
         if layer.opacity is not None:
             edited = _blend(source, edited, layer.opacity)
         if self.front is not None:

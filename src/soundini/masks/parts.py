@@ -107,7 +107,7 @@ def masks_of_parts(
 def named_masks(
     names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
 ) -> Iterator[np.ndarray]:
-    """Yield the view of each frame's mattes that :func:`masks_of_parts` describes."""
+    """Yield the mask of some parts in frames that have their mattes. For the arguments, see :func:`masks_of_parts`."""
     wanted = _names_in(names)
     unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not wanted:

@@ -38,7 +38,7 @@ class FrameMasks:
     """The masks of one frame, ``float32 [H, W]`` in [0, 1].
 
     Args:
-        region: where the sound acts. A surface goes on behind what is kept.
+        region: where the sound acts. It may overlap what is kept.
         kept: alpha of what stays in front; None if nothing is to be kept.
     """
 

@@ -33,8 +33,9 @@ LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
 TEMPERATURE = 0.04
 KIND_TEMPERATURE = 0.12
-"""Of the softmax over cosine similarities by which patches vote: on what they are, and on the kind of a figure. With the second
-for both, the scenery would outvote a small figure."""
+"""Temperatures of the softmax by which similar patches vote on a class, and on the kind of a figure.
+
+If both were as high as the second, the scenery would outvote a small figure."""
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)

@@ -49,6 +49,7 @@ def part(visitor):
 
 
 def clicked(visitor):
+    visitor.settled()  # the handle of a fire then lies over the ball
     click(visitor, BALL, "changes alone")
     visitor.until(f"{DRAFT}.object")
     return [BALL], [SKY]

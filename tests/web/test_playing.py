@@ -1,6 +1,7 @@
 """The drawn frames of an edit, as a visitor plays them."""
 
 import io
+import json
 import struct
 from contextlib import closing
 
@@ -165,6 +166,17 @@ def test_they_are_streamed(service, visitor, tmp_path):
         numbers.append(number)
         content = content[8 + size :]
     assert numbers == [3, 4, 5, 0, 1, 2]
+
+
+def test_a_following_that_finds_nothing_ends_with_the_problem(service, visitor):
+    with serving(service) as address:
+        client = visitor(address)
+        form = client.post("/api/v1/examples/fire").json()
+        late = {"video": form["video"], "end": "6", "object": "0.5,0.5@1.5s"}
+        answer = client.post("/api/v1/followings", json=late)
+    first, *_, last = map(json.loads, answer.iter_lines())
+    assert (answer.status_code, first["share"]) == (200, 0)
+    assert "0.5,0.5@1.5s" in last["detail"]
 
 
 def test_fewer_and_smaller_frames_show_the_same_edit(service, form):

@@ -3,7 +3,7 @@ import threading
 
 import pytest
 
-from soundini.web.api import _streamed
+from soundini.web.replies import streamed_reply
 
 
 def test_a_stream_that_is_stopped_while_it_draws_raises_nothing_else():
@@ -15,7 +15,7 @@ def test_a_stream_that_is_stopped_while_it_draws_raises_nothing_else():
         may_end.wait(30)
 
     async def stop_the_server():
-        body = (await _streamed(frames(), bytes, "text/plain")).body_iterator
+        body = (await streamed_reply(frames(), bytes, "text/plain")).body_iterator
         await anext(body)
         waiting = asyncio.ensure_future(anext(body))
         await asyncio.to_thread(is_drawing.wait, 30)

@@ -3,9 +3,8 @@
 import asyncio
 import struct
 from collections import Counter
-from collections.abc import AsyncIterator, Callable, Generator
-from inspect import GEN_RUNNING, getgeneratorstate
-from typing import Annotated, Literal, TypeVar
+from collections.abc import AsyncIterator
+from typing import Annotated, Literal
 
 from fastapi import APIRouter, Header, Query, Request, Response
 from fastapi.concurrency import run_in_threadpool
@@ -20,14 +19,17 @@ from soundini.web.examples import example_names
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError
 from soundini.web.replies import (
+    UNBUFFERED,
     Language,
     Owner,
     file_reply,
     film_reply,
     name_for,
     picture_reply,
+    problem_reply,
     recipe_reply,
     saved_film_reply,
+    streamed_reply,
 )
 from soundini.web.service import EditService
 from soundini.web.uploads import recipe_box
@@ -48,14 +50,11 @@ from soundini.web.views import (
 )
 
 PREFIX = "/api/v1"
-_UNBUFFERED = {"cache-control": "no-store", "x-accel-buffering": "no"}
-"""For streams: nginx would otherwise hold them back."""
 _POLL_SECONDS = 0.1
 """Seconds between two checks for new events."""
 _KEEP_ALIVE_SECONDS = 15.0
 """Seconds without an event after which a stream sends a comment, so that no proxy closes it."""
 
-Item = TypeVar("Item")
 Draft = Annotated[
     bool,
     Query(description="Do not wait until a long part is read and its objects are followed."),
@@ -295,16 +294,18 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         return picture_reply(service.outline(owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
-    async def follow(owner: Owner, form: EditForm) -> StreamingResponse:
+    async def follow(request: Request, owner: Owner, form: EditForm) -> StreamingResponse:
         """Follow the ``object`` of a form through its part, and stream how far that is, as JSON in a line each.
 
         A line has the ``share`` that is done, and the stretches of frames that are ``followed`` and in which it is ``lost``,
-        and its ``jumps``. Close the connection to stop; what is done is kept, and jobs reuse it.
+        and its ``jumps``. If the object is not found, the last line is that problem. Close the connection to stop; what is done
+        is kept, and jobs reuse it.
         """
-        return await _streamed(
+        return await streamed_reply(
             service.follow(owner, form),
             lambda known: f"{known.model_dump_json()}\n".encode(),
             "application/x-ndjson",
+            lambda error: bytes(problem_reply(request.scope, error.message, 400).body) + b"\n",
         )
 
 
@@ -398,7 +399,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
         With ``fine``, there are no frames if the download would take quick mattes.
         """
-        return await _streamed(
+        return await streamed_reply(
             service.play(owner, form, side, step, draft=draft, job=job, fine=fine),
             lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
             "application/octet-stream",
@@ -411,7 +412,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop.
         """
         shares = service.read(owner, form)
-        return await _streamed(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
+        return await streamed_reply(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
 
     @router.post("/rough", tags=["looking first"])
     def rough(owner: Owner, form: EditForm) -> bool:
@@ -428,26 +429,6 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
     ) -> Marks:
         """Say when the effect of a sound hits and where it stands: what ``times`` and ``place`` change."""
         return service.marks(owner, form, sound, handle=handle, draft=draft)
-
-
-async def _streamed(
-    items: Generator[Item, None, None], encode: Callable[[Item], bytes], media_type: str
-) -> StreamingResponse:
-    """Stream what a generator yields in other threads. It is closed with the connection."""
-    first = await run_in_threadpool(next, items, None)  # so that errors have a status
-
-    async def stream() -> AsyncIterator[bytes]:
-        item = first
-        try:
-            while item is not None:
-                yield encode(item)
-                item = await run_in_threadpool(next, items, None)
-        finally:
-            # A server that is stopped does not wait for the thread.
-            if getgeneratorstate(items) != GEN_RUNNING:
-                items.close()
-
-    return StreamingResponse(stream(), media_type=media_type, headers=_UNBUFFERED)
 
 
 def _add_job_routes(router: APIRouter, service: EditService) -> None:
@@ -588,5 +569,5 @@ def _add_events_route(router: APIRouter, service: EditService) -> None:
         return StreamingResponse(
             stream(known),
             media_type="text/event-stream",
-            headers=_UNBUFFERED,
+            headers=UNBUFFERED,
         )

@@ -1,25 +1,29 @@
-"""Build what routes answer with: errors, films, pictures and downloads."""
+"""Build what routes answer with: errors, films, pictures, downloads and streams."""
 
 import io
 import re
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Callable, Generator, Mapping
+from inspect import GEN_RUNNING, getgeneratorstate
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, TypeVar
 from urllib.parse import quote
 
 import numpy as np
 from fastapi import Depends, Request, Response
+from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse, JSONResponse, StreamingResponse
 from PIL import Image
 from starlette.datastructures import Headers
 from starlette.types import Scope
 
-from soundini.errors import Message
+from soundini.errors import Message, SoundiniError
 from soundini.web.translation import Translator, translator_for
 from soundini.web.uploads import film_with
 
 LANGUAGES = ("en", "ko")
 """The first is the default."""
+UNBUFFERED = {"cache-control": "no-store", "x-accel-buffering": "no"}
+"""Headers of streams: nginx would otherwise hold them back."""
 _SANDBOX = {
     "content-security-policy": "default-src 'none'; media-src 'self'; sandbox allow-same-origin",
     "cache-control": "private, no-cache",
@@ -35,6 +39,8 @@ _MEDIA_TYPES = {
     b"fLaC": "audio/flac",
     b"ID3": "audio/mpeg",
 }
+
+Item = TypeVar("Item")
 
 
 def choose_language(asked: str | None, accepted: str) -> str:
@@ -139,3 +145,34 @@ def file_reply(path: Path) -> FileResponse:
     kinds = (kind for mark, kind in _MEDIA_TYPES.items() if mark in (head[: len(mark)], head[4:8]))
     kind = next(kinds, "application/octet-stream")
     return FileResponse(path, media_type=kind, headers=_SANDBOX)
+
+
+async def streamed_reply(
+    items: Generator[Item, None, None],
+    encode: Callable[[Item], bytes],
+    media_type: str,
+    encode_problem: Callable[[SoundiniError], bytes] | None = None,
+) -> StreamingResponse:
+    """Stream what a generator yields in other threads. It is closed with the connection.
+
+    Args:
+        encode_problem: gives the end of a stream that fails after its status was sent. Without it, the connection breaks.
+    """
+    first = await run_in_threadpool(next, items, None)  # so that errors have a status
+
+    async def stream() -> AsyncIterator[bytes]:
+        item = first
+        try:
+            while item is not None:
+                yield encode(item)
+                item = await run_in_threadpool(next, items, None)
+        except SoundiniError as error:
+            if encode_problem is None:
+                raise
+            yield encode_problem(error)
+        finally:
+            # A server that is stopped does not wait for the thread.
+            if getgeneratorstate(items) != GEN_RUNNING:
+                items.close()
+
+    return StreamingResponse(stream(), media_type=media_type, headers=UNBUFFERED)

@@ -74,7 +74,9 @@ export const streamLines = async (path, form, take, signal) => {
   for (let part; !(part = await reader.read().catch(lost)).done;) {
     const lines = (rest + new TextDecoder().decode(part.value)).split("\n");
     rest = lines.pop();
-    if (lines.length) take(JSON.parse(lines.at(-1)));
+    const latest = lines.length ? JSON.parse(lines.at(-1)) : null;
+    if (latest?.detail) throw new Problem(latest.detail, 400);
+    if (latest !== null) take(latest);
   }
 };
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.

@@ -7,7 +7,8 @@ const KEY_STEPS = [0.02, 0.1]; // shares of the frame by which an arrow key move
 const KEY_GROWTH = 1.1;
 const INSIDE = 0.04; // share of the frame that is shown of it at least
 let shown = null; // {effect, x, y, box, size, frame, other_places}, as the server says or as it was moved since
-let held = null; // {from, x, y, grows, isChanged} while it is dragged
+let held = null; // {from, x, y, grows} while it is dragged
+let wasDragged = false;
 let isMovable = false;
 
 const corner = make("div", { class: "spot-corner", title: text("spot.grow") });
@@ -52,22 +53,25 @@ const grow = (from, factor) => {
 element.addEventListener("pointerdown", (event) => {
   if (event.button !== 0) return;
   element.setPointerCapture(event.pointerId);
-  held = { from: shown, x: event.clientX, y: event.clientY, grows: event.target === corner, isChanged: false };
+  held = { from: shown, x: event.clientX, y: event.clientY, grows: event.target === corner };
+  wasDragged = false;
 });
 element.addEventListener("pointermove", (event) => {
   if (!held || !event.isPrimary) return;
   const { from, x, y } = held;
+  if (!wasDragged && event.clientX === x && event.clientY === y) return;
   const { left, top, width, height } = element.parentElement.getBoundingClientRect();
   const reach = (across, down) => Math.hypot(across - left - from.x * width, down - top - from.y * height);
   const fields = held.grows
     ? grow(from, reach(event.clientX, event.clientY) / Math.max(1, reach(x, y)))
     : move(from, (event.clientX - x) / width, (event.clientY - y) / height);
-  if (!held.isChanged && event.clientX === x && event.clientY === y) return;
-  change(fields, held.isChanged);
-  held.isChanged = true;
+  change(fields, wasDragged);
+  wasDragged = true;
   draw();
 });
 element.addEventListener("lostpointercapture", () => (held = null));
+// Any other click goes on to the picture, and asks about the thing there.
+element.addEventListener("click", (event) => wasDragged && event.stopPropagation());
 element.addEventListener("keydown", (event) => {
   const far = KEY_STEPS[Number(event.shiftKey)];
   const step = { ArrowLeft: [-far, 0], ArrowRight: [far, 0], ArrowUp: [0, -far], ArrowDown: [0, far] }[event.key];

@@ -246,7 +246,7 @@ above.addEventListener("pointermove", (event) => {
 above.addEventListener("pointerup", finish);
 // A click pauses, and one on the paused edit asks what should happen to the thing there.
 screen.addEventListener("click", (event) => {
-  if (event.target.closest(".wipe, .spot, .above")) return;
+  if (event.target.closest(".wipe, .above")) return;
   if (plays || !draft.sound) return void toggle();
   const place = at(event);
   choose(true);

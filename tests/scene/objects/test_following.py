@@ -234,6 +234,18 @@ def test_subjects_are_figures_and_things_that_stand_out(make_film, parse):
     assert np.allclose((main.x, main.y), (0.5, 0.5), atol=0.02)
 
 
+def test_a_subject_is_marked_where_it_is_seen_whole():
+    boxes = np.s_[9:11, 9:11], np.s_[6:14, 7:13], *[np.s_[:16, 4:16]] * 3  # far, whole, too near
+
+    def parse(picture):
+        shares = np.zeros((len(PARTS), 20, 20), np.float32)
+        shares[PARTS.index("vehicle")][boxes[picture[0, 0, 0]]] = 1
+        return shares
+
+    pictures = {frame: np.full((96, 160, 3), frame, np.uint8) for frame in range(5)}
+    assert [prompt.frame for prompt in subjects(pictures, parse)] == [1]
+
+
 def test_there_is_no_network_without_its_weights():
     assert load_network() is None
 

@@ -30,8 +30,8 @@ from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.shot import ShotFootage
 
-GLIMPSES = 5
-"""Frames of a shot in which its subjects are looked for."""
+GLIMPSES = 8
+"""Frames of a shot in which its subjects are looked for, at most."""
 MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
 RIM = np.ones((3, 3), np.uint8)

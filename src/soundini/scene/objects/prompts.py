@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -62,6 +63,13 @@ class Prompt:
         return Box(left, top, max(1, right - left), max(1, bottom - top))
 
 
+class _Candidate(NamedTuple):
+    weight: float
+    prompt: Prompt
+    is_whole: bool = False
+    """Whether it is a figure that the frame does not cut off."""
+
+
 def share_of(names: tuple[str, ...], shares: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
     """Return the total share of some parts, at the size of a picture."""
     return cv2.resize(total_share(shares, *names), shape[1::-1])
@@ -71,21 +79,24 @@ def subjects(pictures: Mapping[int, np.ndarray], parse: Parse, most: int = 1) ->
     """Return a prompt for each of the main subjects of a shot, the best first. There may be none.
 
     A subject is large and near the middle. It is a figure, which gets a point, or else has colours that the border of the
-    frame lacks, and gets a box. All prompts are in one frame, so no two are the same subject.
+    frame lacks, and gets a box. All prompts are in one frame, so no two are the same subject. If possible, that frame shows
+    the whole figure: of one that is cut off, a point may name only a wheel.
 
     Args:
         pictures: a few frames of the shot, ``uint8``, by their number in it.
     """
     found = [_weighed(number, picture, parse) for number, picture in pictures.items()]
-    found = sorted(filter(None, found), key=lambda weighed: weighed[0][0])
+    found = sorted(filter(None, found), key=lambda weighed: weighed[0].weight)
     if not found:
         return []
+    least = _MINOR * found[len(found) // 2][0].weight
+    found = [each for each in found if each[0].is_whole and each[0].weight > least] or found
     typical = found[len(found) // 2]  # in the heaviest, two subjects may have run together
-    return [prompt for weight, prompt in typical[:most] if weight > _MINOR * typical[0][0]]
+    return [each.prompt for each in typical[:most] if each.weight > _MINOR * typical[0].weight]
 
 
-def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float, Prompt]]:
-    """List the candidates of one frame with their weights, the heaviest first."""
+def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[_Candidate]:
+    """List the candidates of one frame, the heaviest first."""
     small = fit_within(picture, _SIDE)
     height, width = small.shape[:2]
     figures = share_of(FOREGROUND, parse(picture), small.shape)
@@ -100,12 +111,13 @@ def _weighed(frame: int, picture: np.ndarray, parse: Parse) -> list[tuple[float,
                 depth = cv2.distanceTransform(np.pad(inside, 1).astype(np.uint8), cv2.DIST_L2, 3)
                 row, column = divmod(int((depth[1:-1, 1:-1] * central).argmax()), width)
                 point = Prompt(frame, (column + 0.5) / width, (row + 0.5) / height)
-                found.append((float((central * figures)[inside].sum()), point))
+                is_whole = inside[1:-1, 1:-1].sum() == inside.sum()
+                found.append(_Candidate(float((central * figures)[inside].sum()), point, is_whole))
             elif (figures[inside] > 0.5).mean() < 0.25:
                 weight = _COLOUR_WEIGHT * central[inside].sum() * cut(inside, box).mean()
                 shares = box.x / width, box.y / height, box.width / width, box.height / height
-                found.append((float(weight), Prompt(frame, *shares)))
-    return sorted(found, key=lambda weighed: -weighed[0])
+                found.append(_Candidate(float(weight), Prompt(frame, *shares)))
+    return sorted(found, key=lambda each: -each.weight)
 
 
 def _standing_out(picture: np.ndarray) -> np.ndarray:

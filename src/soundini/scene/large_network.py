@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Sequence
+from functools import lru_cache
 from math import sqrt
 from pathlib import Path
 from typing import NamedTuple
@@ -36,6 +37,8 @@ KIND_TEMPERATURE = 0.12
 """Temperatures of the softmax by which similar patches vote on a class, and on the kind of a figure.
 
 If both were as high as the second, the scenery would outvote a small figure."""
+KEPT = 32
+"""Pictures whose patches stay in memory, at 3 MB each. The glimpses of a shot are asked for again after its frames."""
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
@@ -119,10 +122,14 @@ class LargeNetwork:
         with torch.device("meta"):
             self._head = Head().eval()
         self._head.load_state_dict({n: v.float() for n, v in load_file(head).items()}, assign=True)
+        self._encoded = lru_cache(KEPT)(self._encode)
+
+    def encode(self, picture: np.ndarray, patches: int = PATCHES) -> Patches:
+        return self._encoded(picture.tobytes(), picture.shape, patches)
 
     @torch.no_grad()
-    def encode(self, picture: np.ndarray, patches: int = PATCHES) -> Patches:
-        seen = features(self._backbone, picture, patches)
+    def _encode(self, pixels: bytes, shape: tuple[int, ...], patches: int) -> Patches:
+        seen = features(self._backbone, np.frombuffer(pixels, np.uint8).reshape(shape), patches)
         return Patches(seen, self._head.classify(self._head.narrow(seen[None]))[0].log_softmax(0))
 
     @torch.no_grad()

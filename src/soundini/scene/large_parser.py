@@ -15,6 +15,7 @@ from soundini.base.dnn import softmax
 from soundini.base.files import file_hash
 from soundini.base.installed import fitting_library
 from soundini.base.pixels import smoothstep
+from soundini.base.resize import shrink
 from soundini.media.file_cache import once_per_file
 from soundini.models.config import embedded_folder
 from soundini.models.store import LARGE_PARSER, converted_file
@@ -40,8 +41,10 @@ GROUND_BIAS = 0.7
 """Added to the logit of the ground, which the head loses between and under furniture."""
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
-CLOSE_TABLE = 0.1
-"""Fraction of a shot from which a table is its ground, if it is four times as large as the floor."""
+CLOSE_TABLE = (0.1, 0.2)
+"""Fractions of a shot from which a table is its ground: if it is four times as large as the floor, and in any case."""
+TABLE_ODDS = (0.05, 0.2)
+"""Odds of a table against other furniture, between which a place comes to count as a table. The head knows few from near."""
 HELD = (0.15, 0.3)
 """Fractions of a portable thing's surroundings that are a person, between which it comes to be held."""
 
@@ -75,12 +78,22 @@ class LargeParser(Parser):
         outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
         logits[np.isin(CLASSES, FOREGROUND)] += OUTLINE_WEIGHT * outlines
         logits[GROUND] += GROUND_BIAS
-        seen = np.concatenate([each.logits.argmax(0).flatten() for each in self._shot or [own]])
-        return as_parts(softmax(logits, 0), np.bincount(seen, minlength=len(CLASSES)) / len(seen))
+        seen = [_with_tables(each.logits.exp().numpy()).argmax(0) for each in self._shot or [own]]
+        areas = np.bincount(np.concatenate(seen, None), minlength=len(CLASSES))
+        return as_parts(_with_tables(softmax(logits, 0)), areas / areas.sum())
 
     @cached_property
     def _shot(self) -> list[Patches]:
-        return [_network(self._weights).encode(picture) for picture in self._glimpses]
+        # At this size the network knows them again when they are parsed one by one.
+        pictures = (shrink(each, self.input_size(each)) for each in self._glimpses)
+        return [_network(self._weights).encode(picture) for picture in pictures]
+
+
+def _with_tables(classes: np.ndarray) -> np.ndarray:
+    moved = classes[OTHER] * smoothstep(classes[TABLE] / (classes[OTHER] + 1e-6), *TABLE_ODDS)
+    classes[OTHER] -= moved
+    classes[TABLE] += moved
+    return classes
 
 
 def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
@@ -93,7 +106,7 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
     is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
     parts[OTHER] += (1 - is_there) * parts[GROUND]
     parts[GROUND] *= is_there
-    is_close_up = areas[TABLE] > max(CLOSE_TABLE, 4 * areas[GROUND])
+    is_close_up = areas[TABLE] > np.clip(4 * areas[GROUND], *CLOSE_TABLE)
     parts[GROUND if is_close_up else OTHER] += classes[TABLE]
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini import SoundEditor
 from soundini.cli import main
 from soundini.models.store import LARGE_PARSER, converted_file
 from soundini.scene.large_parser import LargeParser
@@ -57,6 +58,12 @@ def test_the_output_and_the_recipe_say_which_ran(parsed, capsys, options, wanted
     assert mattes_of(f"in.mp4 {options}") == wanted
     assert f"mattes      {wanted}\n" in capsys.readouterr().out
     assert bool(parsed) == (wanted == "fine")
+
+
+@pytest.mark.parametrize(("effect", "is_fine"), [("rain", False), ("sea", True)])
+def test_arrays_take_them_as_files_do(parsed, effect, is_fine):
+    SoundEditor.from_pretrained()(np.stack([make.field()] * 2), None, effect=effect)
+    assert bool(parsed) == is_fine
 
 
 def test_a_second_edit_parses_nothing(parsed):

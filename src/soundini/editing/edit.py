@@ -128,7 +128,7 @@ class FileEdit:
 
     @property
     def covers_ground(self) -> bool:
-        return any("ground" in e.needs for one in self.passes for e in one.cues.effects.values())
+        return any(one.covers_ground for one in self.passes)
 
     @property
     def plugins(self) -> dict[str, Plugin]:

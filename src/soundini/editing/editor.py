@@ -11,24 +11,18 @@ from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
-from soundini.base.generators import map_events
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arguments import checked
-from soundini.editing.arrays import array_clip, as_sound, placed_sound
+from soundini.editing.arrays import array_clip, as_sound, placed_sound, planning
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
-from soundini.editing.inputs import refining, wants_exact_figures
 from soundini.editing.models import load_with_objects
-from soundini.editing.passes import plan_pass
-from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.source import open_source
-from soundini.editing.warnings import misses
 from soundini.editing.way import choose_ways, with_names_resolved
-from soundini.errors import ConfigError, Message, needing_torch
+from soundini.errors import ConfigError, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
-from soundini.masks.requested import MaskMaker
 from soundini.media.sound import Sound
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
@@ -43,7 +37,6 @@ from soundini.request.edit import (
     preset_for,
     recipe_of_next_sound,
 )
-from soundini.request.mattes import chosen_mattes, fills_outlines
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
 from soundini.request.starting import named_models, starting_fields
@@ -297,29 +290,17 @@ class SoundEditor:
         asked = settings_from({"region": region, "object": object, "keep": keep}, MaskRequest)
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
-        notes: list[Message] = []
-        mattes = chosen_mattes(settings.mattes, fills_outlines(settings, asked, models), notes)
-        settings = settings.replace(mattes=mattes)
+        array = None if mask is None else np.asarray(mask)
+        seconds = len(frames) / frame_rate
+        planned, notes = yield from planning(
+            pack, settings, clip, placed, asked, seconds=seconds, mask=array, terms=self.terms
+        )
         for note in notes:
-            warnings.warn(str(note), stacklevel=2)
-        yield from refining(clip, settings, follows=wants_exact_figures(settings, asked))
-        suited = SuitedRegions()
-        if mask is None and not asked.has_region:
-            span = 0, len(frames) / frame_rate
-            suited = suited_regions(pack, settings, placed, span, clip.reader)
-        if asked.has_region or suited.names:
-            settings = settings.replace(region__spread=True)
-        notes = []
-        maker, array = MaskMaker(clip, settings, notes), None if mask is None else np.asarray(mask)
-        reading = reading_region(maker, asked, suited, array)
-        where = yield from map_events(reading, lambda event: event if event.is_following else None)
-        planned = plan_pass(pack, settings, clip.reader.read(None), where, placed, terms=self.terms)
-        for note in (*(notes if suited.request(asked).follows_objects else ()), *misses(planned)):
             warnings.warn(str(note), stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
             if warp_error is not None and isinstance(event, FrameDone):
-                warp_error.add(frames[event.index], event.rgb, where.masks[event.index])
+                warp_error.add(frames[event.index], event.rgb, planned.region.masks[event.index])
             elif warp_error is not None and isinstance(event, EditDone):
                 event = replace(event, temporal=warp_error)
             yield event

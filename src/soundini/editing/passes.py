@@ -134,6 +134,10 @@ class Pass:
         return self.method == "painted"
 
     @property
+    def covers_ground(self) -> bool:
+        return any("ground" in effect.needs for effect in self.cues.effects.values())
+
+    @property
     def look(self) -> str:
         """The material or the kind of sound that is shown, if that has a name."""
         return self.painting.name if self.painting else self.sampler.look if self.sampler else ""

@@ -26,6 +26,7 @@ from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
+from soundini.masks.requested import FrameMasks
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
@@ -261,8 +262,7 @@ class FramePlayer:
         edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
         with self._working:
             if played.form.is_described or played.request.mask.has_region:
-                mask, kept = edit.passes[0].region.of_frame(0)
-                return mask if kept is None else mask * (1 - kept)
+                return FrameMasks(*edit.passes[0].region.of_frame(0)).edited
             (source,) = (frame.rgb for frame in edit.sources())
             (edited,) = (event.rgb for event in edit.run([source]) if isinstance(event, FrameDone))
         is_changed = cv2.absdiff(edited, source).max(2) > _VISIBLE

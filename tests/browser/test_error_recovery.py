@@ -3,16 +3,18 @@
 from contextlib import suppress
 
 import pytest
-from playwright.sync_api import Error
+from playwright.sync_api import Error, expect
 
 import media_factory as make
-from web_visitor import SCREENS, STROKE
+from web_visitor import LONG, SCREENS, STROKE
 
 VIDEO_NAME = ".pill[data-kind=video] .pill-name"
 NOTE_ALL = """() => { window.noted = []; const place = document.querySelector(".making");
     new MutationObserver(() => window.noted.push(place.innerText))
         .observe(place, { subtree: true, childList: true, characterData: true }); }"""
 """Keeps all that is said of the progress from now on."""
+STOP_THE_CLOCK = "() => { const now = Date.now(); Date.now = () => now; }"
+"""A button that has changed ignores clicks for less time than a busy test takes to notice it."""
 
 
 @pytest.mark.parametrize("screen", SCREENS)
@@ -28,6 +30,8 @@ def test_a_file_that_is_none_is_told_beside_where_it_was_chosen(visit, media, tm
         assert visitor.in_sight(f".problem[data-about={kind}]")
         visitor.choose(kind, good)
         problem.wait_for(state="hidden")  # mended
+        if kind == "video":
+            visitor.frame(0)  # it moves the place of the sound
     visitor.heard()
     for button in ("Close", "rain"):
         visitor.drop(notes)
@@ -100,6 +104,8 @@ def test_cancel_never_turns_into_another_button_and_delete_is_undone(visit, serv
         visitor.save("film")
         visitor.steps_done()
         stop = visitor.page.locator(".making").get_by_role("button", name="Cancel")
+        expect(stop).to_be_enabled(timeout=LONG)
+        visitor.page.evaluate(STOP_THE_CLOCK)
         place = stop.bounding_box()
         visitor.page.evaluate(NOTE_ALL)
         stop.click()

@@ -1,9 +1,13 @@
 import asyncio
 import threading
 
+import httpx
 import pytest
 
+from soundini.errors import MaskError
 from soundini.web.replies import streamed_reply
+
+from .conftest import serving
 
 
 def test_a_stream_that_is_stopped_while_it_draws_raises_nothing_else():
@@ -27,3 +31,19 @@ def test_a_stream_that_is_stopped_while_it_draws_raises_nothing_else():
             may_end.set()
 
     asyncio.run(stop_the_server())
+
+
+@pytest.mark.parametrize(
+    ("route", "method", "first"), [("plays", "play", (0, b"jpeg")), ("readings", "read", 0.5)]
+)
+def test_a_late_error_is_no_defect(service, visitor, monkeypatch, caplog, route, method, first):
+    def failing(*_, **__):
+        yield first
+        raise MaskError("nothing is there")
+
+    monkeypatch.setattr(service, method, failing)
+    with serving(service) as address:
+        client, form = visitor(address), {"video": "a" * 32}
+        with pytest.raises(httpx.RemoteProtocolError):
+            client.post(f"/api/v1/{route}", json=form)
+    assert not any(record.exc_info for record in caplog.records)

@@ -3,6 +3,7 @@
 import io
 import re
 from collections.abc import AsyncIterator, Callable, Generator, Mapping
+from contextlib import suppress
 from inspect import GEN_RUNNING, getgeneratorstate
 from pathlib import Path
 from typing import Annotated, TypeVar
@@ -14,7 +15,7 @@ from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse, JSONResponse, StreamingResponse
 from PIL import Image
 from starlette.datastructures import Headers
-from starlette.types import Scope
+from starlette.types import Scope, Send
 
 from soundini.errors import Message, SoundiniError
 from soundini.web.translation import Translator, translator_for
@@ -147,6 +148,12 @@ def file_reply(path: Path) -> FileResponse:
     return FileResponse(path, media_type=kind, headers=_SANDBOX)
 
 
+class _BreakingStream(StreamingResponse):
+    async def stream_response(self, send: Send) -> None:
+        with suppress(SoundiniError):  # no defect; an unfinished answer breaks its connection
+            await super().stream_response(send)
+
+
 async def streamed_reply(
     items: Generator[Item, None, None],
     encode: Callable[[Item], bytes],
@@ -175,4 +182,4 @@ async def streamed_reply(
             if getgeneratorstate(items) != GEN_RUNNING:
                 items.close()
 
-    return StreamingResponse(stream(), media_type=media_type, headers=UNBUFFERED)
+    return _BreakingStream(stream(), media_type=media_type, headers=UNBUFFERED)

@@ -10,13 +10,12 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable
-from itertools import islice
 from pathlib import Path
 
 import close_scenes
 import cv2
 import numpy as np
-from close_scenes import FIGURES, HOUSEHOLD, PERSON, Scene, darkened, masked, plain, read
+from close_scenes import ANIMAL, FIGURES, HOUSEHOLD, PERSON, Scene, darkened, masked, plain, read
 from large_parser_data import labelled, portraits
 
 from soundini.base.resize import shrink
@@ -67,24 +66,27 @@ def collections(sources: Path, photographs: Path, teacher: Teacher) -> dict[str,
     rooms = [taught(plain(read(path), NO_FIGURE), teacher, 300) for path in indoors]
     pets = list(close_scenes.pets(sources / "Sample_Pets_dataset"))
     pets[::2] = [taught(scene, teacher, 130) for scene in pets[::2]]
-    faces = list(portraits(sources, 2))
+    faces = list(portraits(sources, 1))
     people = [
         masked(path, path.parents[1] / "Ground_Truth" / f"{path.stem}.png", PERSON)
         for path in sorted((sources / "Human-Segmentation-Dataset/Training_Images").glob("*.jpg"))
     ]
     whole = [(picture, in_parts(labels)) for picture, labels in labelled(sources)]
+    objects = list(close_scenes.objects(sources / "DUTS-TR"))
+    animals = [scene for scene in objects if (scene[1] == ANIMAL).any()]
     kinds = [sorted(folder.glob("*.jpg")) for folder in sorted(photographs.iterdir())]
     return {
         "rooms": 2 * rooms + [darkened(scene, rng) for scene in rooms[::3]],
         "whole": 2 * whole,
-        "pets": pets,
+        "pets": 2 * pets,
+        "animals": animals,
         "portraits": faces,
         "people": people,
         "placed": [
             placed(scene, rooms[rng.integers(len(rooms))], rng)
-            for scene in faces[::2] + people[::2]
+            for scene in faces[::3] + people[::2] + animals[::4]
         ],
-        "duts": list(islice(close_scenes.objects(sources / "DUTS-TR"), 0, None, 3)),
+        "duts": [scene for scene in objects if not (scene[1] == ANIMAL).any()][::2],
         "scenery": [plain(read(path), UNKNOWN) for paths in kinds for path in paths[::30]],
     }
 

@@ -33,13 +33,13 @@ export const wipeOf = (screen, share = 0) => {
   handle.addEventListener("input", () => showSource(false));
   // A click switches between source and edit. A long press shows the source until it ends.
   let pressed = 0;
-  button.addEventListener("pointerdown", () => {
-    pressed = isHeld ? 0 : Date.now();
+  button.addEventListener("pointerdown", (event) => {
+    pressed = isHeld ? -Infinity : event.timeStamp; // a busy page gets events late
     showSource(true);
   });
   button.addEventListener("click", (event) => {
     if (event.detail === 0) showSource(!isHeld);
-    else if (Date.now() - pressed > LONG_PRESS) showSource(false);
+    else if (event.timeStamp - pressed > LONG_PRESS) showSource(false);
   });
   showSource(false);
   return { handle, line: make("div", { class: "wipe-line", "aria-hidden": "true" }), button };

@@ -29,10 +29,14 @@ def click(visitor, point, fate):
     visitor.click(fate)
 
 
-def automatic(visitor):
-    """Whatever is chosen, it is what the outline shows."""
+def outlined(visitor):
     visitor.choose_where()
     visitor.page.get_by_text("The outlined region changes").wait_for(timeout=LONG)
+
+
+def automatic(visitor):
+    """Whatever is chosen, it is what the outline shows."""
+    outlined(visitor)
     points = GROUND, BALL, NEAR, SKY
     shown = dict(zip(points, visitor.painted(*points), strict=True))
     visitor.click("Done")
@@ -52,6 +56,8 @@ def clicked(visitor):
     visitor.settled()  # the handle of a fire then lies over the ball
     click(visitor, BALL, "changes alone")
     visitor.until(f"{DRAFT}.object")
+    # A film that is done before its object is followed does not begin to play.
+    visitor.page.locator(".unfollowed").first.wait_for(state="detached", timeout=LONG)
     return [BALL], [SKY]
 
 
@@ -75,6 +81,7 @@ def added(visitor):
 
 def erased(visitor):
     ((x, y), *changed), unchanged = automatic(visitor)
+    outlined(visitor)  # that hint is longer than the one before, and moves the picture
     visitor.paint((x - 0.05, y), (x + 0.05, y), tool="Eraser").click("Done")
     return changed, [(x, y), *unchanged]
 

@@ -3,7 +3,7 @@
     python bench/speed.py [--only fire rain] [--frames 96] [--clip clip.mp4] [--output build/bench.md]
 
 Processor time is compared with what x264 takes for the same frames at the same time, because machines differ,
-and the speed of a shared one varies within seconds.
+and the speed of a shared one varies within seconds. It needs: soundini weights fetch objects
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ def time_x264(clip: Path, *options: str) -> float:
 
 
 def time_command(
-    command: str, clip: Path, effect: str, home: dict[str, str] | None = None
+    command: str, clip: Path, effect: str, home: dict[str, str] | None = None, mattes: str = "quick"
 ) -> tuple[Usage, float]:
     """Run ``edit`` or ``preview`` with a synthetic sound. Also return the main thread's share of the processor time.
 
@@ -118,6 +118,7 @@ def time_command(
             (clip.parent / name).write_text(text)
         code, naming = f"import sys; sys.path.append({str(clip.parent)!r}){code}", "--effect"
     words = [*command.split(), str(clip), "--sound", str(sound), naming, effect, "-o", str(output)]
+    words += ["--mattes", mattes]
     environment = (home or with_empty_store(clip.parent)) | {"MAIN_SECONDS": str(note)}
     usage = run_measured([sys.executable, "-c", code, *words], environment)
     return usage, float(note.read_text()) / usage.cpu_seconds
@@ -162,6 +163,19 @@ def store_rows(clip: Path, effect: str, count: int) -> Iterator[str]:
         cost = f"{ratio / times:.1f} times x264"
         cost = cost if command == "edit" else f"{count * ratio:.0f} frames of x264"
         yield f"| `{command}` of {times * count / FRAME_RATE:g} s, {name} | {store} | {cost} |"
+    yield from fine_rows(longer, clip, times)
+
+
+def fine_rows(longer: Path, clip: Path, times: int) -> Iterator[str]:
+    """Measure what fine mattes add to the first and the second edit of a clip that repeats another."""
+    homes = {mattes: with_empty_store(clip.parent) for mattes in ("quick", "fine")}
+    for store in ("empty", "after that"):
+        (quick, _, one), (fine, _, other) = (
+            beside_x264(partial(time_command, "edit", longer, TRIVIAL, home, mattes), clip)
+            for mattes, home in homes.items()
+        )
+        added = (fine.cpu_seconds / other - quick.cpu_seconds / one) / times
+        yield f"| fine mattes add to that | {store} | {added:.1f} times x264, in {fine.peak_gb:.2f} GiB |"
 
 
 def upright_rows(source: Path | None, folder: Path) -> Iterator[str]:

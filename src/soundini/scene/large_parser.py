@@ -41,8 +41,10 @@ GROUND_BIAS = 0.7
 """Added to the logit of the ground, which the head loses between and under furniture."""
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
-CLOSE_TABLE = (0.1, 0.2)
-"""Fractions of a shot from which a table is its ground: if it is four times as large as the floor, and in any case."""
+CLOSE_TABLE = 0.1
+"""Fraction of a shot from which a table is its ground, if it is a close-up or shows no floor."""
+CLOSE_UP = 0.2
+"""Fraction of a shot that people and portable things cover in a close-up."""
 TABLE_ODDS = (0.05, 0.2)
 """Odds of a table against other furniture, between which a place comes to count as a table. The head knows few from near."""
 HELD = (0.15, 0.3)
@@ -106,8 +108,9 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
     is_there = smoothstep(max(areas[GROUND], (classes[GROUND] > 0.5).mean()), *SCRAPS)
     parts[OTHER] += (1 - is_there) * parts[GROUND]
     parts[GROUND] *= is_there
-    is_close_up = areas[TABLE] > np.clip(4 * areas[GROUND], *CLOSE_TABLE)
-    parts[GROUND if is_close_up else OTHER] += classes[TABLE]
+    is_close_up = areas[PERSON] + areas[PORTABLE] > CLOSE_UP or areas[GROUND] < SCRAPS[1]
+    is_ground = is_close_up and areas[TABLE] > max(CLOSE_TABLE, areas[GROUND])
+    parts[GROUND if is_ground else OTHER] += classes[TABLE]
     held = np.zeros_like(classes[PORTABLE])
     for thing in pieces(classes[PORTABLE] > 0.5, pixels=SMALLEST):
         near = cv2.dilate(thing.view(np.uint8), np.ones((7, 7), np.uint8)).view(bool)

@@ -126,9 +126,10 @@ def test_a_description_becomes_a_picture(visit, server, media, axe):
 
 @pytest.mark.parametrize("screen", SCREENS)
 def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
-    visit, server, media, axe, screen
+    visit, server, media, axe, tmp_path, screen
 ):
-    visitor = visit(**SCREENS[screen]).bring(media)
+    field = make.write_video(tmp_path / "field.mp4", [make.field()] * 12, fps=12)
+    visitor = visit(**SCREENS[screen]).bring((field, media[1]))
     page = visitor.page
     if page.evaluate("fetch('/api/v1/clip').then(clip => clip.json())")["state"] != "ready":
         paper_factory.import_tiny_clip(server.folder)

@@ -304,7 +304,7 @@ class Scene(Generic[SettingsT]):
 
     @cached_property
     def close_up(self) -> float:
-        """1 if the shot shows no ground, like portraits and rooms, 0 if it shows enough, or a value between."""
+        """1 if the shot shows no ground, like a portrait, 0 if it shows enough, or a value between."""
         layout = self.shot_layout
         if layout and layout.close_up is not None:
             return layout.close_up

@@ -146,7 +146,7 @@ def with_waveform(picture: Image.Image, sound: Sound, caption: str, done: float)
     for column, level in enumerate(peaks(sound, WIDTH)[1] * LANE / 2):
         colour = "#fb923c" if column <= done * WIDTH else "#52525b"
         pen.line([column, middle - level, column, middle + level], colour)
-    pen.text((12, 10), caption, "white", font_size=21, stroke_width=2, stroke_fill="black")
+    pen.text((12, HEIGHT - 58), caption, "white", font_size=21, stroke_width=2, stroke_fill="black")
     return page
 
 

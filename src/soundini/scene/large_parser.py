@@ -39,6 +39,8 @@ DOUBT = 0.05
 """Added to the small parser's probabilities. So its logit is bounded, and decides only where DINOv2 is unsure: along outlines."""
 GROUND_BIAS = 0.7
 """Added to the logit of the ground, which the head loses between and under furniture."""
+GROUND_YIELDS = 1.3
+"""Weight by which the ground also gives way to the small parser's figures. DINOv2 takes a small, blurred dog for its path."""
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
 CLOSE_TABLE = 0.1
@@ -79,7 +81,7 @@ class LargeParser(Parser):
         logits = np.stack([cv2.resize(each, front.shape[::-1]) for each in coarse])
         outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
         logits[np.isin(CLASSES, FOREGROUND)] += OUTLINE_WEIGHT * outlines
-        logits[GROUND] += GROUND_BIAS
+        logits[GROUND] += GROUND_BIAS - GROUND_YIELDS * np.maximum(outlines, 0)
         seen = [_with_tables(each.logits.exp().numpy()).argmax(0) for each in self._shot or [own]]
         areas = np.bincount(np.concatenate(seen, None), minlength=len(CLASSES))
         return as_parts(_with_tables(softmax(logits, 0)), areas / areas.sum())

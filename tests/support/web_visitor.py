@@ -72,7 +72,7 @@ class Visitor:
 
     def _said(self, message) -> None:
         if message.type in ("error", "warning"):
-            self.trouble.append(message.text)
+            self.trouble.append(f"{message.text} {message.location['url']}")
 
     def _asked(self, request) -> None:
         if not request.url.startswith((self.address, "data:", "blob:")):

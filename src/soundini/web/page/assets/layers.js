@@ -215,6 +215,7 @@ const withoutSound = (row) => (isMute(row) ? { sound: "", effect: row.heardAs, h
 export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
   const all = rows().map((row, i) => (i === draft.row ? { ...row, ...changes } : row));
   const [first = draft, ...others] = all.filter(counts);
+  const form = { ...formOf(scope, {}, first), ...withoutSound(first) }; // the draft may be gone once its masks are uploaded
   const also = [];
   for (const row of others) {
     also.push({
@@ -230,5 +231,5 @@ export const wholeForm = async (scope, changes = {}, counts = isPlayed) => {
   const where = await place(first);
   const isShared = (item) => !item.file && ![where.object, where.region, ...where.keep].includes(item);
   where.keep.push(...new Set(also.flatMap(({ keep }) => keep).filter(isShared)));
-  return { ...formOf(scope, where, first), ...withoutSound(first), also };
+  return { ...where, ...form, also };
 };

@@ -40,13 +40,13 @@ DOUBT = 0.05
 GROUND_BIAS = 0.7
 """Added to the logit of the ground, which the head loses between and under furniture."""
 GROUND_YIELDS = 1.3
-"""Weight by which the ground also gives way to the small parser's figures. DINOv2 takes a small, blurred dog for its path."""
+"""Weight of the small parser's figures against the ground. DINOv2 can mistake a small, blurred animal for ground."""
 SCRAPS = (0.015, 0.03)
 """Fractions of the shot or the frame between which ground begins to count. Less is mostly a bed under somebody's feet."""
 CLOSE_TABLE = 0.1
-"""Fraction of a shot from which a table is its ground, if it is a close-up or shows no floor."""
+"""Fraction of a shot from which a table is its ground, in a close-up or where no floor shows."""
 CLOSE_UP = 0.2
-"""Fraction of a shot that people and portable things cover in a close-up."""
+"""Fraction of a shot that people and portable things must cover for it to be a close-up."""
 TABLE_ODDS = (0.05, 0.2)
 """Odds of a table against other furniture, between which a place comes to count as a table. The head knows few from near."""
 HELD = (0.15, 0.3)
@@ -94,6 +94,7 @@ class LargeParser(Parser):
 
 
 def _with_tables(classes: np.ndarray) -> np.ndarray:
+    """Count furniture that may be a table as one, in place."""
     moved = classes[OTHER] * smoothstep(classes[TABLE] / (classes[OTHER] + 1e-6), *TABLE_ODDS)
     classes[OTHER] -= moved
     classes[TABLE] += moved

@@ -54,6 +54,7 @@ def test_the_decoder_takes_that_share_also_while_frames_are_drawn(tmp_path, monk
         frames.close()
 
 
+@pytest.mark.long
 def test_drawn_frames_do_not_depend_on_the_number_of_threads(monkeypatch, clip, hiss):
     frames = clip.repeat(8, 1).repeat(8, 2)
     editor = SoundEditor.from_pretrained("embedded")

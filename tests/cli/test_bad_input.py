@@ -194,6 +194,7 @@ def test_an_option_of_which_only_the_last_would_count(edit, more, remedy):
     assert_refused(edit(*more), "is given twice", remedy)
 
 
+@pytest.mark.long
 def test_arguments_that_mean_nothing(run):
     for arguments in (["edit", "--frobnicate"], ["frobnicate"], ["mask"], []):
         code, _, err = run(*arguments)

@@ -15,6 +15,7 @@ def sample(run, video, sound, out):
     return lambda *more: run("edit", video, "--sound", sound, "-o", out, *few, *more)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "models", ["debug", "embedded", pytest.param("paper-cpu", marks=pytest.mark.long)]
 )

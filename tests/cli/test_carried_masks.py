@@ -8,6 +8,8 @@ import pytest
 import media_factory as make
 from soundini.request.record import with_masks
 
+pytestmark = pytest.mark.long
+
 
 def sha(path):
     return hashlib.sha256(path.read_bytes()).hexdigest()

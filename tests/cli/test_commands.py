@@ -81,6 +81,7 @@ def test_settings_may_be_read_by_head():
         assert process.stderr.read() == ""
 
 
+@pytest.mark.long
 def test_doctor(run):
     code, told, err = run("doctor", "--models", "embedded")
     assert (code, err) == (0, "")

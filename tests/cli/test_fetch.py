@@ -144,6 +144,7 @@ def test_other_models_have_no_sound_encoder_to_choose(edit):
     assert_refused(edit(*setting), "have their own sound encoder", "joint.sound_encoder=auto")
 
 
+@pytest.mark.long
 def test_nothing_is_fetched_without_agreement(run, mirror, home, monkeypatch):
     monkeypatch.setattr(sys.stdin, "isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", lambda _: "n")

@@ -6,6 +6,8 @@ import pytest
 
 import media_factory as make
 
+pytestmark = pytest.mark.long
+
 NAMES = [
     *(
         "-dash",
@@ -53,7 +55,6 @@ def called(tmp_path, media, monkeypatch):
     return call
 
 
-@pytest.mark.long
 def test_any_name_is_a_name(run, called, tmp_path):
     for name in NAMES:
         video, sound, mask = called(name)

@@ -16,6 +16,7 @@ def fire(tmp_path):
     return path
 
 
+@pytest.mark.long
 def test_it_prints_what_is_heard_and_draws_it(run, fire, tmp_path):
     pytest.importorskip("matplotlib")
     picture = tmp_path / "heard.png"

@@ -12,6 +12,7 @@ from .conftest import start
 pytestmark = pytest.mark.skipif(not hasattr(signal, "SIGINT"), reason="POSIX signals")
 
 
+@pytest.mark.long
 def test_ctrl_c_leaves_nothing(out, tmp_path):
     still = make.write_image(tmp_path / "yard.png", make.texture(64, 96))
     process = start("edit", still, "--effect", "rain", "--end", "60s", "-o", out)

@@ -7,6 +7,8 @@ import pytest
 
 from .conftest import BOX, QUICK, assert_refused, start
 
+pytestmark = pytest.mark.long
+
 WINDOWS = ("--set", "window.frames=4", "--set", "window.overlap=1", "--set", "output.crf=0")
 
 
@@ -121,7 +123,6 @@ def test_clean_asks_and_deletes_what_does_not_run(edit, run, interrupted, out, h
     assert "there are no jobs" in run("jobs")[1]
 
 
-@pytest.mark.long
 def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, video, sound, out, home):
     process = start(
         *("edit", video, "-s", sound, "--box", BOX, "-o", out, *QUICK),
@@ -149,7 +150,6 @@ def test_running_job_is_left_alone_and_its_lock_dies_with_it(run, video, sound, 
     assert not partial.exists()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("limit", [6000, 12_000])
 def test_full_disk_leaves_a_job_that_goes_on(run, edit, video, sound, out, tmp_path, limit):
     """The limit of a process on the size of its files stands in for a disk that fills up, at several points."""

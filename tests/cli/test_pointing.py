@@ -4,11 +4,13 @@ import json
 import re
 
 import numpy as np
+import pytest
 from PIL import Image
 
 import media_factory as make
 
 
+@pytest.mark.long
 def test_each_sound_has_its_own_and_a_photograph_is_previewed(run, sound, out, tmp_path):
     photo = make.write_image(tmp_path / "field.jpg", make.field()[::2, ::2])
     options = [photo, "--effect", "fire", "--place", "0.3,0.8@0.2s", "--size", "1.5"]

@@ -12,6 +12,8 @@ from soundini.editing.files import prepare_edit
 from soundini.events import FrameDone
 from soundini.request.edit import EditRequest, preset_for
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def pan(tmp_path_factory, shared_home):

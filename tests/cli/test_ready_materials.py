@@ -91,6 +91,7 @@ def test_a_row_that_an_earlier_release_began_to_sample_goes_on_so(
     assert_refused(run("batch", rows), "weights fetch")
 
 
+@pytest.mark.long
 def test_each_shot_gets_its_own_region_and_a_title_stays(run, tmp_path, out, monkeypatch):
     title = np.zeros((64, 96, 3), np.uint8)
     title[28:36, 20:76:4] = 255

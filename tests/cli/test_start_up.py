@@ -39,6 +39,7 @@ def test_what_only_prints_imports_nothing_slow():
     assert imported(*["edit", "--help", "then", "settings", "then", "--help"]) == set()
 
 
+@pytest.mark.long
 def test_hearing_and_masks_need_no_prior(sound, video, tmp_path):
     preview = ("mask", "preview", video, "--box", BOX, "-o", tmp_path / "overlay.png")
     assert not imported("hear", sound, "then", *preview) & (NEVER | {"diffusers"})

@@ -166,6 +166,7 @@ def test_an_empty_folder_is_told(run, home, tmp_path):
     assert "there is no checkpoint in" in err
 
 
+@pytest.mark.long
 def test_six_files_in_a_folder(run, home, published, monkeypatch):
     paper_factory.accept_tiny(monkeypatch)
     assert len(list(published.iterdir())) == 6

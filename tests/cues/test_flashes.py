@@ -63,6 +63,7 @@ def drawn(name, sound, **settings):
     return [each.edited / 255 for each in frames]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", registry.all_effects())
 def test_fast_drums_make_no_effect_flash_too_often_at_its_highest_settings(name):
     envelope = "beat" if registry.all_effects()[name].strikes else "onset"

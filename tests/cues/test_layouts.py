@@ -140,6 +140,7 @@ def test_water_without_ground_stays_in_the_scene_when_the_camera_tilts(ground_be
     assert high == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("speed", [-5, 5])
 def test_a_river_stays_in_sight_on_a_long_way_and_back(ground_below, speed):
     picture = make.texture(*SIZE, 1)

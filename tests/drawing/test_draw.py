@@ -94,6 +94,7 @@ def test_a_large_region_has_finer_drops(pack):
     assert sharpness(fine) > 1.3 * sharpness(coarse)
 
 
+@pytest.mark.long
 def test_frames_between_keyframes_have_drops_of_their_own(pack):
     """Sampling every third frame, all frames still show their own drops where they are then."""
     frames = np.stack([street(96)] * 4)
@@ -105,6 +106,7 @@ def test_frames_between_keyframes_have_drops_of_their_own(pack):
         assert np.corrcoef(own.ravel(), between.ravel())[0, 1] > 0.8
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [(2, 1000), (200, 2)])
 @pytest.mark.parametrize("kind", ["fire", "river", "underwater"])
 def test_a_very_thin_video_is_edited(pack, size, kind):

@@ -15,6 +15,8 @@ from soundini.kit import effect
 from soundini.kit.compose import Composition, Take
 from soundini.kit.testing import SIZE, sample_scene
 
+pytestmark = pytest.mark.long
+
 STREET = sample_scene()
 FRAME = frame_of(np.rint(255 * STREET.picture).astype(np.uint8), parts=STREET.layers.shares)
 LIGHTS = ("fire", "explosion", "sparks", "fireworks", "siren", "thunderstorm", "music", "impact")

@@ -166,6 +166,7 @@ def video(tmp_path, monkeypatch):
     return make.write_video(tmp_path / "in.mp4", 2, fps=8, audio=make.tone(1.0))
 
 
+@pytest.mark.long
 def test_drawing_needs_no_torch_and_sampling_says_what_to_install(video):
     run = subprocess.run([sys.executable, "-c", WITHOUT_TORCH], capture_output=True, text=True)
     assert run.returncode == 2, run.stderr

@@ -43,6 +43,7 @@ def mattes_of(options):
     return json.loads(Path("out.recipe.json").read_text())["request"]["recipe"]["mattes"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "wanted"),
     [
@@ -86,6 +87,7 @@ def test_mask_export_takes_them_for_a_region(parsed):
     assert parsed
 
 
+@pytest.mark.long
 def test_without_the_download_one_line_says_what_would_be_better(capsys):
     assert mattes_of("in.mp4 --effect rain") == "quick"
     assert "weights fetch" not in "".join(capsys.readouterr())

@@ -93,6 +93,7 @@ def own_pack(tmp_path):
     return shutil.copytree(embedded_folder() / "scene", tmp_path / "mine" / "scene").parent
 
 
+@pytest.mark.long
 def test_the_parser_of_a_pack_is_used(video, own_pack):
     file = own_pack / "scene" / WEIGHTS_FILE
     weights = {name: values.copy() for name, values in load_file(file).items()}

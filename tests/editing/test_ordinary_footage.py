@@ -14,6 +14,8 @@ from soundini.request.edit import preset_for
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
 
+pytestmark = pytest.mark.long
+
 HEIGHT, WIDTH = 72, 128
 RATE = 12
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)

@@ -13,6 +13,8 @@ from soundini.errors import MediaError
 from soundini.media.sound import load_sound
 from soundini.request.edit import EditRequest, MaskRequest
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def video(tmp_path_factory):

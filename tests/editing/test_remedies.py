@@ -15,6 +15,8 @@ from soundini.errors import SoundiniError
 from soundini.media.video import Video
 from soundini.request.edit import EditRequest, MaskRequest
 
+pytestmark = pytest.mark.long
+
 SIZE = (64, 96)
 
 

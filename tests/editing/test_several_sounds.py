@@ -18,6 +18,8 @@ from soundini.media.video import Video
 from soundini.request.edit import EditRequest
 from soundini.request.record import Record
 
+pytestmark = pytest.mark.long
+
 LEFT, RIGHT = "0.05,0.2,0.3,0.6", "0.65,0.2,0.3,0.6"
 QUICK = {"region__size": 32, "sampling__steps": 2, "window__frames": 4, "window__overlap": 1}
 

@@ -11,6 +11,8 @@ from soundini.cli import main
 from soundini.media.sound import load_sound
 from soundini.media.video import Video
 
+pytestmark = pytest.mark.long
+
 RATE = 48000
 PLACE = "+48.1000+011.5000/"
 

@@ -137,6 +137,7 @@ def test_a_synthetic_sound_hits_where_the_effect_does(name):
         assert level(heard, time, time + 0.08) > 2.5 * level(heard, time - 0.15, time - 0.01)
 
 
+@pytest.mark.long
 def test_a_story_of_two_effects_is_heard_as_it_is_seen(capsys):
     story = "edit yard.png --effect rain --during 0s-1s --and --effect explosion --times 2"
     assert main([*story.split(), "--audio", "synthetic", "--end", "2.6s", "-o", "story.mp4"]) == 0
@@ -205,6 +206,7 @@ def test_a_recipe_keeps_the_time_in_the_film(tmp_path):
     assert values[3] == 0 < values[12]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "kept"),
     [("--during 1s-2s", 1), ("--sound-at 1s", 1), ("--offset 1 --audio guide", 0)],

@@ -12,6 +12,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", builtin_effects())
 def test_the_contract_is_kept(name):
     check_effect(builtin_effects()[name])

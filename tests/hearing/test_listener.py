@@ -55,6 +55,7 @@ def test_the_synthetic_sound_of_an_effect_is_heard_as_that(effect):
     assert heard == [{"snow_wind": "gust"}.get(effect, effect)]
 
 
+@pytest.mark.long
 def test_rain_is_a_thunderstorm_around_a_clap_and_rain_far_from_it():
     rain, clap = samples_of(shower(32.0)) / 3, samples_of(thunder(3.0))
     times = np.arange(0.0, 32.0)

@@ -16,6 +16,8 @@ from soundini.effects.registry import all_effects
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
 
+pytestmark = pytest.mark.long
+
 NODES = Path(__file__).parents[2] / "integrations" / "comfyui" / "__init__.py"
 
 

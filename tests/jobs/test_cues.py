@@ -78,6 +78,7 @@ def halve_strengths(monkeypatch):
     monkeypatch.setattr("soundini.editing.passes.write_cues", halved)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("update", [choose_other_layouts, halve_strengths])
 @pytest.mark.parametrize("stored", [True, False])
 def test_stored_cues_outlast_an_update(stopped, monkeypatch, update, stored):

@@ -10,6 +10,8 @@ from soundini.jobs.job import Job
 
 from .conftest import request_in
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def project(tmp_path, media):

@@ -68,6 +68,7 @@ def test_the_example_is_short():
     assert sum(text.count("\n") for text in EXAMPLE.values()) < 40
 
 
+@pytest.mark.long
 def test_the_example_is_found_and_keeps_the_contract(site):
     install(site, "sandstorm", EXAMPLE["sandstorm.py"])
     assert_the_example_works()
@@ -84,6 +85,7 @@ def test_pip_installs_the_example(site, tmp_path):
     assert_the_example_works()
 
 
+@pytest.mark.long
 def test_the_command_draws_the_example_and_its_recipe_needs_it(site, tmp_path):
     def soundini(*words, paths):
         environment = {**os.environ, "PYTHONPATH": os.pathsep.join(paths)}

@@ -66,6 +66,7 @@ def test_what_is_exported_is_what_a_material_paints():
     assert np.array_equal(exported, np.rint(255 * painted))
 
 
+@pytest.mark.long
 def test_a_region_and_its_effect_compute_each_flow_once(monkeypatch):
     pairs, flows = [], mattes._flows
     monkeypatch.setattr(mattes, "_flows", lambda x, y: pairs.append(len(x) - 1) or flows(x, y))

@@ -49,6 +49,7 @@ def export(name, start, end):
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(9))
 def test_any_part_at_any_spacing_reads_back(tmp_path, seed):
     rng = np.random.default_rng(seed)

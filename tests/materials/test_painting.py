@@ -61,6 +61,7 @@ def difference(a, b):
     return np.abs(a.astype(float) - b)
 
 
+@pytest.mark.long
 def test_without_torch_a_thing_turns_into_gold_and_the_web_app_paints(tmp_path):
     frame = make.texture(64, 96) // 3
     frame[16:48, 24:72] = 30, 90, 240

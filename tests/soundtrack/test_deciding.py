@@ -152,6 +152,7 @@ def test_two_sounds_without_an_effect_are_two_passages_without_a_gap(hears):
     assert times_of(track, lambda each: each.is_sampled) == [(-np.inf, np.inf)]
 
 
+@pytest.mark.long
 def test_every_class_can_be_said_as_it_is_printed():
     for name in TAGGER.table:
         for said in {name, short_name(name)}:

@@ -117,6 +117,7 @@ def test_cancel_and_resume(live, visitor, form):
     client.post(f"/api/v1/jobs/{job_id}/cancel")
 
 
+@pytest.mark.long
 def test_nobody_sees_what_is_somebody_elses(live, visitor, form):
     mine, theirs = visitor(live), visitor(live)
     asked = form(mine, end="3")
@@ -260,6 +261,7 @@ def test_the_description_names_every_route_and_the_document_too(live, visitor):
             assert f"`{method.upper()} {path}`" in text, (method, path)
 
 
+@pytest.mark.long
 def test_the_example_of_the_document_runs(live, media, tmp_path):
     (code,) = re.findall(r"```python\n(.*?)```", DOC.read_text(), re.DOTALL)
     (tmp_path / "client.py").write_text(code)

@@ -49,6 +49,7 @@ def test_a_stop_leaves_the_running_edit_to_be_resumed(tmp_path, media):
         assert found.step > 0
 
 
+@pytest.mark.long
 def test_ones_own_machine_hardly_limits(tmp_path):
     """Others, who need a password, are limited as the documentation says."""
     for options, most in (((), 32_768), (("--auth", "me:correct horse"), 512)):
@@ -57,6 +58,7 @@ def test_ones_own_machine_hardly_limits(tmp_path):
             assert found.json()["video_mib"] == most
 
 
+@pytest.mark.long
 def test_a_stop_before_everything_is_loaded_is_quiet(tmp_path):
     with commanded(tmp_path / "web", models="embedded") as (process, _):
         process.send_signal(signal.SIGINT)

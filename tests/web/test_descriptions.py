@@ -24,6 +24,8 @@ from soundini.web.service import EditService
 
 from .conftest import ME, YOU, follow, frames_of, serving, wait
 
+pytestmark = pytest.mark.long
+
 BRIEF = ("sampling.steps=2", "region.size=64", "guidance.augment.views=1")
 
 
@@ -115,7 +117,6 @@ def test_the_log_says_why_an_address_failed(service, monkeypatch, caplog):
     assert "https://example.org/a: HTTP 403" in caplog.text
 
 
-@pytest.mark.long
 def test_a_material_is_painted_again_without_sampling(service, form, home, monkeypatch):
     paper_factory.import_tiny_clip(home)
     with pytest.raises(ConfigError, match="make it first"):
@@ -160,7 +161,6 @@ def test_a_fire_without_words_is_drawn_and_its_preview_serves_as_the_material(se
     assert wait(service, ME, whole).state == "done"
 
 
-@pytest.mark.long
 def test_a_thing_turns_into_gold_without_a_sound(service, form, home, tmp_path):
     paper_factory.import_tiny_clip(home)
     gold = {"sound": "", "description": "gold", "object": "0.3,0.3,0.4,0.5@0", "at": 0, "end": "3"}
@@ -203,7 +203,6 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
     assert (service.clip.view().state, service.sam.view().state) == ("missing",) * 2
 
 
-@pytest.mark.long
 def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):
     paper_factory.import_tiny_clip(home)
     tiny = (*BRIEF, "region.size=32", "region.fill=false", "sampling.coarse=0", "window.stride=2")

@@ -16,6 +16,8 @@ from soundini.web.service import EditService
 
 from .conftest import ME, frames_of, serving, wait
 
+pytestmark = pytest.mark.long
+
 WITHOUT_TORCH = """
 import json, sys, time
 from pathlib import Path

@@ -7,6 +7,8 @@ import media_factory as make
 
 from .conftest import ME, QUICK, wait
 
+pytestmark = pytest.mark.long
+
 
 def summary(service, form_for, folder, level, frames=24):
     """Of an edit by a noise whose level is a function of the time, 0 to 1."""

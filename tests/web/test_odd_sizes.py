@@ -10,6 +10,8 @@ from soundini.web.form import EditForm
 
 from .conftest import ME, QUICK, wait
 
+pytestmark = pytest.mark.long
+
 LUMA = np.array([0.299, 0.587, 0.114])
 """Colours are halved in the copy; brightness is not."""
 SHARES = (0.25, 0.2, 0.4, 0.6)

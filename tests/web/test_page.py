@@ -97,6 +97,7 @@ def test_the_page_is_served_in_each_language_with_all_that_it_names(page):
             assert "immutable" in asset.headers["cache-control"]
 
 
+@pytest.mark.long
 def test_the_page_is_light_and_asks_no_other_host(page):
     weight = len(page.get("/en/").content)
     for path in (PAGE / "assets").iterdir():

@@ -28,6 +28,8 @@ from soundini.web.service import EditService
 
 from .conftest import ME, YOU, follow, frames_of, painted, serving, wait
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def service(tmp_path_factory):

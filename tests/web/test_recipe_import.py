@@ -16,6 +16,8 @@ from soundini.web.uploads import film_with, recipe_box
 
 from .conftest import ME, YOU, frames_of, wait
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def recipe_of(media, tmp_path):

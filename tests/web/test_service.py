@@ -15,6 +15,8 @@ from soundini.web.limits import BusyError, MissingError
 
 from .conftest import ME, SLOW, YOU, follow, frames_of, running, wait
 
+pytestmark = pytest.mark.long
+
 
 def test_an_edit_from_form_to_files(service, form_for):
     form = form_for(service)

@@ -11,6 +11,8 @@ from soundini.web.form import FurtherSound
 
 from .conftest import ME, YOU, painted, wait
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def halves(service, form_for, tmp_path):

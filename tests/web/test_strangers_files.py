@@ -26,6 +26,7 @@ LOOK_ALIKES = (
 )
 
 
+@pytest.mark.long
 def test_nothing_of_a_stranger_is_deleted_and_all_of_ours_is(
     home, media, tmp_path, service_in, short_form, monkeypatch
 ):

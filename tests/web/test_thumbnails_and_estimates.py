@@ -113,6 +113,7 @@ def test_examples_are_brought_once_and_are_edited(service_in, visitor):
     assert wait(service, YOU, service.submit(YOU, form)).state == "done"
 
 
+@pytest.mark.long
 def test_a_job_is_renamed_and_its_files_are_named_after_it(live, visitor, media):
     client = visitor(live)
     ids = {

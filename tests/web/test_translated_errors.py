@@ -18,6 +18,8 @@ from soundini.web.translation import translator_for
 
 from .conftest import ME, QUICK, SLOW, serving, wait
 
+pytestmark = pytest.mark.long
+
 LANGUAGES = ("en", "ko")
 
 

@@ -36,6 +36,7 @@ def test_it_equals_torchvision_for_frames_that_need_no_padding(texture):
     assert torch.allclose(estimate(frames, frames.flip(3)), expected, atol=1e-5)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("variant", ["small", pytest.param("large", marks=pytest.mark.long)])
 def test_neighbours_and_their_gradients_equal_torchvisions_pairs(texture, variant):
     estimate = random_raft(3, variant=variant, iterations=3)

@@ -6,10 +6,9 @@ import torch
 from paper_factory import last_step, paper_recipe
 from soundini.paper.sampling.setup import flow_of, set_up_models
 
-pytestmark = pytest.mark.usefixtures("paper_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 
-@pytest.mark.long
 def test_low_memory_changes_nothing(packs, inputs):
     pack = packs["paper-512"]
     # one step: two would amplify what float32 rounds differently
@@ -27,7 +26,6 @@ def test_low_memory_changes_nothing(packs, inputs):
 
 
 @pytest.mark.parametrize(("settings", "passes"), [([], 1), (["compute.chunk=1"], 2 * 3)])
-@pytest.mark.long
 def test_a_chunk_passes_the_network_twice(packs, inputs, settings, passes):
     network, seen = packs["paper-256"].denoiser.unet, []
     hook = network.register_forward_pre_hook(lambda _, arguments: seen.append(len(arguments[0])))

@@ -11,7 +11,7 @@ from soundini.paper.flow.dis import DISFlow
 from soundini.paper.packs import loading
 from soundini.paper.sampling.setup import set_up_models
 
-pytestmark = pytest.mark.usefixtures("paper_home")
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
 CHEAP = ("sampling.steps=1", "guidance.lambda_flow=0", "guidance.lambda_background=0")
 

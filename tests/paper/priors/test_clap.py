@@ -41,6 +41,7 @@ def test_a_clear_lead_counts_however_low_its_score(folder, monkeypatch, leading,
     assert shares[np.array(listener.effects) == effect].sum() > UNSURE
 
 
+@pytest.mark.long
 def test_what_it_hears_is_printed_and_drawn(place, folder, server, run, monkeypatch):
     """The published model has its safetensors in a pull request, and a pickle on its main branch."""
     (place / "main").mkdir()

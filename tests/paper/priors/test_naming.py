@@ -33,6 +33,8 @@ from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE
 from soundini.web.service import EditService
 
+pytestmark = pytest.mark.long
+
 EDIT = "edit street.mp4 --sound fire.wav --box 0.2,0.2,0.6,0.6 --no-job"
 PAGE = Path(soundini.__file__).parents[2] / "docs" / "research.md"
 

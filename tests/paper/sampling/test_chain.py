@@ -212,6 +212,7 @@ def test_a_whole_frame_keeps_some_of_its_shapes(pack, fire, asked):
     assert "structure" in {own(asked[0]).term.name for own in asked[0].own_terms}
 
 
+@pytest.mark.long
 def test_l_dsg_pairs_a_keyframe_with_the_inherited_one(pack, fire):
     def stream(weight):
         recipe = RECIPE.replace(sound__envelope="0s:1,0.4s:0.8", sampling__steps=3)
@@ -329,6 +330,7 @@ def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path, fill):
     np.testing.assert_array_equal(*frames)
 
 
+@pytest.mark.long
 def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, capsys):
     asked = [str(media[0]), "--sound", str(media[1]), "--models", "paper-small"]
     asked += ["--set", "sampling.steps=2", "--set", "region.size=32"]
@@ -341,6 +343,7 @@ def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, caps
     assert main(["preview", *asked, "--text", "moss", "-o", str(tmp_path / "strip.png")]) == 0
 
 
+@pytest.mark.long
 def test_a_batch_samples_each_row(media, tmp_path, asked):
     rows = [{"name": "heard"}, {"name": "told", "text": "moss"}]
     batch = {"video": "in.mp4", "sound": "take.wav", "box": "24,8,48,48", "rows": rows}

@@ -82,6 +82,7 @@ def test_a_ball_that_moves_its_own_width_in_a_frame_never_blinks(make_film, pars
     assert followed.jumps() == []
 
 
+@pytest.mark.long
 def test_a_change_to_a_look_alike_is_reported_with_its_time_until_it_is_marked(make_film):
     """One of two balls goes, and the other is taken for it."""
     pictures = np.stack([make_film().picture(99)] * 20)
@@ -122,6 +123,7 @@ def test_later_points_add_and_take_away(make_film, parse):
     assert overlap(found[12], film.mask(12, lower=True)) > 0.85
 
 
+@pytest.mark.long
 def test_a_correction_keeps_what_comes_before_it(make_film, parse, sought):
     film = make_film(count=29)
     prompts = [Prompt(4, *film.centre(4)), Prompt(26, *film.centre(26, lower=True))]
@@ -159,6 +161,7 @@ def test_a_box_is_followed_in_frames_of_any_shape(parse, shape):
         assert followed.matte(1, picture).shape == shape
 
 
+@pytest.mark.long
 def test_a_cancelled_run_goes_on_and_a_finished_one_is_not_repeated(make_film, parse, sought):
     film = make_film(count=21)
     prompts = [Prompt(6, *film.centre(6))]

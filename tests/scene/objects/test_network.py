@@ -105,6 +105,7 @@ def test_bfloat16_gives_nearly_the_same_masks(network, sam, make_film, monkeypat
     assert 0 < np.abs(logits() - exact).mean() < 0.05 * np.abs(exact).mean()
 
 
+@pytest.mark.long
 def test_a_cancelled_run_gives_the_same_mattes(sam, make_film, parse):
     film, tiny = make_film(count=10), SimpleNamespace(fingerprint="tiny", sam=sam)
     prompts = [Prompt(2, 0.1, 0.1, 0.25, 0.4), Prompt(8, 0.3, 0.3)]

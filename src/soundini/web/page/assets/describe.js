@@ -108,7 +108,7 @@ const attempt = async (work) => {
 // A material for an object is sampled where that was clicked, with the loudest moment of the sound. So nothing waits for its following.
 const formToSample = async () => {
   const [mark] = marksOf(draft);
-  if (!mark) return { ...formOf("eight", await place()), material: "" };
+  if (!mark) return { ...formOf("eight"), ...(await place()), material: "" };
   const form = formOf("eight", { object: mark.text }, { ...draft, span: null, offset: 0, points: [], times: null });
   const part = { start: String(mark.frame), end: String(Math.min(mark.frame + SAMPLED, lastFrame() + 1)) };
   return {

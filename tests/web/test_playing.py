@@ -191,6 +191,11 @@ def test_fewer_and_smaller_frames_show_the_same_edit(service, form):
     assert min(differences, key=differences.get) == 9
 
 
+def test_a_bang_within_the_first_frame_bursts_in_the_picture_of_an_explosion(service, form):
+    plain = service.small_frame(ME, form.video, 2, 256).astype(int)
+    assert np.abs(service.effect_picture(ME, form.video, 2, "explosion") - plain).mean() > 10
+
+
 def test_an_effect_has_a_picture_and_a_synthetic_sound(service, form):
     plain = service.small_frame(ME, form.video, 2, 256).astype(int)
     snow, fire = (service.effect_picture(ME, form.video, 2, name) for name in ("snow_wind", "fire"))

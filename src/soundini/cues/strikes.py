@@ -75,7 +75,7 @@ def strikes_along(
     before = strength[starts < min(onsets, default=0) - FULL_AFTER]
     is_sudden = before.size > 0 and not before.any()
     waits = is_sudden or (driver.given_times is not None and 0 not in holding)
-    return strength, last, struck - NOT_YET * (waits and pulses) * (last == 0)
+    return strength, last, struck - NOT_YET * (waits and pulses) * (passed == 0)
 
 
 def strike_times(

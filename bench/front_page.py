@@ -3,7 +3,8 @@
     python bench/front_page.py MEDIA [--keep FOLDER] [-o docs/images]
 
 MEDIA is a folder with the clips and recordings that are named below; THIRD_PARTY.md says where they come from. Each recording
-gets a neutral file name, and each edit has default settings. It needs: soundini weights fetch paper-small objects
+gets a neutral file name. Two shots have repairs: three points on a shoe, and a kept dog.
+It needs: soundini weights fetch paper-small objects
 """
 
 from __future__ import annotations
@@ -56,14 +57,14 @@ SHOTS = (
         "fireplace.ogg",
         0,
         "A fire turns him into lava\n(a material)",
-        "--object 0.46,0.04,0.2,0.92 --models materials",
+        "--object 0.46,0.04,0.2,0.92;0.6,0.89@33;0.625,0.805@60;0.59,0.905@72 --models materials",
     ),
     Shot(
         "01_dog.mp4",
         "waves.ogg",
         2,
         "Waves swell and die\n(the paper's method)",
-        "--region ground --models paper-small",
+        "--region ground --keep 0.35,0.52,0.2,0.25 --models paper-small",
         shown=4,
         swells=True,
     ),
@@ -172,7 +173,7 @@ def main() -> None:
     track = np.concatenate([sound.samples for sound in sounds], 1)
     write_film(pictures, track, arguments.output / "front.mp4", crf=28)
     first, *others = pictures[::2]
-    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 26, "method": 5, "kmax": 1}
+    how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 22, "method": 5, "kmax": 1}
     first.save(arguments.output / "front.webp", save_all=True, append_images=others, **how)
 
 

@@ -1,6 +1,6 @@
 """Compute the embeddings of the judge's sentences, and write them to src/soundini_lab/judge.safetensors.
 
-Needs: pip install 'transformers<5' sentencepiece protobuf
+Needs: pip install transformers sentencepiece protobuf
 """
 
 from pathlib import Path
@@ -23,7 +23,7 @@ def main() -> None:
     for name in judge.CLASSES:
         sentences = list(judge.SENTENCES[name])
         tokens = tokenizer(sentences, padding="max_length", return_tensors="pt")
-        embeds = F.normalize(model.get_text_features(**tokens), dim=-1)
+        embeds = F.normalize(model.get_text_features(**tokens).pooler_output, dim=-1)
         classes.append(F.normalize(embeds.mean(0), dim=-1))
     save_file({"sentences": torch.stack(classes).half()}, OUTPUT)
 

@@ -149,7 +149,7 @@ def effects(looks: Looks) -> None:
 
 def worst(looks: Looks) -> None:
     """Show three failures below their sources."""
-    failures = (("sea", "cherries_30_320x180.mp4"), ("explosion", PALMS), ("river", CUPS))
+    failures = (("snow_wind", "cherries_30_320x180.mp4"), ("explosion", PALMS), ("river", CUPS))
     edits = {effect: looks.edit(clip, effect, 9, STEADY) for effect, clip in failures}
     tiles = [("source", before[-1]) for before, _ in edits.values()]
     tiles += [(effect, after[-1]) for effect, (_, after) in edits.items()]

@@ -25,7 +25,7 @@ def test_screenshot(visit, tmp_path):
     visitor.drag(".is-open .bar-end", -0.6 * page.locator(".track").bounding_box()["width"])
     visitor.go_to(round(0.44 * frames))
     visitor.click("Effect")
-    visitor.take("snow_wind")
+    visitor.take("fire")
     visitor.go_to(round(0.75 * frames))
     page.get_by_label("Wipe between source and edit").fill("30")
     visitor.drawn()
@@ -38,7 +38,7 @@ def test_screenshot(visit, tmp_path):
     assert all(map(visitor.in_sight, (".stage", ".download", ".lanes", ".effect-settings")))
     page.screenshot(path=tmp_path / "web.png")
     with Image.open(tmp_path / "web.png") as picture:
-        picture.save(path, quality=75)
+        picture.save(path, quality=70)
         brightness = np.asarray(picture.convert("L"))
     assert np.median(brightness) > 150
     assert brightness.std() > 20

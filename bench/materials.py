@@ -21,7 +21,7 @@ from tyro.conf import Positional
 
 from soundini import load_preset
 from soundini.materials.texture import CHROMA, DEVIATIONS, ZERO, cells, tint_of
-from soundini.models.ready import ReadyMaterial, ready_materials
+from soundini.models.ready import ReadyMaterial, ready_material, ready_materials
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.packs.pack import ModelPack
@@ -88,7 +88,8 @@ def main(names: Positional[tuple[str, ...]] = ()) -> None:
     table = ready_materials()
     for name in names or [name for name in table if not table[name].file.exists()]:
         began = time.process_time()
-        write_latent(table[name], sampled(pack, table[name]))
+        material = ready_material(name)
+        write_latent(material, sampled(pack, material))
         print(f"{name}: {time.process_time() - began:.0f} processor seconds", flush=True)
 
 

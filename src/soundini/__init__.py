@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from soundini.paper.guidance.compose import WeightedTerm
     from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
 
-__version__ = "0.12.0"
+__version__ = "0.12.1"
 
 keep_old_paths()
 

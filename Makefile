@@ -72,14 +72,13 @@ web: $(VENV)/.installed-light ## install, and open the web app
 serve:
 	SOUNDINI_INSTALLING=$(INSTALLING) $(BIN)/soundini web
 
-# Pyright uses one core, so it runs beside the tests.
-test: $(VENV)/.installed-test ## run ruff, pyright and the quick tests
+test: $(VENV)/.installed-test ## run ruff and the quick tests
 	$(BIN)/ruff format --check $(CHECKED)
 	$(BIN)/ruff check $(CHECKED)
-	@$(MAKE) --jobs 2 types quick-tests
+	@$(MAKE) quick-tests
 
 # Also the long tests: kills, a full disk, whole edits on real weights, installations, 500 damaged files.
-test-all: test test-long ## also run the long tests and check the page's format, which need npm's registry
+test-all: test types test-long ## also run pyright, the long tests and the page's formatter, which needs npm's registry
 
 test-long: $(VENV)/.installed-test
 	@$(MAKE) --jobs 2 --keep-going page-format types-elsewhere long-tests
@@ -87,7 +86,7 @@ test-long: $(VENV)/.installed-test
 page-format: $(PRETTIER_HOME)/.installed
 	$(PRETTIER) --check
 
-types:
+types: $(VENV)/.installed-test ## run pyright
 	$(PYRIGHT) Linux
 
 types-elsewhere:

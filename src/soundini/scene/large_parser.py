@@ -94,7 +94,7 @@ class LargeParser(Parser):
 
 
 def _with_tables(classes: np.ndarray) -> np.ndarray:
-    """Count furniture that may be a table as one, in place."""
+    """Move probability from other furniture to the table wherever a table is plausible, in place."""
     moved = classes[OTHER] * smoothstep(classes[TABLE] / (classes[OTHER] + 1e-6), *TABLE_ODDS)
     classes[OTHER] -= moved
     classes[TABLE] += moved

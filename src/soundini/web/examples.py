@@ -34,7 +34,7 @@ PAPER = "paper"
 GENERATED = "generated"
 """Name of its picture and its film in the server's folder."""
 _LAYER = Path(__file__).with_name("generated.webm")
-"""What its form gives with ``layer="webm"``. Beyond the flames it is blurred, or its light would show a clip that is not ours."""
+"""Transparent layer of this example's fire. Its light is blurred beyond the flames, to hide the clip, which is not ours."""
 MATERIAL = "material"
 """The example in which the figures turn into gold."""
 _EXAMPLES = {

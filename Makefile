@@ -32,7 +32,7 @@ export PYTHONDONTWRITEBYTECODE :=
 # One thread per process; where a test asks for more, they must not spin while they wait.
 # tests/conftest.py sets the number of processes, and which tests stay together in one.
 PYTEST = OMP_NUM_THREADS=1 OMP_WAIT_POLICY=PASSIVE $(BIN)/python -m pytest -n auto --maxprocesses 4 --durations 15
-CHECKED := src tests bench docs/generate.py
+CHECKED := src tests bench examples docs/generate.py
 # Modules of Python that lack names on some systems. Only files that import one are checked for the other systems.
 SYSTEM_MODULES := os|sys|signal|resource|ctypes|fcntl|select|socket|asyncio|multiprocessing|subprocess|mmap|errno|time
 PYRIGHT = $(BIN)/pyright --pythonpath $(BIN)/python --pythonplatform

@@ -18,8 +18,9 @@ if TYPE_CHECKING:
     from soundini.paper.diffusion.prior import Prior
     from soundini.paper.guidance.compose import WeightedTerm
     from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
+    from soundini.paper.pipeline import SoundiniPipeline
 
-__version__ = "0.12.1"
+__version__ = "0.13.0"
 
 keep_old_paths()
 
@@ -31,6 +32,7 @@ _LAZY = {
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
+    "SoundiniPipeline": "soundini.paper.pipeline",
     "WeightedTerm": "soundini.paper.guidance.compose",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",
@@ -52,6 +54,7 @@ __all__ = [
     "Sound",
     "SoundEditor",
     "SoundiniError",
+    "SoundiniPipeline",
     "WeightedTerm",
     "__version__",
     "edit_file",

@@ -35,6 +35,12 @@ def test_every_function_is_in_the_file_that_it_links_to():
             assert node is not None, f"{file} has no {name}"
 
 
+def test_the_pipeline_is_one_short_file_without_the_product():
+    text = (PAPER / "pipeline.py").read_text("utf-8")
+    assert len(text.splitlines()) <= 300
+    assert re.findall("recipe|job|keyframe|canvas|parser", text, re.IGNORECASE) == []
+
+
 def modules(node):
     """What code imports when it runs, also inside functions."""
     if isinstance(node, ast.Import):

@@ -125,7 +125,7 @@ def sample(
         abar = schedule.abar(step.t)
         abar_next = schedule.abar(step.t_next)
         if method == "ddpm":
-            x = _ddpm(x, prediction, abar, abar_next, lambda i=index: noise(2 * i + 1))
+            x = ddpm_step(x, prediction, abar, abar_next, lambda i=index: noise(2 * i + 1))
         else:
             eps, xstart = _apply_shift(x, prediction, abar, clip)
             if method == "ddim":
@@ -168,7 +168,7 @@ def _apply_shift(x: Tensor, p: Prediction, abar: float, clip: bool) -> tuple[Ten
     return (x - a * xstart) / s, xstart
 
 
-def _ddpm(
+def ddpm_step(
     x: Tensor, p: Prediction, abar: float, abar_next: float, noise: Callable[[], Tensor]
 ) -> Tensor:
     """Sample q(x_next | x_t, x_0), with a mean that guidance moves."""

@@ -1,0 +1,119 @@
+"""``SoundiniPipeline``, with the paper's networks in tiny."""
+
+import json
+from dataclasses import replace
+
+import numpy as np
+import pytest
+import torch
+
+import media_factory as make
+from paper_factory import last_step, paper_recipe
+from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline
+from soundini.media.synthetic.sounds import crackle, surf
+from soundini.paper.flow.dis import DISFlow
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.pipeline_inputs import PipelineConfig
+from soundini.paper.sampling.window import WindowInputs
+
+pytestmark = pytest.mark.usefixtures("paper_home")
+VIDEO = np.stack([make.texture(32, 40, 0)[:, i : i + 32] for i in range(3)])
+AUDIO = np.concatenate([crackle(4.0).samples[0], surf(4.0).samples[0]])
+MASK = np.zeros((32, 32), np.float32)
+MASK[4:28, 8:28] = 1
+TIMING = {"sample_rate": 44_100, "fps": 0.4}
+LOSSES = ("sound", "directional", "flow", "background")
+
+
+def quick(pack, **settings):
+    pipe = SoundiniPipeline(pack)
+    views = replace(pipe.config.views, views=2)
+    pipe.config = pipe.config.replace(num_inference_steps=2, strength=0.3, views=views, **settings)
+    return pipe
+
+
+@pytest.fixture
+def pipe(packs):
+    return quick(replace(packs["paper-256"], flow=DISFlow()), perceptual="none")
+
+
+def edit(pipe, **changes):
+    return pipe(**{"video": VIDEO, "audio": AUDIO, "mask": MASK, **TIMING, **changes})
+
+
+@pytest.mark.parametrize("strength", [pytest.param(1, marks=pytest.mark.long), 0.1])
+def test_it_gives_the_frames_of_sample_window_with_the_papers_settings(packs, strength):
+    pack = packs["paper-256"]
+    pipe = quick(pack)
+    result = edit(pipe, num_inference_steps=3, strength=strength)
+    source = torch.from_numpy(VIDEO).permute(0, 3, 1, 2).contiguous() / 255 * 2 - 1
+    mask, embeds = torch.from_numpy(MASK).repeat(3, 1, 1, 1), pipe.encode_audio(AUDIO, 3, **TIMING)
+    pairs = estimate_pairs(source, DISFlow())
+    inputs = WindowInputs((0, 1, 2), source, mask, embeds, torch.ones(3), pairs)
+    last = last_step(pack, inputs, paper_recipe("sampling.steps=3", f"sampling.start={strength}"))
+    theirs = 127.5 * (last.x.clamp(-1, 1) + 1).permute(0, 2, 3, 1)
+    np.testing.assert_allclose(result.frames, theirs, atol=1)
+    for name in LOSSES:
+        assert len(result.losses[name]) == 3
+        assert result.losses[name][-1] == pytest.approx(float(last.diagnostics[name]), rel=1e-3)
+
+
+def test_each_loss_and_the_generator_reach_the_frames(pipe):
+    usual = edit(pipe).frames
+    np.testing.assert_array_equal(edit(pipe).frames, usual)
+    for name in LOSSES:
+        assert (edit(pipe, **{f"lambda_{name}": 0}).frames != usual).any(), name
+    assert (edit(pipe, generator=torch.Generator().manual_seed(1)).frames != usual).any()
+
+
+def test_tensors_of_any_size_come_back_as_such_and_change_only_in_their_masks(pipe):
+    video = torch.from_numpy(np.stack([make.texture(45, 71, 0)] * 2))
+    masks = torch.zeros(2, 45, 71, dtype=torch.bool)
+    masks[0, :20] = masks[1, 20:] = True
+    with torch.inference_mode():
+        frames = edit(pipe, video=video, mask=masks, audio=torch.from_numpy(AUDIO)[None]).frames
+    assert (frames.shape, frames.dtype) == (video.shape, torch.uint8)
+    assert torch.equal(frames[~masks], video[~masks])
+    assert (frames != video)[masks].float().mean() > 0.5
+
+
+@pytest.mark.parametrize(
+    ("wrong", "said"),
+    [
+        ({"video": VIDEO / 255}, "give uint8"),
+        ({"video": VIDEO[0]}, "give uint8"),
+        ({"video": VIDEO.transpose(0, 3, 1, 2)}, "give uint8"),
+        ({"mask": MASK[1:]}, r"give \[32, 32\]"),
+        ({"mask": 0 * MASK}, "empty"),
+        ({"audio": AUDIO[None, None]}, "channels, samples"),
+        ({"audio": AUDIO[:100]}, "before the last frame"),
+        ({"audio": 0 * AUDIO}, "silent"),
+        ({"fps": 0}, "above 0"),
+        ({"strength": 2}, "strength"),
+        ({"video": np.broadcast_to(VIDEO[0], (10**8, 32, 32, 3))}, "give at most"),
+    ],
+)
+def test_bad_input_gets_one_line(pipe, wrong, said):
+    with pytest.raises(SoundiniError, match=said) as caught:
+        edit(pipe, **wrong)
+    assert "\n" not in str(caught.value)
+
+
+def test_with_little_memory_frames_pass_the_prior_one_by_one(pipe, monkeypatch):
+    usual = edit(pipe, lambda_directional=0).frames
+    monkeypatch.setattr("soundini.paper.pipeline.check_memory", lambda *_: False)
+    np.testing.assert_allclose(edit(pipe, lambda_directional=0).frames / 1, usual, atol=1)
+
+
+def test_a_pack_brings_its_defaults(pipe, tmp_path):
+    small = SoundiniPipeline.from_pretrained("paper-small")
+    assert small.config.lambda_sound > pipe.config.lambda_sound
+    assert (edit(quick(small.pack), video=VIDEO[:1]).frames != VIDEO[:1]).any()
+    own = replace(pipe.pack, folder=tmp_path)
+    (tmp_path / "pack.json").write_text(json.dumps({"pipeline": {"lambda_flow": 7}}))
+    assert SoundiniPipeline(own).config == PipelineConfig(lambda_flow=7)
+    (tmp_path / "pack.json").write_text(json.dumps({"pipeline": {"lambda_flo": 7}}))
+    with pytest.raises(ConfigError, match="lambda_flow"):
+        SoundiniPipeline(own)
+    with pytest.raises(ModelError, match="no diffusion model"):
+        SoundiniPipeline.from_pretrained("materials")

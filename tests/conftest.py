@@ -138,6 +138,12 @@ def home(homes, monkeypatch):
     return folder
 
 
+@pytest.fixture(autouse=True)
+def canvases_of_its_own(request, monkeypatch):
+    """Keep tests that share a home from finding each other's tiles and plates in its store."""
+    monkeypatch.setattr("soundini.paper.sampling.canvas_store.__version__", request.node.nodeid)
+
+
 @pytest.fixture(scope="session")
 def installed(tmp_path_factory):
     """A home with a tiny random CLIP."""

@@ -23,10 +23,11 @@ ROWS = re.findall(r"^\| (`.+?`) \| .+ \| (.+?) \|$", MODULES, re.MULTILINE)
 BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
-    "drawing/draw.py": "soundini.legacy.effects",
-    "paper/packs/loading.py": "soundini.legacy.packs",
-    "paper/sampling/choice.py": "soundini.legacy.finishing",
-    "paper/sampling/methods.py": "soundini.baselines.methods",
+    ("drawing/draw.py", "soundini.legacy.effects"),
+    ("paper/packs/loading.py", "soundini.legacy.packs"),
+    ("paper/sampling/choice.py", "soundini.legacy.finishing"),
+    ("paper/sampling/choice.py", "soundini.legacy.keyframes"),
+    ("paper/sampling/methods.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""
 BORDER_NAMES = {"editing": 20}
@@ -90,8 +91,8 @@ def imported(tree):
 
 
 def without_doors(path, tree):
-    door = DOORS.get(path.relative_to(SOURCE).as_posix())
-    return [name for name in imported(tree) if name != door]
+    file = path.relative_to(SOURCE).as_posix()
+    return [name for name in imported(tree) if (file, name) not in DOORS]
 
 
 def strays(path, tree):
@@ -202,12 +203,12 @@ def test_the_product_does_without_the_laboratory():
 
 def test_nothing_else_needs_legacy():
     found = {
-        path.relative_to(SOURCE).as_posix(): name
+        (path.relative_to(SOURCE).as_posix(), name)
         for path, tree in trees().items()
         for name in imported(tree)
         if name.startswith("soundini.legacy") and package_of(path) != "legacy"
     }
-    assert found == {path: name for path, name in DOORS.items() if "legacy" in name}
+    assert found == {(path, name) for path, name in DOORS if "legacy" in name}
 
 
 def lines(paths):

@@ -1,7 +1,7 @@
 """Events that long operations yield while they run."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -160,6 +160,7 @@ class EditDone:
         seams: how visible the borders of windows are, or None for a single window and without sampling.
         follows: rank correlation between the strength of the sound and the change of each frame, -1 to 1. None for few frames,
             or if the sound neither rises nor falls.
+        sampled: where the edit was sampled (``frame``, ``tile``, ``plate``), each with the losses that acted there.
     """
 
     frames: int
@@ -168,6 +169,7 @@ class EditDone:
     losses: Mapping[str, float]
     seams: SeamFigures | None = None
     follows: float | None = None
+    sampled: Mapping[str, list[str]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

@@ -29,6 +29,28 @@ with pytest.raises(TypeError, match="cannot become an array"):
 with pytest.raises(RuntimeError, match="sizes that divide"):
     torch.nn.functional.adaptive_avg_pool2d(torch.ones(1, 1, 5, 5).to("gpu"), 3)
 """
+OWN_NETWORKS = """
+import numpy as np, torch, imitated_gpu
+imitated_gpu.install()
+from soundini import SoundEditor, SoundiniPipeline, load_preset
+from soundini.media.synthetic.sounds import crackle
+from soundini.paper.packs.loading import with_objects
+
+class Encoder(torch.nn.Linear):
+    dim, image_size, sample_rate, window_seconds = 3, 32, 16_000, 0.5
+    def embed_images(self, images):
+        return torch.nn.functional.normalize(images.mean((2, 3)))
+    def embed_sound(self, waveform, times, window_seconds=None):
+        return torch.nn.functional.normalize(self(waveform[:4] + times.float()[:, None]))
+
+video, mask, sound = np.full((2, 32, 32, 3), 99, np.uint8), np.tri(32), crackle(1.0)
+pipe = SoundiniPipeline.from_pretrained("paper-small").to("gpu")
+assert pipe.pack.device.type != "cpu"
+assert (pipe(video, sound.samples, mask, sample_rate=44100, fps=5, num_inference_steps=1).frames != 99).any()
+recipe = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
+editor = SoundEditor(with_objects(pipe.pack, None, Encoder(4, 3)))
+assert editor(video, sound, mask=mask, recipe=recipe).losses["sound"] > 0
+"""
 
 
 def run_python(*arguments):
@@ -45,6 +67,11 @@ def frames_of(path):
 
 def test_it_refuses_what_a_gpu_refuses():
     run_python("-c", MISTAKES)
+
+
+def test_the_pipeline_and_an_encoder_with_weights_run_there(installed, monkeypatch):
+    monkeypatch.setenv("SOUNDINI_HOME", str(installed))
+    run_python("-c", OWN_NETWORKS)
 
 
 @pytest.mark.parametrize(

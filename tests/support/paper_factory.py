@@ -26,6 +26,7 @@ from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.raft import RAFTFlow, empty_raft
 from soundini.paper.joint.paper import ClipConfig
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.canvas_store import StoredCanvas
 from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.window import WindowInputs, sample_window
 
@@ -111,15 +112,15 @@ def waves(side, seed):
 
 
 def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
-    """Paint waves on a tile, and on a plate whatever it starts from. Return the list of the windows that are asked for."""
+    """Paint waves on a tile, and elsewhere whatever sampling starts from. Return the list of the windows that are asked for."""
     windows = []
 
     def paint(_pack, inputs, _recipe, _state):
         windows.append(inputs)
-        side = inputs.source.shape[-1]
-        x = torch.from_numpy(np.array([0.4 * waves(side, i) for i in inputs.indices]))[:, None]
-        is_plate = inputs.source.amax((1, 2, 3), keepdim=True) < -0.9
-        x = torch.where(is_plate, inputs.base, x)
+        x, side = inputs.base.clone(), inputs.source.shape[-1]
+        for picture, mask, index in zip(x, inputs.mask, inputs.indices, strict=True):
+            if mask.min() == 1:
+                picture[:] = torch.from_numpy(0.4 * waves(side, index))
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
     def orange(_looks, embeds):
@@ -127,5 +128,6 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
     monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    monkeypatch.setattr(StoredCanvas, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows

@@ -348,6 +348,9 @@ def _summarise(
         print(
             f"seams       border {s.border:.2f}, elsewhere {s.elsewhere:.2f}, ratio {s.ratio:.2f}"
         )
+    for place, acted in end.sampled.items():
+        where = "in the frame" if place == "frame" else f"on a {place}, apart from the video"
+        print(f"sampled     {where}; losses that acted: {', '.join(acted) or 'none'}")
     if end.losses:
         print(f"losses      {format_losses(end.losses)}")
     for warning in warnings:

@@ -348,9 +348,9 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=2, ge=1, le=3)
+    look: int = Field(default=2, ge=1, le=4)
     """Version of the look. Recipes and jobs of releases up to 0.4 have 1, which draws logs, stones and a beach. ``paper-small``
-    has 3, which samples surfaces and fires apart from the frame; up to 0.10 it had 2."""
+    has 4, which samples fires in the frame; it had 3 in 0.11 and 0.12, and 2 before."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
@@ -397,8 +397,8 @@ class RegionConfig(Section):
     tight: bool = False
     """Parts of the scene that are given by name keep their own outline, without a feather."""
     fill: Literal["auto"] | bool = False
-    """With ``window.chained``: whether the edit replaces the whole region, as water or a sky does, or stands in it like a fire.
-    ``auto`` decides by what is heard."""
+    """With ``window.chained``: whether the region is filled with a tile that is sampled apart from the frame. ``auto`` does so
+    for water, a sky and other surfaces, if the prior needs it."""
     dilate: float = Field(default=0, ge=-4096, le=4096)
     """Pixels by which the mask grows, or shrinks if negative."""
     invert: bool = False

@@ -67,6 +67,7 @@ def run_passes(
         progress.losses.get(0, {}),
         meter.seams and meter.seams.figures(),
         loudness_correlation(first.cues.strength, meter.changes),
+        progress.sampled,
     )
 
 

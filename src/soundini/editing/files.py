@@ -223,6 +223,7 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
             "heard_as": request.recipe.sound.heard_as or None,
         },
         losses=dict(end.losses),
+        sampled=dict(end.sampled),
         temporal=None
         if temporal is None
         else {

@@ -21,6 +21,8 @@ def load_models(request: EditRequest) -> Pack:
     """Load the models of an edit. Drawing with the embedded ones needs no torch, nor do ready materials."""
     own = load_listener(request.models, request.listener) if request.listener else None
     pack = _load_pack(request)
+    if request.recipe.effect.look < 4 and pack.own_listener:  # another encoder had no tagger then
+        pack = replace(pack, own_listener=None)
     return pack if own is None else replace(pack, own_listener=own)
 
 

@@ -94,6 +94,8 @@ class Record(BaseModel):
     seconds: dict[str, float] = {}
     sound: dict[str, Any] = {}
     losses: dict[str, Any] = {}
+    sampled: dict[str, list[str]] = {}
+    """The losses that acted, by where the edit was sampled."""
     temporal: dict[str, float] | None = None
     seams: dict[str, int | float] | None = None
     carried_masks: Any = None

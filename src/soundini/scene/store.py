@@ -1,4 +1,4 @@
-"""What is slow to find in a video, on disk: a folder for each followed object, and one for each clip that was read."""
+"""What is slow to make, on disk: a folder for each followed object, each clip that was read and each canvas."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import hashlib
 import os
 import re
 import shutil
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import lru_cache
@@ -31,7 +32,7 @@ _STEP = 1 / 64
 _HASHED_BYTES = 2**27
 """Most bytes of a file that are read for its fingerprint. A preview of a long video must not read all of it."""
 _CLIP = "clip-"
-_CLIP_FOLDER = re.compile(r"clip-[0-9a-f]{24}-[0-9a-f]{24}")
+_CLIP_FOLDER = re.compile(r"(clip-[0-9a-f]{24}|canvas)-[0-9a-f]{24}")
 _OBJECT_FOLDER = re.compile("[0-9a-f]{32}")
 _PROGRESS = r"done|(for|back)wards(-\d{6})?\.npz"
 _FILES = rf"[0-9a-f]{{24}}\.safetensors|\d{{6}}\.(png|jump)|{_PROGRESS}"
@@ -94,18 +95,13 @@ def forget(video: Path) -> None:
             delete(path)
 
 
-class StoredClip:
-    """What was read of a file, by any process. Threads may share it.
+class StoredArrays(ABC):
+    """A folder of the store, which any process may have filled. Threads may share it.
 
     It only saves time, so nothing here fails: what is damaged is missing, and what cannot be written is not kept.
-
-    Args:
-        parser: the fingerprint of the one that looks at it.
     """
 
-    def __init__(self, video: Path, parser: str) -> None:
-        self._video = video
-        self._parser = parser
+    def __init__(self) -> None:
         self._store = folder()
         self._name = self._present_name()
         self._room = 0.0
@@ -122,7 +118,7 @@ class StoredClip:
         return None
 
     def save(self, key: object, arrays: Mapping[str, np.ndarray], facts: object = None) -> None:
-        """Keep something, unless the file has changed or gone since the reading began."""
+        """Keep something, unless what it depends on has changed or gone since."""
         if not self._name or self._name != self._present_name():
             return
         path = self._path(key)
@@ -134,14 +130,9 @@ class StoredClip:
                     file.partial.write_bytes(data)
                     rename_over(file.partial, path)
 
+    @abstractmethod
     def _present_name(self) -> str:
-        """Name the folder by all that its content depends on, or return nothing if the file cannot be read."""
-        try:
-            video = _fingerprint(self._video)
-        except OSError:
-            return ""
-        versions = _METHOD, __version__, av.__version__, cv2.__version__, np.__version__
-        return f"{_CLIP}{video}-{_digest(self._parser, versions)}"
+        """Name the folder by all that its content depends on, or return nothing if that cannot be read."""
 
     def _path(self, key: object) -> Path:
         return self._store / self._name / f"{_digest(self._name, key)}.safetensors"
@@ -158,6 +149,27 @@ class StoredClip:
                 trim(own, self._room)
             self._room -= needed
             return True
+
+
+class StoredClip(StoredArrays):
+    """What was read of a file.
+
+    Args:
+        parser: the fingerprint of the one that looks at it.
+    """
+
+    def __init__(self, video: Path, parser: str) -> None:
+        self._video = video
+        self._parser = parser
+        super().__init__()
+
+    def _present_name(self) -> str:
+        try:
+            video = _fingerprint(self._video)
+        except OSError:
+            return ""
+        versions = _METHOD, __version__, av.__version__, cv2.__version__, np.__version__
+        return f"{_CLIP}{video}-{_digest(self._parser, versions)}"
 
 
 def _fingerprint(path: Path) -> str:

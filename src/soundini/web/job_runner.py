@@ -75,13 +75,15 @@ def run_job(
     job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
         edit = with_materials(edit, materials)
-        if not form.is_generated:
-            yield from _with_source(edit, job.run(edit), folder)
-            return
-        from soundini.web.canvases import CanvasEdit
+        canvases = _composited_windows(edit) if form.is_generated else ()
+        yield from _with_source(edit, job.run(edit), folder, canvases)
 
-        edit = CanvasEdit.of(edit, folder, job.record.weights)
-        yield from _with_source(edit, job.run(edit), folder, edit.files)
+
+def _composited_windows(edit: FileEdit) -> set[int]:
+    from soundini.paper.sampling.canvases import CanvasSampler
+
+    each = enumerate((one.sampler, i) for one in edit.passes for i in range(one.windows))
+    return {n for n, (s, i) in each if isinstance(s, CanvasSampler) and s.canvas_of(s.windows[i])}
 
 
 def preparing_preview(
@@ -114,8 +116,8 @@ def _with_source(
     """Add the position of each preview to the events of an edit, and write its source before the last.
 
     Args:
-        canvases: numbers of the windows on a tile or a plate. These show the loudest frame that is finished, and until then
-            their canvas in a corner.
+        canvases: numbers of the windows that are composited. These show the loudest frame that is finished, and until then
+            what is sampled in a corner.
     """
     step = best = None
     frames = edit.frames

@@ -9,7 +9,7 @@ from paper_factory import paint_instead_of_sampling, waves
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.paper.compositing.surface import seamless
-from soundini.paper.sampling.canvases import BOLT, CALM_WATER
+from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
@@ -121,7 +121,7 @@ def test_a_pan_takes_no_more_steps_and_the_surface_stays_on_the_ground(pack, ask
     frames = np.stack([wide[:, 4 * i : 4 * i + 128] for i in range(12)])
     still = {"sampling__drift__speed": 0, "sound__envelope": "off"}
     edit(pack, noise(0, 0), "sea", GROUND, frames, **still)
-    assert [inputs.renewal for inputs in asked] == [ANEW, CALM, CALM]
+    assert [inputs.renewal for inputs in asked] == [ANEW, CALM]
     asked.clear()
     sand = edit(pack, noise(0, 0), "dog", GROUND, frames, **still)[:, 70:].mean(3)
     assert len(asked) == 1, "what does not flow is sampled once"
@@ -171,7 +171,7 @@ def test_one_kind_fades_into_the_next_and_a_cut_starts_anew(pack, asked):
     asked.clear()
     scene = np.stack([make.texture(96, 128, 0) // 4] * 9)
     edit(pack, noise(0, 0, 0), "sea", GROUND, np.concatenate([scene, 255 - scene[:, ::-1]]))
-    assert [inputs.indices[0] for inputs in asked if inputs.renewal == ANEW] == [0, 9]
+    assert [inputs.renewal for inputs in asked] == [ANEW, CALM] * 2
 
 
 @pytest.mark.long

@@ -27,6 +27,7 @@ from soundini.paper.sampling.window import count_steps
 from soundini.paper.sampling.window_files import WindowFiles
 from soundini.paper.surfaces.looks import LAND, OPEN_SKY
 from soundini.request.edit import EditRequest, MaskRequest
+from soundini.scene.store import clear as clear_store
 
 PRESET = load_preset("paper-small")
 RECIPE = PRESET.replace(
@@ -304,9 +305,10 @@ def test_stages_share_the_steps_and_guide_more_pixels_less(size, steps):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("fill", [False, True])
+@pytest.mark.parametrize("fill", [False, True, "auto"])
 def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path, fill):
-    recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill else "")
+    recipe = RECIPE.replace(region__fill=fill, sound__heard_as="sea" if fill is True else "")
+    recipe = recipe.replace(window__stride=2) if fill is True else recipe
     place = {"mask": MaskRequest(box="24,8,48,48"), "models": "paper-small", "recipe": recipe}
 
     def run(name, store=None):
@@ -316,6 +318,7 @@ def test_an_edit_resumes_within_and_between_stages(pack, media, tmp_path, fill):
     whole = list(run("whole.mp4"))
     last = [event for event in whole if isinstance(event, StepDone)][-1]
     assert last.losses.keys() >= {"sound", "directional", "flow", "background"}
+    clear_store()
     store = WindowFiles(tmp_path, "job", 0, print)
     for stop_at in (2, 3, 7, last.total - 2):
         stopped = run("resumed.mp4", store)

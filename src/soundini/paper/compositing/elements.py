@@ -1,4 +1,4 @@
-"""Stand a plate in the scene: flames, an explosion or a bolt that was sampled on black. It lights what is near."""
+"""Stand sampled flames, an explosion or a bolt in the scene. It lights what is near."""
 
 from __future__ import annotations
 
@@ -29,6 +29,8 @@ from soundini.scene.parts import FOREGROUND, LIVING
 
 GROWTH = 0.75
 """Exponent of the level in the height of flames."""
+FLAMES = 1.6
+"""Height of the tallest copy of a plate, in that of its fire. A plate is black above its flames."""
 KINDLING = 0.05
 BURSTING = 0.08
 """Seconds in which flames get two thirds of the way to a new height, and an explosion to its first size."""
@@ -57,7 +59,7 @@ FLASH = np.array([0.8, 0.85, 1.0], np.float32)
 
 
 @dataclass
-class _Site:
+class FireSite:
     """A fire or a cloud, and where it is. Lengths are frame heights.
 
     Args:
@@ -74,34 +76,39 @@ class _Site:
     size: float
     opacity: float = 1.0
 
+    def spot_at(self, at: Backdrop) -> Spot:
+        right, down = (at.cue.camera[0] - self.camera).tolist()
+        return replace(self.spot, row=self.spot.row + down, column=self.spot.column + right)
+
 
 class PlateCompositor:
-    """Keeps flames or explosions in their places through successive frames."""
+    """Keeps flames or explosions in their places through successive frames.
+
+    It arranges a plate as a :meth:`draft`, and shows what was sampled from that: premultiplied RGBA that fills :meth:`extent`.
+    """
 
     def __init__(self, place: PaintedRegion, *, bursts: bool) -> None:
         self._place = place
         self._bursts = bursts
-        self._sites: list[_Site] = []
+        self._sites: list[FireSite] = []
 
     def shown(self, at: Backdrop, plate: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the scene of the next frame with a plate in it, and where that may have changed it."""
         scene = at.scene
-        self._advance(at, plate)
+        self.advance(at, plate)
         picture = scene.picture
         for site in self._sites:
-            right, down = (at.cue.camera[0] - site.camera).tolist()
-            spot = replace(site.spot, row=site.spot.row + down, column=site.spot.column + right)
-            layer = (_cloud if self._bursts else _flames)(at, site, spot)
+            spot = site.spot_at(at)
+            layer = self._layer(at, site)
             row = min(spot.row * scene.size[0], scene.subject_foot if self._bursts else math.inf)
             hidden = scene.layers.hiding(row * (spot.row < 1), site.hidden_by)
-            picture = _with_layer(
-                scene, picture, layer if self._bursts else site.opacity * layer, hidden
-            )
+            picture = _with_layer(scene, picture, layer, hidden)
         if self._place.spills:
             return picture, None
         return add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte), scene.matte
 
-    def _advance(self, at: Backdrop, plate: np.ndarray) -> None:
+    def advance(self, at: Backdrop, plate: np.ndarray) -> FireSite | None:
+        """Move on to the next frame, and return the newest site."""
         seconds = float(at.cue.durations[0])
         for site in self._sites:
             site.age += seconds
@@ -115,7 +122,7 @@ class PlateCompositor:
         if spot and (is_over or not last or abs(spot.column - last.spot.column) > ELSEWHERE):
             first = 0 if last and not self._bursts else size
             hidden_by = self._hidden_by(at.scene, spot)
-            last = _Site(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
+            last = FireSite(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
             self._sites.append(last)
         elif spot and last:
             old, new = (np.array(astuple(each)[:4]) for each in (last.spot, spot))
@@ -126,6 +133,7 @@ class PlateCompositor:
             last.size += (size - last.size) * -math.expm1(-seconds / KINDLING)
             if self._bursts:
                 last.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+        return last
 
     def _spot(self, at: Backdrop) -> Spot | None:
         """Return where the drawn effect would stand, or the bounds of the region if the user gave one."""
@@ -148,23 +156,61 @@ class PlateCompositor:
         burns = not self._bursts and (scene.coarse_parts("vehicle")[near] > 0.5).any()
         return LIVING if burns else FOREGROUND
 
+    def extent(self, at: Backdrop, site: FireSite) -> Spot:
+        """Return the rectangle around a site by the middle of its lower edge. It grows with the fire."""
+        spot = site.spot_at(at)
+        if self._bursts:
+            size = cloud_size(at, site, spot)
+            return Spot(
+                spot.row + 0.2 * size, spot.column, size * (1 + RISING * site.age), 1.2 * size
+            )
+        height = FLAMES * spot.height * site.size
+        width = 0.85 * spot.width * site.size**0.5 + min(0.45 * height, spot.width * site.size)
+        return Spot(spot.row + 0.13 * height, spot.column, height, max(width, 0.4 * height))
 
-def _flames(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
-    """Return a row of flames as premultiplied RGBA. Eddies rise through them."""
-    layer = np.zeros((*at.scene.size, 4), np.float32)
-    layer[..., 3] = _charred(at.scene, spot, site.size)
-    plate = _keyed(_hot(site.picture, 1.15))
-    count = 1 + min(round(1.8 * spot.width / spot.height), 8)
+    def draft(self, at: Backdrop, site: FireSite, rows: int) -> np.ndarray:
+        """Arrange copies of a site's plate in its extent, as premultiplied RGBA of some height."""
+        spot, extent = site.spot_at(at), self.extent(at, site)
+        unit = extent.height
+        layer = np.zeros((rows, max(1, round(rows * extent.width / unit)), 4), np.float32)
+        row, column = 1 + (spot.row - extent.row) / unit, extent.width / 2 / unit
+        inside = Spot(row, column, spot.height / unit, spot.width / unit)
+        if self._bursts:
+            return draw_cloud(layer, at, site, inside, cloud_size(at, site, spot) / unit)
+        return _draw_flames(layer, at, site, inside)
+
+    def _layer(self, at: Backdrop, site: FireSite) -> np.ndarray:
+        layer, extent = np.zeros((*at.scene.size, 4), np.float32), self.extent(at, site)
+        if self._bursts:
+            eddies = Eddies(at.seed, 0.5 * math.sqrt(site.age) + 0.1 * site.age, 0.05)
+        else:
+            layer[..., 3] = char_ground(at.scene, site.spot_at(at), site.size)
+            aspect = max(1, float(extent.width / max(extent.height, 1e-3)))
+            eddies = Eddies(at.seed, LICKING * at.seconds, 0.17, 1.3 * aspect)
+        exposure = 1.08 + self._bursts * math.exp(-site.age / 0.15)
+        colours, alpha = site.picture[..., :3], site.picture[..., 3]
+        lay_over(layer, np.dstack([overexpose(colours, exposure), alpha]), extent, eddies)
+        return site.opacity * layer
+
+
+def _draw_flames(layer: np.ndarray, at: Backdrop, site: FireSite, spot: Spot) -> np.ndarray:
+    """Draw a row of flames into premultiplied RGBA, and return that. Eddies rise through them."""
+    plate = key_black(overexpose(site.picture, 1.15))
+    count = 3 + 2 * min(round(1.2 * spot.width / spot.height), 6)
+    rng = Draws(at.seed, "tongues").rng
     for number, along in enumerate(np.linspace(-1, 1, count + 2)[1:-1].tolist()):
-        height = 1.3 * spot.height * site.size * (1 - 0.6 * along**2) * (1 - 0.25 * (number % 2))
-        column = spot.column + along * spot.width / 2 * site.size**0.5
-        width = min(0.9 * height, 1.3 * spot.width * site.size) * (-1) ** number
-        placed = Spot(spot.row + 0.05 * height, column, height, width)
-        _over(layer, plate, placed, _Eddies(at.seed + number, LICKING * at.seconds, 0.18), 0.6)
+        is_near = (number + count // 2) % 2
+        sway = math.sin(2.5 * at.seconds + rng.uniform(0, 7))
+        height = FLAMES * spot.height * site.size
+        row = spot.row + height * (0.06 * is_near + rng.uniform(-0.06, 0))
+        height *= (1 - 0.7 * along**2) * (0.9 - 0.3 * is_near + 0.1 * sway)
+        width = min(0.6 * height, 1.2 * spot.width * site.size) * rng.choice((-1, 1))
+        placed = Spot(row, spot.column + 0.55 * along * spot.width * site.size**0.5, height, width)
+        lay_over(layer, plate, placed, Eddies(at.seed + number, LICKING * at.seconds, 0.25), 0.6)
     return layer
 
 
-def _charred(scene: Scene, spot: Spot, size: float) -> np.ndarray:
+def char_ground(scene: Scene, spot: Spot, size: float) -> np.ndarray:
     """Return the alpha of the burnt ground below flames."""
     grid = scene.grid(3)
     below, aside = grid[0] / scene.size[0] - spot.row, grid[1] / scene.size[0] - spot.column
@@ -173,22 +219,28 @@ def _charred(scene: Scene, spot: Spot, size: float) -> np.ndarray:
     return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))
 
 
-def _cloud(at: Backdrop, site: _Site, spot: Spot) -> np.ndarray:
-    """Return an explosion as premultiplied RGBA. It bursts and swells, and its head rises from its base."""
-    layer = np.zeros((*at.scene.size, 4), np.float32)
+def cloud_size(at: Backdrop, site: FireSite, spot: Spot) -> float:
+    """Return the height of an explosion, which bursts and then swells."""
     age = site.age + float(at.cue.durations[0]) / 2
     grown = -math.expm1(-age / BURSTING) * (0.7 + SWELLING * math.sqrt(age))
-    size = min(spot.height, 1.1 * spot.width, spot.row + 0.25) * site.size * grown
+    return min(spot.height, 1.1 * spot.width, spot.row + 0.25) * site.size * grown
+
+
+def draw_cloud(
+    layer: np.ndarray, at: Backdrop, site: FireSite, spot: Spot, size: float
+) -> np.ndarray:
+    """Draw an explosion into premultiplied RGBA, and return that. Its head rises from its base."""
+    age = site.age + float(at.cue.durations[0]) / 2
     plate = _billowing(site, at.scene.brightness, 1.15 + math.exp(-age / 0.15))
     for number, (aside, high, wide, rises) in enumerate(PUFFS):
         row = spot.row + size * (0.17 * high - rises * RISING * age)
         puff = Spot(row, spot.column + aside * size * (1 + 0.15 * age), high * size, wide * size)
-        eddies = _Eddies(at.seed + number, 0.5 * math.sqrt(age) + 0.1 * age, 0.05)
-        _over(layer, plate, puff, eddies)
+        eddies = Eddies(at.seed + number, 0.5 * math.sqrt(age) + 0.1 * age, 0.05)
+        lay_over(layer, plate, puff, eddies)
     return layer
 
 
-def _billowing(site: _Site, daylight: float, exposure: float) -> np.ndarray:
+def _billowing(site: FireSite, daylight: float, exposure: float) -> np.ndarray:
     """Key out the black around a cloud, but not its shadows, and return it as premultiplied RGBA."""
     picture, side = site.picture, len(site.picture)
     light = picture.max(2)
@@ -202,11 +254,13 @@ def _billowing(site: _Site, daylight: float, exposure: float) -> np.ndarray:
     picture = blend(within, picture, smoothstep(body, 0.1, 0.5))
     chroma = np.ptp(picture, axis=2)
     heat = smoothstep(np.maximum(chroma, 1.5 * light * blur(chroma, 0.025 * side)), 0.1, 0.4)
-    colours = blend(tint(0.15 + grey(picture), SMOKE * daylight), _hot(picture, exposure), heat)
+    colours = blend(
+        tint(0.15 + grey(picture), SMOKE * daylight), overexpose(picture, exposure), heat
+    )
     return np.dstack([scale(colours, alpha), alpha])
 
 
-def _hot(plate: np.ndarray, exposure: float) -> np.ndarray:
+def overexpose(plate: np.ndarray, exposure: float) -> np.ndarray:
     """Expose a plate as a camera would. What is brighter than its strongest channel can hold spills into the others."""
     light = exposure * plate
     over = (light.max(2, keepdims=True) - 1).clip(0, None)
@@ -226,11 +280,11 @@ def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: b
     width = height * draws.rng.choice((-0.8, 0.8))
     layer = np.zeros((*scene.size, 4), np.float32)
     spot = Spot(box[0].stop / scene.size[0] + 0.05 * height, column, height, width)
-    _over(
+    lay_over(
         layer,
-        _keyed(tint(1.4 * grey(plate) ** 2, FLASH)),
+        key_black(tint(1.4 * grey(plate) ** 2, FLASH)),
         spot,
-        _Eddies(0, draws.rng.uniform(0, 99), 0.22),
+        Eddies(0, draws.rng.uniform(0, 99), 0.22),
     )
     glow = scene.coarse(grey(layer[..., :3]))
     around = blur(glow, 0.2 * len(glow))
@@ -243,21 +297,23 @@ def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: b
 
 
 @dataclass(frozen=True)
-class _Eddies:
+class Eddies:
     """Smooth noise that bends a plate, the more the higher up. Lengths are heights of the plate."""
 
     seed: int
     risen: float
     reach: float
+    aspect: float = 1.0
 
     def at(self, rows: np.ndarray, columns: np.ndarray, axis: int) -> np.ndarray:
         values = lattice(self.seed, "eddies", axis)
+        columns, reach = self.aspect * columns, self.reach / self.aspect**axis
         broad = read_lattice(values, 3 * (rows + self.risen), 4 * columns) - 0.5
         fine = read_lattice(values, 7 * (rows + 1.3 * self.risen), 11 * columns + 50) - 0.5
-        return self.reach * (1.15 - rows).clip(0, 1) * (broad + 0.35 * fine)
+        return reach * (1.15 - rows).clip(0, 1) * (broad + 0.35 * fine)
 
 
-def _keyed(plate: np.ndarray) -> np.ndarray:
+def key_black(plate: np.ndarray) -> np.ndarray:
     """Key out the black of a plate of light, and return it as premultiplied RGBA."""
     light = plate.max(2)
     ramp = np.linspace(0, 1, len(light), dtype=np.float32)
@@ -268,8 +324,8 @@ def _keyed(plate: np.ndarray) -> np.ndarray:
     return np.dstack([cooled, light]) * (smoothstep(light, 0.06, 0.3) * inside)[..., None]
 
 
-def _over(
-    layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: _Eddies, hides: float = 1.0
+def lay_over(
+    layer: np.ndarray, plate: np.ndarray, spot: Spot, eddies: Eddies, hides: float = 1.0
 ) -> None:
     """Lay a plate over a layer in place, with the middle of its foot at a spot. A negative width mirrors it.
 
@@ -290,7 +346,9 @@ def _over(
     )
     rows, columns = rows + 1.3 * eddies.at(rows, columns, 0), columns + eddies.at(rows, columns, 1)
     plate = blur(plate, 0.4 * (len(plate) / height - 1))
-    seen = cv2.remap(plate, len(plate) * columns, len(plate) * rows, cv2.INTER_CUBIC).clip(0, None)
+    seen = cv2.remap(plate, plate.shape[1] * columns, len(plate) * rows, cv2.INTER_CUBIC).clip(
+        0, None
+    )
     below = layer[top:bottom, left:right]
     alpha = np.minimum(seen[..., 3:], 1)
     below[..., :3] *= 1 - hides * alpha - (1 - hides) * np.minimum(seen[..., :3], 1)

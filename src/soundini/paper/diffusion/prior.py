@@ -66,6 +66,9 @@ class Prior(nn.Module, ABC):
     """Length of the sound embeddings that it takes as its condition, if it takes any."""
     is_checked = False
     """Whether its pictures may be shown only after :meth:`check`."""
+    needs: frozenset[str] = frozenset()
+    """The help that a weak prior asks for: a ``tile`` for surfaces, a ``plate`` as the draft of a fire, a ``tint`` in the
+    target's colour, and a loss against ``embers``."""
 
     def __init__(
         self,

@@ -1,6 +1,6 @@
 """soundini's own place for a sound in the space of CLIP: the phrases of what is heard in it."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import torch
@@ -11,6 +11,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SoundClass
 from soundini.hearing.tagger import Tagger
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
+from soundini.paper.joint.protocol import EmbedsText
 
 SHARPNESS = 4
 """Exponent of the shares of classes. A mixture of many phrases shows none of them."""
@@ -25,6 +26,12 @@ def shown_shares(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndar
     sharp = (shares * shown / shares.max(1, keepdims=True)) ** SHARPNESS
     sharp *= sharp >= SMALLEST_SHARE * sharp.max(1, keepdims=True)
     return (sharp / sharp.sum(1, keepdims=True)).astype(np.float32)
+
+
+def embed_phrases(space: EmbedsText, phrases: Sequence[str]) -> Tensor:
+    """Mix the phrases of one class, ``[dim]``, on the CPU."""
+    embeds = space.embed_text([f"a photo of {phrase}" for phrase in phrases]).cpu()
+    return F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
 
 
 class PhraseSpace(ClipSpace):
@@ -48,7 +55,5 @@ class PhraseSpace(ClipSpace):
         mixed = torch.zeros(len(shares), self.dim)
         for column, row in zip(shares.T, table.values(), strict=True):
             if column.any():
-                embeds = self.embed_text([f"a photo of {phrase}" for phrase in row.phrases]).cpu()
-                embed = F.normalize(embeds[0] + OTHER_PHRASES * embeds[1:].sum(0), dim=0)
-                mixed += torch.from_numpy(column)[:, None] * embed
+                mixed += torch.from_numpy(column)[:, None] * embed_phrases(self, row.phrases)
         return F.normalize(mixed, dim=-1)

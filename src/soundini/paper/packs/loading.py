@@ -67,7 +67,7 @@ def load_denoiser(
     Args:
         folder: a folder with ``unet/`` and ``scheduler/``, or with ``config.json``, ``scheduler_config.json`` and the weights. It
             also has ``condition.safetensors`` if the network takes an embedding.
-        config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``.
+        config: settings from ``pack.json``: ``unshuffle``, ``clip_xstart``, ``sees_source``, ``needs``.
         dtype: arithmetic of the network: None for float32, otherwise the type for autocast.
         half: store the weights in ``dtype`` instead of using autocast. This halves the memory of weights and activations.
     """
@@ -93,7 +93,7 @@ def load_denoiser(
         if half and dtype is not None:
             unet = nn.Module.to(unet, dtype)
             dtype = None
-        return UNetDenoiser(
+        denoiser = UNetDenoiser(
             unet,
             NoiseSchedule.from_diffusers(scheduler),
             prediction_type=scheduler.get("prediction_type", "epsilon"),
@@ -105,7 +105,9 @@ def load_denoiser(
             condition=ConditionEmbedding.from_folder(folder),
             sees_source=sees_source,
             memory_format=layout,
-        ).to(device)
+        )
+        denoiser.needs = frozenset(config.get("needs", ()))
+        return denoiser.to(device)
 
 
 def _check_settings(settings: Any) -> None:
@@ -261,9 +263,9 @@ def with_objects(pack: ModelPack, prior: object, encoder: object) -> ModelPack:
             joint=encoder,
             sound_encoder=type(encoder).__name__,
             own_listener=pack.listener,
-            is_described=False,
+            is_described=pack.is_described or pack.folder == embedded_folder(),
         )
-    return pack
+    return replace(pack, has_objects=True)
 
 
 def load_encoders(
@@ -314,6 +316,7 @@ def _paper_encoders(
         perceptual_folder=models_folder() / "lpips",
         weights=weights,
         sound_encoder=sound_encoder,
+        own_listener=embedded_tagger() if name == SMALL_PACK else None,
         is_described=name in LAPTOP_PACKS,
     )
 

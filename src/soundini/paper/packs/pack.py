@@ -91,11 +91,13 @@ class ModelPack(Encoders):
         denoiser: the diffusion prior.
         secondary_file: weights of a small denoiser for gradients, or None.
         decoder: turns what the prior samples into materials, or None if it samples frames.
+        has_objects: whether a program has put in networks that no weight file describes.
     """
 
     denoiser: Prior = field(kw_only=True)
     secondary_file: Path | None = field(default=None, kw_only=True)
     decoder: MaterialDecoder | None = field(default=None, kw_only=True)
+    has_objects: bool = field(default=False, kw_only=True)
 
     @property
     def has_looks(self) -> bool:

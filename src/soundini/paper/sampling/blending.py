@@ -1,4 +1,4 @@
-"""Join what is sampled to its scene: it stands in the scene, fills a region of it, or lies over a subject."""
+"""Join what is sampled to its scene: it stands in the scene, or lies over a subject."""
 
 from dataclasses import dataclass, replace
 
@@ -9,8 +9,7 @@ from torch import Tensor
 from soundini.config.recipe import Recipe
 from soundini.hearing.table import MOTIONS, Look
 from soundini.paper.compositing.elements import GROWTH
-from soundini.paper.compositing.surface import ALIKE, DIMMEST, FADE
-from soundini.paper.geometry import blurred, pooled
+from soundini.paper.geometry import blurred
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.guidance.terms import StructureGuidance
 from soundini.paper.sampling.paste import detail_gain
@@ -21,11 +20,6 @@ HAZE = (0.15, 0.45)
 GROUND_GUIDANCE = 0.8
 BACKDROP_GUIDANCE = 0.65
 """Factors on the guidance of a surface. A plain colour resists it less than a scene does, and a sky should be calm."""
-PERSPECTIVE = 0.6
-SHADING = 0.6
-"""Exponent of the old ground's brightness in that of the new."""
-DARK = 0.3
-"""Brightest part of a frame below which that ground dims with the picture."""
 CALMEST = 0.12
 """Share of its contrast that a surface keeps in silence."""
 STRUCTURE = 0.25
@@ -34,7 +28,7 @@ TINT = 0.7
 """Share by which a subject takes the colour of the target before it is sampled."""
 KEPT_DETAIL = (0.2, 0.85)
 """Share of the source's detail that stays in an overlay, and in the figures that it spares."""
-_FINE, _NEAR, _BROAD = 0.004, 0.02, 0.05
+_NEAR, BROAD = 0.02, 0.05
 """Deviations of blurs, as fractions of the longer side."""
 _STANDING = tuple(MOTIONS[name] for name in ("blaze", "rise", "waft", "pour"))
 
@@ -50,6 +44,12 @@ def blazes(look: Look) -> bool:
 
 def lies(look: Look) -> bool:
     return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
+
+
+def surface_settings(recipe: Recipe, *, on_ground: bool) -> Recipe:
+    """Weaken the guidance of a surface that is sampled on a plain colour."""
+    factor = GROUND_GUIDANCE if on_ground else BACKDROP_GUIDANCE
+    return recipe.replace(guidance__strength=factor * recipe.guidance.strength)
 
 
 @dataclass(frozen=True)
@@ -73,11 +73,6 @@ class Crops:
 class Blend:
     """The prior sees the source, and what it makes is taken as it is."""
 
-    is_opaque = False
-
-    def settings(self, recipe: Recipe) -> Recipe:
-        return recipe
-
     def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
         """Adapt keyframes for sampling, given the colours of their targets, ``[K, 3, 1, 1]``, and their figures."""
         return inputs
@@ -96,7 +91,7 @@ class Blend:
 
     def quietened(self, pictures: Tensor, crops: Crops, level: Tensor) -> Tensor:
         """Make frames as calm as their sound is quiet, given its level, ``[T, 1, 1, 1]``."""
-        smooth = _blurred(_spread(pictures, crops.mask), _BROAD)
+        smooth = soften(extrapolate(pictures, crops.mask), BROAD)
         return torch.lerp(smooth, pictures, CALMEST + (1 - CALMEST) * level)
 
 
@@ -128,49 +123,11 @@ class Standing(Blend):
     def keyframes(self, sampled: Tensor, source: Tensor) -> Tensor:
         change = sampled - source
         colour = (change - change.mean(1, keepdim=True)).abs().amax(1, keepdim=True)
-        texture = (change - _blurred(change, _NEAR)).abs().mean(1, keepdim=True)
-        salience = _blurred(colour + 1.5 * texture, _NEAR)
+        texture = (change - soften(change, _NEAR)).abs().mean(1, keepdim=True)
+        salience = soften(colour + 1.5 * texture, _NEAR)
         salience = salience / salience.amax((2, 3), keepdim=True).clamp_min(1e-3)
         alpha = ((salience - HAZE[0]) / (HAZE[1] - HAZE[0])).clamp(0, 1)
         return source + alpha.square() * (3 - 2 * alpha) * change
-
-
-@dataclass(frozen=True)
-class Filling(Blend):
-    """A new surface. It is sampled on a plain colour in place of the source, all over the box, so that it goes on behind figures.
-
-    Args:
-        lies: whether it lies on the ground. Then it recedes, and takes the shadows that are there.
-    """
-
-    lies: bool
-    is_opaque = True
-
-    def settings(self, recipe: Recipe) -> Recipe:
-        factor = GROUND_GUIDANCE if self.lies else BACKDROP_GUIDANCE
-        return recipe.replace(guidance__strength=factor * recipe.guidance.strength)
-
-    def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
-        everywhere = torch.ones_like(inputs.mask)
-        return replace(
-            inputs,
-            source=colours * everywhere,
-            mask=everywhere,
-            focus=everywhere,
-            strength=inputs.strength.sqrt(),  # a calm sea still has waves
-            perspective=PERSPECTIVE * self.lies,
-        )
-
-    def gain(self, pictures: Tensor, source: Tensor) -> Tensor:
-        return torch.zeros_like(pictures[:, :1])
-
-    def fitted(self, pictures: Tensor, crops: Crops) -> Tensor:
-        light = (DIMMEST + crops.brightness).clamp(max=1)
-        if not self.lies:
-            return torch.lerp(light * (pictures + 1) - 1, crops.source, _remains(crops))
-        ground = _blurred(_spread(crops.source.mean(1, keepdim=True), crops.mask), _FINE)
-        light = light * _shadows((ground + 1) / 2, crops.mask)
-        return light * (pictures + 1) - 1
 
 
 @dataclass(frozen=True)
@@ -202,9 +159,7 @@ class Overlay(Blend):
         figures = crops.figures * self.spares_figures
         change = pictures - crops.source
         # A figure takes the mean light of the edit, because patches of colour would stain a face.
-        light = torch.lerp(
-            _blurred(change, _BROAD), 0.5 * change.mean((2, 3), keepdim=True), figures
-        )
+        light = torch.lerp(soften(change, BROAD), 0.5 * change.mean((2, 3), keepdim=True), figures)
         least, most = KEPT_DETAIL
         return torch.lerp(pictures, crops.source + light, least + (most - least) * figures)
 
@@ -224,32 +179,12 @@ def _shrunk(layers: Tensor, mask: Tensor, sizes: Tensor) -> Tensor:
     return F.grid_sample(layers * mask, grid, align_corners=True)
 
 
-def _remains(crops: Crops) -> Tensor:
-    """Return how near each pixel is to remains of the old surface outside the mask, such as sky between twigs.
-
-    A new sky fades out towards them like haze. Otherwise they would outline the skyline.
-    """
-    unlike = (crops.source - _spread(crops.source, crops.mask)).abs().amax(1, keepdim=True)
-    remains = (1 - crops.mask) * (1 - unlike / (2 * ALIKE)).clamp(min=0)
-    return 1 - (-FADE * _blurred(remains, _BROAD)).exp()
-
-
-def _blurred(pictures: Tensor, width: float) -> Tensor:
+def soften(pictures: Tensor, width: float) -> Tensor:
     return blurred(pictures, width * max(pictures.shape[-2:]))
 
 
-def _spread(pictures: Tensor, mask: Tensor) -> Tensor:
+def extrapolate(pictures: Tensor, mask: Tensor) -> Tensor:
     """Continue the values inside a mask over its outside."""
     solid = mask.square().square()
-    around = _blurred(torch.cat([pictures * solid, solid], 1), _BROAD)
+    around = soften(torch.cat([pictures * solid, solid], 1), BROAD)
     return torch.lerp(around[:, :-1] / around[:, -1:].clamp_min(1e-12), pictures, solid)
-
-
-def _shadows(light: Tensor, mask: Tensor) -> Tensor:
-    """Return a factor up to 1 that lets a region's shadows show through, and dims with a dark frame."""
-    brightest = pooled(light, 16).amax((2, 3), keepdim=True)
-    levels = (light + 0.06).log()
-    area = mask.sum((2, 3), keepdim=True).clamp_min(1e-6)
-    mean = (levels * mask).sum((2, 3), keepdim=True) / area
-    shade = (SHADING * (levels - mean)).exp().clamp(max=1.6)
-    return (shade * (brightest / DARK).clamp(max=1)).clamp(max=1)

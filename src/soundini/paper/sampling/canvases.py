@@ -1,12 +1,10 @@
-"""Run the chain of keyframes apart from the frame: for a surface on a tile, and for a fire on a black plate.
+"""Plan which keyframes a weak prior samples apart from the frame: a surface on a tile, and what burns on a black plate.
 
 A canvas knows nothing of the camera and the loudness, so neither calls for a new keyframe. ``compositing/`` adds both.
 """
 
 from __future__ import annotations
 
-import hashlib
-import time
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -14,67 +12,38 @@ from typing import Literal, Self
 
 import cv2
 import numpy as np
-import torch
+import torch.nn.functional as F
 from torch import Tensor
 
+from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
-from soundini.cues.sheet import MARK_STEP
 from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.hearing.table import MOTIONS, Look
-from soundini.kit.compose import FULL_MASK
 from soundini.materials.painting import PaintedRegion
-from soundini.paper.compositing.backdrop import Backdrop
-from soundini.paper.compositing.elements import PlateCompositor, with_bolt
-from soundini.paper.compositing.surface import TileCompositor, is_water
-from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.compositing.surface import is_water
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.blending import BACKDROP_GUIDANCE, Filling, blazes, lies, stands
+from soundini.paper.sampling.blending import blazes, stands
+from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER, CLOUDS, CanvasChain
 from soundini.paper.sampling.chain import ChainSampler
-from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
-from soundini.paper.sampling.paste import sharpened
-from soundini.paper.sampling.plan import Span, Window, at_hits
-from soundini.paper.sampling.renewal import held
+from soundini.paper.sampling.plan import Span, Window, at_hits, at_intervals
 from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
-from soundini.paper.sampling.store import FinishedWindow, WarpSums
-from soundini.paper.sampling.window import WindowInputs
+from soundini.paper.sampling.targets import shipped_targets
 from soundini.scene.parts import FOREGROUND, total_share
 
 Canvas = Literal["tile", "plate"]
 
 KEPT = 0.0
 """Noise level of a window that samples nothing, and goes on with the last keyframe."""
-CALM_WATER = "calm water with small ripples"
-CLOUDS = "dark storm clouds"
-BOLT = "forked lightning, a long thin jagged bolt"
-FIREBALL = "billowing orange flames and black smoke of a huge explosion"
-SMOKE = "a cloud of thick billowing grey smoke"
 TILE_STRIDE = 2
 """Factor on ``window.stride`` if there are only tiles. Their keyframes have no motion to keep up with."""
 COOLED = 0.1
 """Share of smoke that an explosion gains, for which its shapes are renewed."""
-RETURN = 0.35
-"""Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
-TINT = 0.75
-"""Share by which a tile returns to the colour of its target. The embedded prior makes sand and snow as blue as water."""
-PLATE_START = 0.82
-"""Noise level from which a plate is sampled. It starts as a spot of the target's colour, or the fire would be a small one."""
-_CLOUD = (0.5, 0.56, 0.56)
-_FLAMES = (0.75, 0.78, 0.55)
-_BOLT = (0.5, 0.7, 0.02)
-_AROUND_BOLT = (0.5, 0.8, 0.4)
-"""Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
-_OF_CANVAS = {"seed", "method", "sampling", "guidance", "window"}
-_BLACK = -0.96
+FINER = 1.625
+"""Factor on ``sampling.coarse`` if there are only surfaces. A surface has many small shapes, where a fire has one large one."""
 _SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
-
-
-def uses_canvases(pack: ModelPack, recipe: Recipe) -> bool:
-    """Return whether an edit may sample apart from the frame. Baselines and the recipes of earlier releases do not."""
-    is_own = recipe.window.chained and recipe.method in ("auto", "soundini")
-    return is_own and pack.has_looks and recipe.effect.look > 2 and recipe.region.fill is not False
 
 
 def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
@@ -98,6 +67,26 @@ class CanvasSampler(ChainSampler):
     place: PaintedRegion
     is_overlaid: bool
 
+    @staticmethod
+    def needs_of(pack: ModelPack, recipe: Recipe, *, has_terms: bool) -> frozenset[str]:
+        """Choose the help that a prior gets. A user's own loss has to see the video as it is."""
+        needs = pack.denoiser.needs - ({"tile", "tint"} if has_terms else set())
+        if recipe.region.fill is False or recipe.method not in ("auto", "soundini"):
+            return needs - {"tile", "plate"}
+        if not recipe.window.warm:
+            needs -= {"plate"}
+        return needs | {"tile"} if recipe.region.fill is True else needs
+
+    def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
+        if self._only_fills(recipe):
+            coarse = min(round(FINER * recipe.sampling.coarse), recipe.region.size)
+            recipe = recipe.replace(sampling__coarse=coarse)
+        return super().planned(recipe, bounds)
+
+    def _only_fills(self, recipe: Recipe) -> bool:
+        are_surfaces = not (self.is_thing or any(map(stands, self.dynamics.look)))
+        return "tile" in self.needs and (recipe.region.fill is True or are_surfaces)
+
     @property
     def needs_mattes(self) -> bool:
         return super().needs_mattes or any(map(self.canvas_of, self.windows))
@@ -118,20 +107,33 @@ class CanvasSampler(ChainSampler):
     def _spans(self) -> Iterator[Span]:
         hits = list(filter(self._is_keyed, np.flatnonzero(self.dynamics.is_hit).tolist()))
         config = self.recipe.window
-        if self.is_warm and set(map(self._canvas_for, self.dynamics.look)) == {"tile"}:
+        if self._has_only_tiles:
             config = config.model_copy(update={"stride": TILE_STRIDE * config.stride})
+        if self._is_regular:
+            return at_intervals(self.cues.shot_borders, config.stride)
         return at_hits(self.cues.shot_borders, hits, config)
+
+    @cached_property
+    def _has_only_tiles(self) -> bool:
+        return self.is_warm and set(map(self._canvas_for, self.dynamics.look)) == {"tile"}
+
+    @property
+    def _is_regular(self) -> bool:
+        """Whether the keyframes lie at the same frames in a shot of any length. Its last frames then keep the one before."""
+        return self._has_only_tiles
+
+    def sampled_on(self, window: Window) -> str:
+        return self.canvas_of(window) or "frame"
 
     def canvas_of(self, window: Window) -> Canvas | None:
         return self._canvas_for(self.dynamics.look[window.stop - 1])
 
     def _canvas_for(self, look: Look) -> Canvas | None:
-        if self.recipe.region.fill is True:
+        if self.recipe.region.fill is True and "tile" in self.needs:
             return "tile"
-        # Stable Diffusion knows scenes, and samples a fire in them.
-        if blazes(look) and not self.pack.denoiser.is_latent:
+        if blazes(look) and "plate" in self.needs:
             return "plate" if self.place.spot or not self.is_overlaid else None
-        return None if self.is_overlaid or stands(look) else "tile"
+        return "tile" if "tile" in self.needs and not (self.is_overlaid or stands(look)) else None
 
     def second_phrase(self, window: Window) -> str:
         """Describe the picture that is sampled beside the first keyframe of a tile, if any."""
@@ -173,6 +175,8 @@ class CanvasSampler(ChainSampler):
 
     def _changes(self, window: Window) -> bool:
         """Return whether a look changes by itself. Stones and flowers would only shimmer."""
+        if self._is_regular and len(window) <= TILE_STRIDE * self.recipe.window.stride:
+            return False
         look: Look = self.dynamics.look[window.stop - 1]
         is_fluid = is_water(look) or stands(look) or look.motion is MOTIONS["drift"]
         return is_fluid or not self.is_warm
@@ -202,45 +206,70 @@ class CanvasSampler(ChainSampler):
             return MOVED if abs(last - first) >= COOLED else CALM
         return MOVED if self.canvas_of(window) == "plate" else CALM
 
-    def fingerprints(self) -> dict[int, str]:
-        """Hash all that the result of each window on a canvas depends on, by its index. The region is no part of it."""
-        recipe = self.recipe.model_dump_json(include=_OF_CANVAS)
-        digest, found = hashlib.sha256(), {}
-        for window in filter(self.canvas_of, self.sampled_windows):
-            assert self.palette is not None
-            rows = [window.start, *self.new_keyframes(window)]
-            if not self.goes_on(window):
-                digest = hashlib.sha256(f"{recipe} {self.recipe.region.size}".encode())
-            now, frames = self.dynamics[rows], self.cues.frames[rows]
-            plan = self.canvas_of(window), self.renewal(window), self.second_phrase(window)
-            phrases = [self.phrases.get(frame) for frame in frames.tolist()]
-            digest.update(repr((plan, phrases, now.kind.tolist(), window.index % 2)).encode())
-            targets = self.steady[rows].cpu().numpy(), self.palette.colours[rows].cpu().numpy()
-            for array in (frames, now.smoke, now.is_hit, *targets):
-                digest.update(array.tobytes())
-            found[window.index] = digest.hexdigest()[:32]
-        return found
+    @cached_property
+    def _ordinals(self) -> list[int]:
+        """The number of each window among those that continue one canvas."""
+        ordinals: list[int] = []
+        for window in self.windows:
+            ordinals.append(ordinals[-1] + 1 if self.goes_on(window) else 0)
+        return ordinals
+
+    def _number(self, window: Window) -> int:
+        return self._ordinals[window.index] if self.canvas_of(window) else super()._number(window)
+
+    def noise_indices(self, window: Window, rows: list[int]) -> list[int]:
+        """Return numbers for the keyframes on a canvas, whatever frames they fall on. A user's loss gets the frames'."""
+        if self.terms:
+            return self.cues.frames[rows].tolist()
+        return [self._number(window) * self.recipe.window.frames + i for i in range(len(rows))]
+
+    def variant(self, phrase: str, rows: list[int]) -> Tensor:
+        """Return the targets of some frames in another state, such as calm water for surf.
+
+        A phrase stands for that state of the shipped look. Whatever words, a table or an encoder add to that look is kept.
+        """
+        if not self.pack.has_looks:
+            return self.steady[rows]
+        added = self.steady[rows] - shipped_targets(self.pack, self.dynamics[rows])
+        return F.normalize(self._target_of(phrase, rows) + added)
+
+    def _target_of(self, phrase: str, rows: list[int]) -> Tensor:
+        looks = self.pack.looks
+        targets = looks.targets(looks.embed_words(phrase).expand(len(rows), -1))
+        return (
+            looks.without_land(targets, self.dynamics.look[rows]) if phrase == CLOUDS else targets
+        )
+
+    def is_draft(self, window: Window) -> bool:
+        """Return whether a window only samples what the next one starts from."""
+        return False
+
+    def _chain_from(self, window: Window) -> CanvasChain:
+        return CanvasChain(self, window)
 
     def bursts(self, window: Window) -> bool:
         return bool(self.canvas_of(window)) and self._is_keyed(window.stop - 1)
 
     def editor(self, steps: Steps) -> WindowEditor:
         in_frame = super().editor(steps)
-        chain: _Chain | None = None
+        chain = fading = None
+        shared = 0
 
         def edit(batch: WindowFrames) -> Generator[EditEvent, None, list[Frame]]:
-            nonlocal chain
+            nonlocal chain, fading, shared
             before, window = chain, batch.window
             if not self.canvas_of(window):
                 chain = None
                 return (yield from in_frame(batch))
             if chain is None or not self.goes_on(window):
-                chain = _Chain(self, window)
-            # One kind of sound fades into the next.
-            fading = before if before is not chain and batch.shared else None
-            pictures = yield from chain.pictures(window, steps)
+                chain = self._chain_from(window)
+            if not (window.index and self.is_draft(self.windows[window.index - 1])):
+                shared = batch.shared
+                # One kind of sound fades into the next.
+                fading = before if before is not chain and shared else None
+            pictures = yield from chain.pictures(replace(batch, shared=shared), steps)
             frames = list(batch.frames)
-            for i in range(batch.shared, len(frames)):
+            for i in range(shared, len(pictures)):
                 edited = chain.shown(frames[i], window.start + i, pictures[i])
                 if fading:
                     old = fading.shown(frames[i], window.start + i, fading.last)
@@ -250,198 +279,3 @@ class CanvasSampler(ChainSampler):
             return frames
 
         return edit
-
-
-class _Chain:
-    """The keyframes of one kind of sound in one shot. Pictures are ``[1, 3, side, side]`` in [-1, 1]."""
-
-    last: Tensor
-    _origin: Tensor
-    _compositor: TileCompositor | PlateCompositor
-
-    def __init__(self, sampler: CanvasSampler, first: Window) -> None:
-        self._sampler = sampler
-        self._first = first
-        self._look: Look = sampler.dynamics.look[first.stop - 1]
-        self._is_plate = sampler.canvas_of(first) == "plate"
-        self._bursts = sampler.bursts(first)
-        self._second = sampler.second_phrase(first)
-        self._bolt: np.ndarray | None = None
-        # A tile of the embedded prior is soft, and off in colour.
-        self._is_mended = not (self._is_plate or sampler.pack.denoiser.is_latent)
-        self._tint: Tensor | float = 0.0
-        stride = sampler.pack.denoiser.stride
-        side = stride * max(1, round(sampler.recipe.region.size / stride))
-        self._everywhere = torch.ones(1, 1, side, side, device=sampler.pack.device)
-        self._core = self._everywhere
-        if self._is_plate:
-            self._core = self._ellipse(*(_CLOUD if self._bursts else _FLAMES))
-
-    def _ellipse(self, row: float, high: float, wide: float) -> Tensor:
-        places = torch.linspace(0, 1, self._everywhere.shape[-1]).to(self._everywhere)
-        away = torch.hypot((places[:, None] - row) / high, (places - 0.5) / wide)
-        return (1.6 * (1 - away)).clamp(0, 1)[None, None]
-
-    def pictures(
-        self, window: Window, steps: Steps
-    ) -> Generator[EditEvent, None, Sequence[Tensor]]:
-        """Sample the new keyframes of a window, and return the picture of each of its frames."""
-        sampler = self._sampler
-        rows = sampler.new_keyframes(window)
-        if not rows:
-            nothing = FinishedWindow(np.zeros(0), steps.losses, WarpSums(), 0)
-            steps.finish(window, nothing, is_new=steps.stored(window) is None, steps=0)
-            return [self.last] * len(window)
-        keys = [row - window.start for row in rows]
-        finished = stored = steps.stored(window)
-        if not isinstance(finished, FinishedWindow):
-            began = time.perf_counter() - (finished.seconds if finished else 0.0)
-            sample = sampler.sampling(self._inputs(window, rows), self._recipe(window))
-            x, losses = yield from steps.take(window, sample, finished, began)
-            result = x.clamp(-1, 1).cpu().numpy()
-            finished = FinishedWindow(result, losses, WarpSums(), time.perf_counter() - began)
-        steps.finish(
-            window, finished, is_new=finished is not stored, steps=sampler.steps_of(window)
-        )
-        sampled = torch.from_numpy(finished.result).to(self._everywhere)
-        if window is self._first:
-            self._begin(sampled)
-        sampled = sampled[: len(keys)]
-        if keys[0]:
-            keys, sampled = [0, *keys], torch.cat([self.last, sampled])
-        self.last = sampled[-1:]
-        hits = np.flatnonzero(sampler.dynamics.is_hit[window.start : window.stop] & self._bursts)
-        cover = torch.ones_like(sampled[:, :1])
-        # Black is 0 here, so that it stays black where detail is restored.
-        keyframes = SampledKeyframes(keys, sampled + 1, 0 * cover, cover, hits.tolist())
-        black = sampled.new_zeros(len(window), *sampled.shape[1:])
-        still = FlowPairs.still(self._everywhere.expand(len(window) - 1, -1, -1, -1))
-        return (inbetween(keyframes, black, still, sampler.pack.flow) - 1).split(1)
-
-    def _begin(self, sampled: Tensor) -> None:
-        self._origin = self.last = sampled[:1]
-        second = _array(sampled[-1:])
-        if self._is_mended and not self._second and (palette := self._sampler.palette):
-            colour = palette.colours[self._first.stop - 1].to(sampled).view(3, 1, 1)
-            self._tint = TINT * (colour - sampled[0].mean((1, 2), keepdim=True))
-        if self._is_plate:
-            self._compositor = PlateCompositor(self._sampler.place, bursts=self._bursts)
-        else:
-            calm = second if self._second == CALM_WATER else None
-            self._compositor = TileCompositor(self._look, self._sampler.place, calm)
-            self._bolt = second if self._second == BOLT else None
-
-    def shown(self, frame: Frame, row: int, picture: Tensor) -> np.ndarray:
-        """Return a frame with a picture composited into it."""
-        sampler, now = self._sampler, self._sampler.dynamics[[row]]
-        if not now.held[0]:
-            return frame.source
-        cue = sampler.cues[[row]]
-        seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
-        figures = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
-        at = Backdrop(frame, cue, sampler.recipe.seed, seconds, *figures, flowing=now.flowing[0])
-        if self._is_mended:
-            picture = sharpened(picture[0] + self._tint, torch.full_like(picture[0], -1))[None]
-        edited, allowed = self._compositor.shown(at, _array(picture))
-        if self._bolt is not None:
-            edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
-        return at.framed(edited, allowed)
-
-    def _recipe(self, window: Window) -> Recipe:
-        recipe = self._sampler.recipe_of(window)
-        if not self._is_plate:
-            recipe = Filling(lies(self._look)).settings(recipe)
-        if self._sampler.renewal(window) >= ANEW and (self._is_plate or self._second == BOLT):
-            recipe = recipe.replace(sampling__start=min(recipe.sampling.start, PLATE_START))
-        if not self._sampler.second_phrase(window):
-            return recipe
-        # The second picture is no later frame, and memory was planned without it.
-        return recipe.replace(guidance__lambda_directional=0, compute__chunk=1)
-
-    def _inputs(self, window: Window, rows: list[int]) -> WindowInputs:
-        sampler, core = self._sampler, self._core
-        assert sampler.palette is not None
-        goes_on = window is not self._first
-        indices = sampler.cues.frames[rows].tolist()
-        embeds = self._targets([window.start, *rows]).to(core)
-        source = sampler.palette.colours[rows].to(core)[..., None, None] * self._everywhere
-        focus = core.expand(len(rows), -1, -1, -1)
-        drafts = None
-        if self._is_plate:
-            black = torch.full_like(source, _BLACK)
-            source, drafts = black, torch.lerp(black, source, (1.3 * core).clamp(max=1))
-        if sampler.renewal(window) < ANEW:
-            drafts = self._draft(window)
-        # Fire has to change more than L_flow would allow.
-        paired = self._everywhere * (not self._is_plate)
-        pairs = FlowPairs.still(paired.expand(len(rows) - 1 + goes_on, -1, -1, -1))
-        inputs = WindowInputs(
-            indices=tuple(indices),
-            source=source,
-            mask=(FULL_MASK * focus).clamp(max=1),
-            sound_embeds=embeds[1:],
-            strength=core.new_ones(len(rows)),
-            pairs=pairs,
-            anchor=self.last if goes_on else None,
-            own_terms=(*sampler.terms, *sampler.embers(rows)),
-            focus=focus,
-            drafts=drafts,
-            renewal=sampler.renewal(window),
-            anchor_embed=embeds[:1] if goes_on else None,
-            phrases={i: {CLOUDS: 1.0} for i in indices}
-            if self._second == BOLT
-            else sampler.phrases,
-        )
-        return self._with_second(inputs, rows) if sampler.second_phrase(window) else inputs
-
-    def _with_second(self, inputs: WindowInputs, rows: list[int]) -> WindowInputs:
-        """Add calm water or a bolt to the first keyframes of a tile."""
-        source, focus, drafts, strength = inputs.source[:1], self._everywhere, None, 1.0
-        if self._second == BOLT:  # it starts as a line on a plate, with all the guidance
-            source, focus = torch.full_like(source, _BLACK), self._ellipse(*_AROUND_BOLT)
-            drafts = torch.cat([inputs.source, source + 2 * self._ellipse(*_BOLT)])
-            strength = 1 / BACKDROP_GUIDANCE
-        index = inputs.indices[-1] + MARK_STEP
-        return replace(
-            inputs,
-            indices=(*inputs.indices, index),
-            source=torch.cat([inputs.source, source]),
-            mask=torch.cat([inputs.mask, (FULL_MASK * focus).clamp(max=1)]),
-            sound_embeds=torch.cat([inputs.sound_embeds, self._target(self._second).to(focus)]),
-            strength=torch.cat([inputs.strength, strength * inputs.strength[:1]]),
-            pairs=inputs.pairs.followed_by(FlowPairs.still(0 * focus)),
-            own_terms=(*self._sampler.terms, *self._sampler.embers([*rows, rows[-1]])),
-            focus=torch.cat([inputs.mask, focus]),
-            drafts=drafts,
-            phrases={**inputs.phrases, index: {self._second: 1.0}},
-        )
-
-    def _targets(self, rows: list[int]) -> Tensor:
-        """Return the targets of some frames. A sky is sampled without its bolts, and an explosion turns to smoke."""
-        sampler = self._sampler
-        if self._second == BOLT:
-            clouds = sampler.pack.looks.without_land(self._target(CLOUDS), [self._look])
-            return clouds.expand(len(rows), -1)
-        if not self._bursts:
-            return sampler.steady[rows]
-        smoke = torch.from_numpy(sampler.dynamics.smoke[rows]).float()[:, None]
-        fire = sampler.steady[rows] if sampler.recipe.guidance.words else self._target(FIREBALL)
-        return torch.nn.functional.normalize(torch.lerp(fire, self._target(SMOKE), smoke))
-
-    def _target(self, phrase: str) -> Tensor:
-        looks = self._sampler.pack.looks
-        return looks.targets(looks.embed_words(phrase)[None])
-
-    def _draft(self, window: Window) -> Tensor:
-        """Return the picture that a window's keyframe starts from. A cloud loses the colour that it is about to lose."""
-        if not self._bursts:
-            return held(torch.lerp(self.last, self._origin, RETURN), self._origin).clamp(-1, 1)
-        if self._sampler.dynamics.is_hit[window.stop - 1]:
-            return self._origin.flip(-1) if window.index % 2 else self._origin
-        before, now = self._sampler.dynamics.smoke[[window.start, window.stop - 1]].tolist()
-        lost = min(max((now - before) / (1.001 - before), 0), 1)
-        return torch.lerp(self.last, self.last.mean(1, keepdim=True), lost)
-
-
-def _array(picture: Tensor) -> np.ndarray:
-    return ((picture[0] + 1) / 2).clamp(0, 1).permute(1, 2, 0).float().contiguous().cpu().numpy()

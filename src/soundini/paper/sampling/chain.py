@@ -33,11 +33,9 @@ from soundini.paper.guidance.terms import EmberGuidance
 from soundini.paper.sampling.blending import (
     Blend,
     Crops,
-    Filling,
     Overlay,
     Standing,
     blazes,
-    lies,
     stands,
 )
 from soundini.paper.sampling.coherence import warp_sums
@@ -45,7 +43,7 @@ from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.methods import edit_window
 from soundini.paper.sampling.palette import Palette
-from soundini.paper.sampling.paste import paste_change, paste_opaque, sharpened
+from soundini.paper.sampling.paste import paste_change, sharpened
 from soundini.paper.sampling.plan import (
     Span,
     Window,
@@ -69,10 +67,6 @@ LATENT_OVERLAY = 0.75
 """Noise level from which Stable Diffusion edits a figure or a whole frame at most, so that their shapes stay."""
 RIM = 0.16
 """Width of the rim of a region, as a fraction of its size."""
-TIGHT_ASPECT = 5.0
-"""Largest ratio of the sides of a box that is filled. What fills it needs no surroundings."""
-FINER = 1.625
-"""Factor on ``sampling.coarse`` for such a box. A surface has many small shapes, where a fire has one large one."""
 LATENT_ASPECT = 1.5
 """Largest ratio of the sides of any box for Stable Diffusion, which repeats its motifs in a longer one."""
 EMBERS = 60.0
@@ -88,7 +82,7 @@ class ChainSampler(Sampler):
 
     Args:
         heard: the class of sound that is shown most; empty if words say what to show.
-        palette: None if the encoder cannot tell colours.
+        needs: those of :attr:`~soundini.Prior.needs` that this edit meets.
         is_outlined: whether the region ends where something in the scene does. Otherwise guidance fades towards its rim, and
             the prior chooses an outline.
         is_thing: whether the region is an object.
@@ -97,7 +91,8 @@ class ChainSampler(Sampler):
 
     dynamics: Dynamics
     heard: str
-    palette: Palette | None
+    palette: Palette
+    needs: frozenset[str]
     is_outlined: bool
     is_thing: bool
     bounds: Sequence[Box | None] = ()
@@ -124,32 +119,23 @@ class ChainSampler(Sampler):
         """Whether each frame is made as calm as its sound is quiet. Otherwise only guidance follows the loudness."""
         return self.recipe.effect.look > 2
 
-    def _fills(self, look: Look, recipe: Recipe) -> bool:
-        fill = recipe.region.fill
-        return not (self.is_thing or stands(look)) if fill == "auto" else fill
-
     def blend_of(self, frame: Frame, look: Look) -> Blend:
         """Choose how a look joins the scene, by one frame of it."""
-        if self.recipe.region.fill is not True:
-            is_whole = frame.mask.min() > 0
-            is_figure = (_figures_of(frame) * frame.mask).sum() > 0.5 * frame.mask.sum()
-            if is_whole or is_figure or self.is_thing:
-                return Overlay(tints=not stands(look), spares_figures=bool(is_whole))
-        if self._fills(look, self.recipe):
-            return Filling(lies(look))
+        is_whole = frame.mask.min() > 0
+        is_figure = (_figures_of(frame) * frame.mask).sum() > 0.5 * frame.mask.sum()
+        if is_whole or is_figure or self.is_thing:
+            tints = "tint" in self.needs and not stands(look)
+            return Overlay(tints=tints, spares_figures=bool(is_whole))
         if not stands(look):
             return Blend()
         return Standing(blazes(look), is_seeded=blazes(look) and self.pack.denoiser.is_latent)
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
-        if self._only_fills(recipe):
-            recipe = recipe.replace(
-                sampling__coarse=min(round(FINER * recipe.sampling.coarse), recipe.region.size)
-            )
         return replace(super().planned(recipe, bounds), bounds=bounds)
 
-    def _only_fills(self, recipe: Recipe) -> bool:
-        return all(self._fills(look, recipe) for look in self.dynamics.look)
+    @property
+    def _aspect(self) -> float:
+        return LATENT_ASPECT if self.is_composited and self.pack.denoiser.is_latent else MAX_ASPECT
 
     def _spans(self) -> Iterator[Span]:
         hits = np.flatnonzero(self.dynamics.is_hit).tolist()
@@ -158,7 +144,6 @@ class ChainSampler(Sampler):
     def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
         spans = self._spans()
         spans = with_passages(spans, self.dynamics.level * [box is not None for box in bounds])
-        aspect = TIGHT_ASPECT if self._only_fills(self.recipe) else MAX_ASPECT
         return plan_windows(
             one_by_one(spans) if self.is_warm else spans,
             bounds,
@@ -166,13 +151,13 @@ class ChainSampler(Sampler):
             self.recipe.region.replace(spread=False),
             self.pack.denoiser.stride,
             by_area=True,
-            aspect=LATENT_ASPECT if self.is_composited and self.pack.denoiser.is_latent else aspect,
+            aspect=self._aspect,
         )
 
     def picked(self, frames: list[int]) -> Self:
         few = super().picked(frames)
         bounds = [self.bounds[i] for i in frames]
-        palette = self.palette and self.palette[frames]
+        palette = self.palette[frames]
         return replace(few, dynamics=self.dynamics[frames], palette=palette, bounds=bounds)
 
     def at_full_strength(self) -> Self:
@@ -200,13 +185,16 @@ class ChainSampler(Sampler):
         if recipe.guidance.words:  # they are in the targets, so their weight is that of L_SG
             recipe = recipe.replace(guidance__lambda_sound=recipe.guidance.lambda_text)
         if self.renewal(window) < ANEW:  # or the same noise would burn itself in
-            frame = int(self.cues.frames[window.start])
-            recipe = recipe.replace(seed=stable_seed(recipe.seed, frame) % 2**63)
+            recipe = recipe.replace(seed=stable_seed(recipe.seed, self._number(window)) % 2**63)
         return recipe.replace(guidance__text="")
 
+    def _number(self, window: Window) -> int:
+        """Return what tells a window's noise from that of the others."""
+        return int(self.cues.frames[window.start])
+
     def embers(self, rows: list[int]) -> list[OwnTerm]:
-        """Return the loss against embers, if the keyframes of some frames need it. Only the embedded prior drifts to them."""
-        if self.pack.denoiser.is_latent or not (self.palette and self.palette.is_cold[rows].any()):
+        """Return the loss against embers, if the keyframes of some frames need it."""
+        if "embers" not in self.needs or not self.palette.is_cold[rows].any():
             return []
         palette, device = self.palette[rows], self.pack.device
         colours, is_cold = palette.colours.to(device), palette.is_cold.to(device).float()
@@ -219,7 +207,10 @@ class ChainSampler(Sampler):
         return partial(edit_window, self.pack, inputs, recipe)
 
     def editor(self, steps: Steps) -> WindowEditor:
-        return lambda batch: _ChainWindow(self, batch).edit(steps)
+        return lambda batch: self._in_frame(batch).edit(steps)
+
+    def _in_frame(self, batch: WindowFrames) -> "ChainWindow":
+        return ChainWindow(self, batch)
 
 
 @dataclass(frozen=True, eq=False)
@@ -255,7 +246,7 @@ def core_of(mask: np.ndarray) -> np.ndarray:
     return mask * cv2.resize(core, mask.shape[::-1])
 
 
-class _ChainWindow:
+class ChainWindow:
     """One window of a chain, at the model's resolution."""
 
     def __init__(self, sampler: ChainSampler, batch: WindowFrames) -> None:
@@ -329,10 +320,11 @@ class _ChainWindow:
             return self._source.new_zeros(0, 4, *self._window.size)
         flow = flow_between_boxes(self._box, self._last.box, self._window.size).to(self._source)
         moved = warp(self._last.sampled, flow, "bicubic").clamp(-1, 1)
-        if self._blend.is_opaque:
-            return torch.cat([moved[:, :3], moved[:, 3:] * inside(flow)], 1)
-        bare = torch.cat([self._source[:1], torch.zeros_like(self._mask[:1])], 1)
-        return torch.lerp(bare, moved, inside(flow))
+        return torch.lerp(self._uncovered(moved), moved, inside(flow))
+
+    def _uncovered(self, moved: Tensor) -> Tensor:
+        """Return what an inherited keyframe shows beyond its own box."""
+        return torch.cat([self._source[:1], torch.zeros_like(self._mask[:1])], 1)
 
     @cached_property
     def _crops(self) -> Crops:
@@ -354,35 +346,33 @@ class _ChainWindow:
 
     @cached_property
     def _motion(self) -> FlowPairs:
-        """The motion of the region and of what it shows, which comes to rest at the rim, or slows with the distance."""
+        """The motion of the region and of what it shows."""
         travel = torch.from_numpy(np.diff(self._dynamics.travel, axis=0).astype(np.float32))
         drift = self._size * travel.to(self._mask)[..., None, None]
-        if not self._blend.is_opaque:
-            drift = drift * self._core[1:]
-            if self._last and self._renewal < LEAP and stands(self._look):
-                drift = drift * outline(self._last.origin)
-        elif lies(self._look):
-            drift = drift * torch.linspace(0.2, 1, self._window.size[0]).to(drift)[:, None]
-        return region_motion(self._scene, self._source, self._mask, drift)
+        return region_motion(self._scene, self._source, self._mask, self._slowed(drift))
+
+    def _slowed(self, drift: Tensor) -> Tensor:
+        """Bring a drift to rest at the rim."""
+        drift = drift * self._core[1:]
+        if self._last and self._renewal < LEAP and stands(self._look):
+            return drift * outline(self._last.origin)
+        return drift
 
     @cached_property
     def _cover(self) -> Tensor:
         """Where each keyframe is sampled: its region, and what the frames around it will uncover."""
         keys = list(self._window.sampled)
-        if self._blend.is_opaque:
-            covers = torch.ones_like(self._mask[keys]).split(1)
-        elif not self._sampler.is_outlined:
+        if not self._sampler.is_outlined:
             return (FULL_MASK * self._core[keys]).clamp(0, 1)
-        else:
-            covers = []
-            for key, served in zip(keys, self._window.served, strict=True):
-                masks = [warp(self._mask[i : i + 1], path(self._motion, key, i)) for i in served]
-                covers.append((FULL_MASK * torch.cat(masks).amax(0, keepdim=True)).clamp(0, 1))
+        covers = []
+        for key, served in zip(keys, self._window.served, strict=True):
+            masks = [warp(self._mask[i : i + 1], path(self._motion, key, i)) for i in served]
+            covers.append((FULL_MASK * torch.cat(masks).amax(0, keepdim=True)).clamp(0, 1))
         return torch.cat([self._anchor[:, 3:], *covers[len(self._anchor) :]])
 
     @cached_property
     def _recipe(self) -> Recipe:
-        recipe = self._blend.settings(self._sampler.recipe_of(self._window))
+        recipe = self._sampler.recipe_of(self._window)
         is_latent = self._sampler.pack.denoiser.is_latent
         if is_latent and isinstance(self._blend, Overlay) and self._renewal >= ANEW:
             return recipe.replace(sampling__start=min(recipe.sampling.start, LATENT_OVERLAY))
@@ -410,7 +400,7 @@ class _ChainWindow:
             anchor_embed=sampler.embeds[[window.start]].to(cover) if is_heard else None,
             phrases=sampler.phrases,
         )
-        colours = sampler.palette.colours[rows] if sampler.palette else torch.zeros(len(rows), 3)
+        colours = sampler.palette.colours[rows]
         return self._blend.inputs(
             inputs, colours.to(cover)[..., None, None], self._crops.figures[keys]
         )
@@ -426,13 +416,16 @@ class _ChainWindow:
         if self._last is None or self._renewal >= ANEW:
             return None
         flow = path(self._motion, len(self._source) - 1, 0)
-        known = self._anchor[:, 3:] if self._blend.is_opaque else torch.ones_like(self._mask[:1])
-        layer = carried(self._layer(self._anchor[:, :3], 0), flow, known)
+        layer = carried(self._layer(self._anchor[:, :3], 0), flow, self._known())
         if stands(self._look):
             layer = fed(layer, self._last.origin)
         layer = held(layer, self._last.origin)
         picture = layer[:, :3] + layer[:, 3:].clamp(0, 1) * self._source[-1:]
         return torch.lerp(self._source[-1:], picture.clamp(-1, 1), self._cover[-1:])
+
+    def _known(self) -> Tensor:
+        """Return where the inherited keyframe shows what lies there."""
+        return torch.ones_like(self._mask[:1])
 
     def _flow_pairs(self) -> FlowPairs:
         """Return the motion between keyframes for L_flow. It is masked out before a hit, and beside a silent keyframe."""
@@ -467,10 +460,9 @@ class _ChainWindow:
         seen = self._source[i]
         if not self._sampler.is_outlined:  # or what is carried out of the region shows its edge
             picture = torch.lerp(seen, picture, (FULL_MASK * self._core[i]).clamp(max=1))
-        if self._blend.is_opaque and self._sampler.is_outlined:
-            pasted = paste_opaque(frame.source, picture, weight, frame.mask, self._box)
-        else:
-            if not self._sampler.pack.denoiser.is_latent:
-                picture = sharpened(picture, seen)
-            pasted = paste_change(frame.source, picture, seen, weight, self._box)
-        return replace(frame, edited=pasted)
+        return replace(frame, edited=self._paste(frame, picture, seen, weight))
+
+    def _paste(self, frame: Frame, picture: Tensor, seen: Tensor, weight: np.ndarray) -> np.ndarray:
+        if "tint" in self._sampler.needs:
+            picture = sharpened(picture, seen)
+        return paste_change(frame.source, picture, seen, weight, self._box)

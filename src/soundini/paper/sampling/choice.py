@@ -4,25 +4,29 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from torch import Tensor
-
 from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.materials.course import last_heard
-from soundini.materials.looks import ShownLooks
 from soundini.materials.painting import PaintedRegion, Painting
+from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack, paints
-from soundini.paper.sampling.canvases import CanvasSampler, is_overlaid, uses_canvases
+from soundini.paper.sampling.canvases import is_overlaid
 from soundini.paper.sampling.chain import ChainSampler
 from soundini.paper.sampling.dynamics import Dynamics
+from soundini.paper.sampling.fires import FireSampler
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.methods import refines
 from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.phrases import phrases_of
 from soundini.paper.sampling.sampler import Sampler
 from soundini.paper.sampling.setup import check_settings
-from soundini.paper.sampling.targets import embed_looks, embed_track, typical_targets
+from soundini.paper.sampling.targets import (
+    embed_looks,
+    embed_track,
+    follow_moments,
+    typical_targets,
+)
 from soundini.paper.sampling.textures import plan_textures
 from soundini.paper.sampling.window import OwnTerm
 from soundini.soundtrack.align import AlignedSound
@@ -73,46 +77,60 @@ def plan_sampling(
     if paints(pack) and recipe.method in ("auto", "soundini"):
         sampler, painting = plan_textures(track, driver, place, **common)
         return sampler.planned(recipe, bounds), painting
-    embeds, shown = embed_looks(track, pack, words)
     if paints(pack):
-        embeds = pack.looks.targets(embeds)
+        embeds = pack.looks.targets(embed_looks(track, pack, words)[0])
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
-    return _chain(embeds, shown, place, driver, **common).planned(recipe, bounds), None
+    return _chain(track, place, driver, **common).planned(recipe, bounds), None
 
 
 def _chain(
-    embeds: Tensor,
-    shown: ShownLooks,
+    track: SoundTrack,
     place: PaintedRegion,
     driver: AlignedSound,
     *,
     pack: ModelPack,
     recipe: Recipe,
     cues: Cues,
+    terms: tuple[OwnTerm, ...],
     **common: Any,
 ) -> ChainSampler:
     """Choose the targets of a chain, and where it is sampled."""
     words = recipe.guidance.words
-    has_canvases = uses_canvases(pack, recipe)
+    embeds, shown = embed_looks(track, pack, words)
+    sampler = FireSampler
+    baseline_fills = recipe.region.fill is True and recipe.method not in ("auto", "soundini")
+    if (recipe.effect.look < 4 and not terms) or baseline_fills:
+        from soundini.legacy.keyframes import EarlierSampler
+
+        sampler = EarlierSampler
+    elif isinstance(pack.joint, PhraseSpace) and not words:
+        embeds = embed_track(follow_moments(track, pack), pack.joint)
+    needs = sampler.needs_of(pack, recipe, has_terms=bool(terms))
+    has_canvases = not needs.isdisjoint({"tile", "plate"})
     if has_canvases:  # they outlast a pause, which is no other sound
         heard = last_heard(cues.strength)
         embeds, shown = embeds[heard], replace(shown, shares=shown.shares[heard])
     dynamics = Dynamics.of(cues, driver, shown, recipe.sampling.drift.speed, words)
-    common |= {
-        "pack": pack,
-        "recipe": recipe,
-        "cues": cues,
-        "dynamics": dynamics,
-        "heard": "" if words else shown.main_look(cues.strength),
-        "palette": Palette.of(pack.looks, embeds) if pack.has_looks else None,
-        "is_outlined": place.spills or not recipe.region.feather,
-        "is_thing": place.is_thing,
-    }
-    if not pack.has_looks:
-        return ChainSampler(embeds=embeds, **common)
-    steady = pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
-    targets = pack.looks.by_intensity(steady, dynamics.intensity)
-    if not has_canvases:
-        return ChainSampler(embeds=targets, **common)
-    overlaid = place.is_a(is_overlaid)
-    return CanvasSampler(embeds=targets, steady=steady, place=place, is_overlaid=overlaid, **common)
+    steady = targets = embeds
+    if pack.has_looks:
+        steady = pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
+        targets = pack.looks.by_intensity(steady, dynamics.intensity)
+    return sampler(
+        pack=pack,
+        recipe=recipe,
+        cues=cues,
+        terms=terms,
+        embeds=targets,
+        steady=steady,
+        dynamics=dynamics,
+        heard="" if words else shown.main_look(cues.strength),
+        palette=Palette.of(pack.looks, embeds)
+        if pack.has_looks
+        else Palette.plain(dynamics.look.tolist()),
+        needs=needs,
+        place=place,
+        is_outlined=place.spills or not recipe.region.feather,
+        is_thing=place.is_thing,
+        is_overlaid=has_canvases and place.is_a(is_overlaid),
+        **common,
+    )

@@ -153,9 +153,10 @@ def _time_steps(
     fitted = method_of(sampler.recipe).fit_steps
     steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
     shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"
+    # With a seed of its own, the store has no result that would save the steps.
     quick = replace(
         few.at_full_strength(),
-        recipe=override(sampler.recipe, [shorter]),
+        recipe=override(sampler.recipe, [shorter, f"seed={2**62}"]),
         windows=[Window(0, 0, len(timed), window.box, window.size, keyframes)],
     )
     events = quick.run(iter(read(timed)), Progress(None, quick.steps))

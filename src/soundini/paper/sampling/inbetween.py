@@ -1,6 +1,6 @@
 """Make the frames between sampled keyframes."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 import torch
@@ -53,16 +53,33 @@ def inbetween(
     ghost. Where two keyframes disagree with the motion, one is morphed into the other.
     """
     beneath = source[list(keys.rows)]
-    # Channels 0 to 2 are the colour, 3 is the gain, and 4 the cover.
-    layers = torch.cat([keys.pictures - keys.gain * beneath, keys.gain, keys.cover], 1).split(1)
-    contrasts = torch.stack([contrast_of(band) for band in bands_of(torch.cat(layers)[:, :3])[:2]])
+    layers = torch.cat([keys.pictures - keys.gain * beneath, keys.gain, keys.cover], 1)
     edited = source.clone()
     edited[list(keys.rows)] = keys.pictures
-    for k, (start, end) in enumerate(zip(keys.rows, [*keys.rows[1:], len(source)], strict=True)):
+    for i, layer in morph_layers(layers, keys.rows, keys.sudden, motion, flow):
+        edited[i] = layer[0, :3] + layer[0, 3:4] * source[i]
+    return edited
+
+
+def morph_layers(
+    keyframes: Tensor,
+    rows: Sequence[int],
+    sudden: Collection[int],
+    motion: FlowPairs,
+    flow: FlowEstimator,
+) -> Iterator[tuple[int, Tensor]]:
+    """Yield the row and the layer of each frame that is no keyframe.
+
+    Args:
+        keyframes: ``[K, 5, H, W]``: the premultiplied colour, the gain or the alpha, and the cover.
+    """
+    layers, count = keyframes.split(1), len(motion) + 1
+    contrasts = torch.stack([contrast_of(band) for band in bands_of(keyframes[:, :3])[:2]])
+    for k, (start, end) in enumerate(zip(rows, [*rows[1:], count], strict=True)):
         morph = None
-        backs = paths(motion, min(end, len(source) - 1), start)
-        aheads = paths(motion, start, min(end, len(source) - 1))
-        if start + 1 < end < len(source) and end not in keys.sudden:
+        backs = paths(motion, min(end, count - 1), start)
+        aheads = paths(motion, start, min(end, count - 1))
+        if start + 1 < end < count and end not in sudden:
             morph = _morph(layers[k], layers[k + 1], backs[end], flow)
         for i in range(start + 1, end):
             back = backs[i]
@@ -78,8 +95,7 @@ def inbetween(
                 layer[:, :3] = _restored(
                     layer[:, :3], contrasts[:, k].lerp(contrasts[:, k + 1], share)
                 )
-            edited[i] = layer[0, :3] + layer[0, 3:4] * source[i]
-    return edited
+            yield i, layer
 
 
 def _morph(earlier: Tensor, later: Tensor, back: Tensor, flow: FlowEstimator) -> Tensor:

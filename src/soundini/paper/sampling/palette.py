@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import torch
 from torch import Tensor
 
+from soundini.hearing.table import Look
+from soundini.paper.sampling.blending import blazes
 from soundini.paper.surfaces.looks import Looks
 
 COLOURS = {
@@ -60,6 +63,15 @@ class Palette:
         shares = torch.softmax(SHARPNESS * looks.likeness(embeds, COLOURS), 1)
         colours = 2 * shares @ torch.tensor(list(COLOURS.values())) - 1
         return cls(colours, looks.likeness(embeds, COLD).amax(1) > IS_COLD)
+
+    @classmethod
+    def plain(cls, looks: Sequence[Look]) -> Palette:
+        """Tell only fire, water and sky apart, for an encoder that reads no words."""
+        by_part = {"water": "ocean waves", "sky": "storm clouds"}
+        places = (next(filter(None, map(by_part.get, x.parts)), "something grey") for x in looks)
+        names = ["something orange" if blazes(x) else n for x, n in zip(looks, places, strict=True)]
+        colours = 2 * torch.tensor([COLOURS[name] for name in names]) - 1
+        return cls(colours, torch.tensor([name in COLD for name in names]))
 
     def __getitem__(self, rows: list[int]) -> Palette:
         return Palette(self.colours[rows], self.is_cold[rows])

@@ -1,12 +1,10 @@
 """Put an edit back into the native frame, and leave the rest of it as it is."""
 
-import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
 
 from soundini.base.boxes import Box
-from soundini.base.pixels import blend, decontaminate, grey
 from soundini.paper.sampling.finite import check_finite
 
 FADE_FROM = 0.08
@@ -121,34 +119,4 @@ def paste_change(
     blended = region[touched] + weight[touched] * native[touched]
     check_finite(blended)
     region[touched] = np.rint(blended).clip(0, 255).astype(np.uint8)
-    return out
-
-
-def paste_opaque(
-    source_rgb: np.ndarray, picture: torch.Tensor, weight: np.ndarray, matte: np.ndarray, box: Box
-) -> np.ndarray:
-    """Sharpen a crop that shows nothing of its source, and lay it into the native frame, behind the outside of a matte.
-
-    Args:
-        picture: ``[3, h, w]`` in [-1, 1].
-        weight: its opacity in each pixel of the frame, at most ``matte``.
-
-    Raises:
-        NotFiniteError: the picture is not finite.
-    """
-    out = source_rgb.copy()
-    if (inside := box.within(weight.shape)) is None:
-        return out
-    small = ((picture + 1) / 2).permute(1, 2, 0).float().contiguous().cpu().numpy()
-    check_finite(small)
-    light = grey(small)
-    small += SHARPENING * (light - cv2.blur(light, (3, 3)))[..., None]
-    rows, columns = inside
-    large = cv2.resize(small, (box.width, box.height), interpolation=cv2.INTER_CUBIC)
-    large = large[
-        rows.start - box.y : rows.stop - box.y, columns.start - box.x : columns.stop - box.x
-    ]
-    scene = np.multiply(out[inside], np.float32(1 / 255))
-    decontaminate(scene, 1 - matte[inside], weight[inside])
-    out[inside] = cv2.convertScaleAbs(blend(scene, large.clip(0, 1), weight[inside]), alpha=255)
     return out

@@ -152,6 +152,12 @@ def at_hits(borders: Sequence[int], hits: Sequence[int], config: WindowConfig) -
             yield keyframes[0], keyframes[-1] + 1, keyframes
 
 
+def at_intervals(borders: Sequence[int], stride: int) -> Iterator[Span]:
+    """Yield each shot with every ``stride``-th of its frames, and the last."""
+    for first, stop in pairwise(borders):
+        yield first, stop, [first + i for i in place_keyframes(stop - first, stride)]
+
+
 def with_passages(spans: Iterable[Span], strength: np.ndarray) -> Iterator[Span]:
     """Add a keyframe at the peak of whatever is heard between two keyframes that show nothing of it."""
     for start, stop, keyframes in spans:

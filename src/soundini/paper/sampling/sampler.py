@@ -6,7 +6,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache, cached_property
+from functools import cached_property
 from typing import Self
 
 import numpy as np
@@ -72,6 +72,7 @@ class Sampler(ABC):
     windows: Sequence[Window] = ()
     terms: tuple[OwnTerm, ...] = ()
     phrases: Mapping[int, Mapping[str, float]] = field(default_factory=dict)
+    _costs: dict[tuple[str, float], np.ndarray] = field(default_factory=dict, init=False)
 
     @property
     def look(self) -> str:
@@ -102,6 +103,10 @@ class Sampler(ABC):
     @abstractmethod
     def editor(self, steps: Steps) -> WindowEditor:
         """Return what edits the windows of one run, in their order."""
+
+    def sampled_on(self, window: Window) -> str:
+        """Name what the losses of a window see: the ``frame``, a ``tile`` or a ``plate``."""
+        return "tile" if self.paints else "frame"
 
     def changes_shared(self, window: Window) -> bool:
         """Return whether a window may change the frames that the one before has edited."""
@@ -159,7 +164,7 @@ class Sampler(ABC):
         return 1.0
 
     def steps_of(self, window: Window) -> int:
-        return len(self._costs_from(self.renewal(window)))
+        return len(self._frame_costs(window))
 
     @cached_property
     def steps(self) -> int:
@@ -168,21 +173,22 @@ class Sampler(ABC):
     def step_costs(self, window: Window) -> np.ndarray:
         """Return the time of each step of a window, in the units of :func:`~soundini.paper.sampling.stages.step_costs`."""
         pictures = method_of(self.recipe).pictures(max(1, self.sampled_frames(window)))
-        return pictures * self._costs_from(self.renewal(window))
+        return pictures * self._frame_costs(window)
 
-    @cached_property
-    def _costs_from(self) -> Callable[[float], np.ndarray]:
-        """The same for one frame, by the noise level. Planning stages is too slow to repeat for each window."""
+    def recipe_of(self, window: Window) -> Recipe:
+        return self.recipe
 
-        @cache
-        def costs(renewal: float) -> np.ndarray:
-            steps = (
-                self.window_steps if renewal >= 1 else count_steps(self.recipe, self.pack, renewal)
-            )
-            each = step_costs(self.recipe, self.windows[0].size, renewal=renewal)
-            return each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
-
-        return costs
+    def _frame_costs(self, window: Window) -> np.ndarray:
+        """Return the same for one frame. Planning stages is too slow to repeat for each window."""
+        _, renewal = kind = self.sampled_on(window), self.renewal(window)
+        if kind not in self._costs:
+            recipe = self.recipe_of(window)
+            anew = method_of(recipe).evaluations(recipe, self.pack)
+            steps = anew if renewal >= 1 else count_steps(recipe, self.pack, renewal)
+            height, width = (n * recipe.region.size // self.recipe.region.size for n in window.size)
+            each = step_costs(recipe, (height, width), renewal=renewal)
+            self._costs[kind] = each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
+        return self._costs[kind]
 
     @property
     def evaluations(self) -> int:
@@ -247,6 +253,14 @@ class Steps:
         progress.steps += steps
         progress.seconds += finished.seconds
         progress.losses[self.first_window] = finished.losses
+        if steps:
+            place = self.sampler.sampled_on(window)
+            acted = {
+                *progress.sampled.get(place, ()),
+                *(n for n, v in finished.losses.items() if v),
+            }
+            names = dict.fromkeys((*finished.losses, *sorted(acted)))
+            progress.sampled[place] = [name for name in names if name in acted]
         warp = progress.warp.get(self.first_window, WarpSums())
         progress.warp[self.first_window] = warp + finished.warp
 

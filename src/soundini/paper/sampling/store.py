@@ -96,6 +96,7 @@ class Progress:
         losses: of each pass, by the number of its first window.
         warp: likewise.
         lags: likewise, by how many steps the work that is done lags behind their count.
+        sampled: see :class:`~soundini.events.EditDone`.
     """
 
     store: WindowStore | None
@@ -105,6 +106,7 @@ class Progress:
     losses: dict[int, Mapping[str, float]] = field(default_factory=dict)
     warp: dict[int, WarpSums] = field(default_factory=dict)
     lags: dict[int, float] = field(default_factory=dict)
+    sampled: dict[str, list[str]] = field(default_factory=dict)
 
     def spend(self, seconds: float) -> None:
         self.seconds += seconds

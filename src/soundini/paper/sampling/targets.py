@@ -1,22 +1,37 @@
 """The embedding that each frame is guided towards."""
 
 from dataclasses import replace
+from itertools import chain
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor
+from torch import Tensor, nn
 
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.table import SAMPLED, SoundClass, read_table
+from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
 from soundini.materials.looks import LOOKS, ShownLooks, class_shares, steadied
-from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.joint.protocol import JointSpace, KnowsSoundClasses, KnowsTypicalSounds
+from soundini.paper.compositing.surface import is_water
+from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
+from soundini.paper.joint.protocol import (
+    JointSpace,
+    KnowsSoundClasses,
+    KnowsTypicalSounds,
+    OffloadsTowers,
+)
 from soundini.paper.packs.pack import ModelPack, paints
+from soundini.paper.sampling.blending import blazes
+from soundini.paper.sampling.dynamics import Dynamics
 from soundini.soundtrack.hearing import Classes, SoundTrack
 from soundini.soundtrack.names import no_classes
 
 ENCODER_WINDOW = 3.0
 """Seconds of sound around a frame that a published encoder gets, unless ``sound.window`` says otherwise."""
+PASSAGE_SHARE = 0.3
+"""Probability that the class of a passage gets in addition at each moment. It decides where nothing like it is heard."""
+SHARE_STEPS = 16
+"""Steps to which the shares of classes are rounded, so that a steady sound has a steady target."""
 
 
 def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -> Tensor:
@@ -32,11 +47,62 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
         used = shares.any(0)
         embeds = joint.embed_classes(np.eye(len(track.table), dtype=np.float32)[used], track.table)
         return F.normalize(torch.from_numpy(shares[:, used]) @ embeds, dim=-1)
-    if track.is_said:
+    if track.is_said and not track.table:
         raise no_classes()
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
     waveform, times, window = around
-    return joint.embed_sound(torch.from_numpy(waveform), torch.from_numpy(times), window)
+    samples, moments = torch.from_numpy(waveform), torch.from_numpy(times)
+    if isinstance(joint, nn.Module) and not isinstance(joint, OffloadsTowers):
+        device = next(chain(joint.parameters(), joint.buffers()), samples).device
+        dtype = moments.dtype if device.type == "cpu" else samples.dtype
+        samples, moments = samples.to(device), moments.to(device, dtype)
+    with torch.no_grad():
+        return joint.embed_sound(samples, moments, window).cpu()
+
+
+def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
+    """Let each frame show what is heard around it, in place of one class for its whole passage.
+
+    Only kinds of water mix, and kinds of fire, so a wrong guess puts no flames into a river. A user's own rows never mix.
+    """
+    tagger, aligned = pack.listener, track.aligned
+    if track.is_said or not (track.table and isinstance(tagger, Tagger)):
+        return track
+    waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
+    # The median drops a guess of one moment, and the mean of three medians smooths the rest.
+    times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)
+    around = (times + MOMENT_SECONDS * np.arange(-2, 3)[:, None]).ravel()
+    heard = tagger(waveform, around, window or MOMENT_SECONDS).reshape(5, len(times), -1)
+    local = np.zeros_like(track.shown.shares)
+    local[:, : heard.shape[2]] = np.mean([np.median(heard[i : i + 3], 0) for i in range(3)], 0)[
+        rows
+    ]
+    shipped = read_table()
+    families = np.array(
+        [_family_of(row) if row == shipped.get(name) else name for name, row in track.table.items()]
+    )
+    local *= families == families[track.shown.shares.argmax(1), None]
+    local += PASSAGE_SHARE * track.shown.shares
+    shares = np.round(SHARE_STEPS * local / local.max(1, keepdims=True))
+    return replace(track, shown=Classes(track.shown.names, shares / shares.sum(1, keepdims=True)))
+
+
+def _family_of(row: SoundClass) -> str:
+    if is_water(row) and row.effect != SAMPLED:
+        return "water"
+    return "fire" if blazes(row) else row.kind
+
+
+def shipped_targets(pack: ModelPack, dynamics: Dynamics) -> Tensor:
+    """Return the targets that some frames would have by the shipped table alone, ``[T, D]``. Words count as their kind."""
+    table = read_table()
+    first = {row.effect: row for row in reversed(list(table.values()))}
+    rows = [
+        table.get(getattr(look, "name", "")) or first.get(kind, first["sea"])
+        for look, kind in zip(dynamics.look, dynamics.kind, strict=True)
+    ]
+    embeds = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
+    return pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
 
 
 def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor, ShownLooks]:
@@ -46,7 +112,7 @@ def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor,
     if words:
         embeds = pack.looks.embed_words(words).expand(len(track.strength), -1)
         return embeds, pack.looks.shown(embeds)
-    if not track.table and not track.aligned.config.window:
+    if not isinstance(pack.joint, PhraseSpace) and not track.aligned.config.window:
         config = track.aligned.config.model_copy(update={"window": ENCODER_WINDOW})
         track = replace(track, aligned=replace(track.aligned, config=config))
     embeds = embed_track(track, pack.joint, inside=True)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from soundini.paper.diffusion.prior import Prior
     from soundini.paper.guidance.compose import WeightedTerm
     from soundini.paper.guidance.terms import GuidanceContext, GuidanceTerm
-    from soundini.paper.pipeline import SoundiniPipeline
+    from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 
 __version__ = "0.13.0"
 
@@ -32,7 +32,7 @@ _LAZY = {
     "Recipe": "soundini.config.recipe",
     "Sound": "soundini.media.sound",
     "SoundEditor": "soundini.editing.editor",
-    "SoundiniPipeline": "soundini.paper.pipeline",
+    "SoundiniPipeline": "soundini.paper.pipeline.pipeline_soundini",
     "WeightedTerm": "soundini.paper.guidance.compose",
     "edit_file": "soundini.editing.editor",
     "layer": "soundini.media.layer",

@@ -36,7 +36,7 @@ def test_every_function_is_in_the_file_that_it_links_to():
 
 
 def test_the_pipeline_is_one_short_file_without_the_product():
-    text = (PAPER / "pipeline.py").read_text("utf-8")
+    text = (PAPER / "pipeline/pipeline_soundini.py").read_text("utf-8")
     assert len(text.splitlines()) <= 300
     assert re.findall("recipe|job|keyframe|canvas|parser", text, re.IGNORECASE) == []
 

@@ -120,7 +120,7 @@ class _PlateChain(CanvasChain):
 
 
 class _PlateCopies(elements.PlateCompositor):
-    def _layer(self, at: Backdrop, site: elements.FireSite) -> np.ndarray:
+    def _layer(self, at: Backdrop, site: elements.PlateSite) -> np.ndarray:
         layer, spot = np.zeros((*at.scene.size, 4), np.float32), site.spot_at(at)
         if self._bursts:
             return elements.draw_cloud(layer, at, site, spot, elements.cloud_size(at, site, spot))

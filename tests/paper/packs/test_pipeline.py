@@ -13,7 +13,7 @@ from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.pipeline_inputs import PipelineConfig
+from soundini.paper.pipeline.inputs import PipelineConfig
 from soundini.paper.sampling.window import WindowInputs
 
 pytestmark = pytest.mark.usefixtures("paper_home")
@@ -101,7 +101,7 @@ def test_bad_input_gets_one_line(pipe, wrong, said):
 
 def test_with_little_memory_frames_pass_the_prior_one_by_one(pipe, monkeypatch):
     usual = edit(pipe, lambda_directional=0).frames
-    monkeypatch.setattr("soundini.paper.pipeline.check_memory", lambda *_: False)
+    monkeypatch.setattr("soundini.paper.pipeline.pipeline_soundini.check_memory", lambda *_: False)
     np.testing.assert_allclose(edit(pipe, lambda_directional=0).frames / 1, usual, atol=1)
 
 

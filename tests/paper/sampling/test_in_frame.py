@@ -75,6 +75,14 @@ def test_one_plate_is_the_draft_of_keyframes_in_the_frame(pack, asked, heard_as)
     assert frames[..., 0].max() > 200
 
 
+def test_the_plate_of_an_explosion_is_a_fireball_after_a_cut_too(pack, asked):
+    shot = np.stack([make.texture(64, 96, 0) // 4] * 9)
+    frames = np.concatenate([shot, 255 - shot[:, ::-1]])
+    recipe = RECIPE.replace(sound__heard_as="explosion", window__stride=8)
+    SoundEditor(pack)(frames, FIRE, mask=MASK, recipe=recipe, frame_rate=6, times=[0])
+    torch.testing.assert_close(*(inputs.sound_embeds for inputs in asked if inputs.renewal == 1))
+
+
 def test_flames_move_as_much_at_a_keyframe_as_between_two(pack, asked):
     frames, *_ = edit(pack, FIRE, 19, rate=25, window__stride=6, region__size=64)
     changes = np.abs(np.diff(frames / 1, axis=0)).mean((1, 2, 3))

@@ -59,7 +59,7 @@ FLASH = np.array([0.8, 0.85, 1.0], np.float32)
 
 
 @dataclass
-class FireSite:
+class PlateSite:
     """A fire or a cloud, and where it is. Lengths are frame heights.
 
     Args:
@@ -90,10 +90,10 @@ class PlateCompositor:
     def __init__(self, place: PaintedRegion, *, bursts: bool) -> None:
         self._place = place
         self._bursts = bursts
-        self._sites: list[FireSite] = []
+        self._sites: list[PlateSite] = []
 
     def shown(self, at: Backdrop, plate: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
-        """Return the scene of the next frame with a plate in it, and where that may have changed it."""
+        """Return the scene of the next frame with a sampled picture in it, and where that may have changed it."""
         scene = at.scene
         self.advance(at, plate)
         picture = scene.picture
@@ -107,7 +107,7 @@ class PlateCompositor:
             return picture, None
         return add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte), scene.matte
 
-    def advance(self, at: Backdrop, plate: np.ndarray) -> FireSite | None:
+    def advance(self, at: Backdrop, plate: np.ndarray) -> PlateSite | None:
         """Move on to the next frame, and return the newest site."""
         seconds = float(at.cue.durations[0])
         for site in self._sites:
@@ -122,7 +122,7 @@ class PlateCompositor:
         if spot and (is_over or not last or abs(spot.column - last.spot.column) > ELSEWHERE):
             first = 0 if last and not self._bursts else size
             hidden_by = self._hidden_by(at.scene, spot)
-            last = FireSite(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
+            last = PlateSite(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
             self._sites.append(last)
         elif spot and last:
             old, new = (np.array(astuple(each)[:4]) for each in (last.spot, spot))
@@ -156,7 +156,7 @@ class PlateCompositor:
         burns = not self._bursts and (scene.coarse_parts("vehicle")[near] > 0.5).any()
         return LIVING if burns else FOREGROUND
 
-    def extent(self, at: Backdrop, site: FireSite) -> Spot:
+    def extent(self, at: Backdrop, site: PlateSite) -> Spot:
         """Return the rectangle around a site by the middle of its lower edge. It grows with the fire."""
         spot = site.spot_at(at)
         if self._bursts:
@@ -165,13 +165,13 @@ class PlateCompositor:
                 spot.row + 0.2 * size, spot.column, size * (1 + RISING * site.age), 1.2 * size
             )
         height = FLAMES * spot.height * site.size
-        width = 0.85 * spot.width * site.size**0.5 + min(0.45 * height, spot.width * site.size)
-        return Spot(spot.row + 0.13 * height, spot.column, height, max(width, 0.4 * height))
+        width = 0.78 * spot.width * site.size**0.5 + min(0.45 * height, spot.width * site.size)
+        return Spot(spot.row + 0.15 * height, spot.column, height, max(width, 0.4 * height))
 
-    def draft(self, at: Backdrop, site: FireSite, rows: int) -> np.ndarray:
+    def draft(self, at: Backdrop, site: PlateSite, rows: int) -> np.ndarray:
         """Arrange copies of a site's plate in its extent, as premultiplied RGBA of some height."""
         spot, extent = site.spot_at(at), self.extent(at, site)
-        unit = extent.height
+        unit = max(extent.height, 1e-3)
         layer = np.zeros((rows, max(1, round(rows * extent.width / unit)), 4), np.float32)
         row, column = 1 + (spot.row - extent.row) / unit, extent.width / 2 / unit
         inside = Spot(row, column, spot.height / unit, spot.width / unit)
@@ -179,7 +179,7 @@ class PlateCompositor:
             return draw_cloud(layer, at, site, inside, cloud_size(at, site, spot) / unit)
         return _draw_flames(layer, at, site, inside)
 
-    def _layer(self, at: Backdrop, site: FireSite) -> np.ndarray:
+    def _layer(self, at: Backdrop, site: PlateSite) -> np.ndarray:
         layer, extent = np.zeros((*at.scene.size, 4), np.float32), self.extent(at, site)
         if self._bursts:
             eddies = Eddies(at.seed, 0.5 * math.sqrt(site.age) + 0.1 * site.age, 0.05)
@@ -193,7 +193,7 @@ class PlateCompositor:
         return site.opacity * layer
 
 
-def _draw_flames(layer: np.ndarray, at: Backdrop, site: FireSite, spot: Spot) -> np.ndarray:
+def _draw_flames(layer: np.ndarray, at: Backdrop, site: PlateSite, spot: Spot) -> np.ndarray:
     """Draw a row of flames into premultiplied RGBA, and return that. Eddies rise through them."""
     plate = key_black(overexpose(site.picture, 1.15))
     count = 3 + 2 * min(round(1.2 * spot.width / spot.height), 6)
@@ -202,10 +202,10 @@ def _draw_flames(layer: np.ndarray, at: Backdrop, site: FireSite, spot: Spot) ->
         is_near = (number + count // 2) % 2
         sway = math.sin(2.5 * at.seconds + rng.uniform(0, 7))
         height = FLAMES * spot.height * site.size
-        row = spot.row + height * (0.06 * is_near + rng.uniform(-0.06, 0))
-        height *= (1 - 0.7 * along**2) * (0.9 - 0.3 * is_near + 0.1 * sway)
+        row = spot.row + height * (0.02 * is_near + rng.uniform(0.01, 0.04))
+        height *= (1 - 0.9 * along**2) * (0.9 - 0.3 * is_near + 0.1 * sway)
         width = min(0.6 * height, 1.2 * spot.width * site.size) * rng.choice((-1, 1))
-        placed = Spot(row, spot.column + 0.55 * along * spot.width * site.size**0.5, height, width)
+        placed = Spot(row, spot.column + 0.5 * along * spot.width * site.size**0.5, height, width)
         lay_over(layer, plate, placed, Eddies(at.seed + number, LICKING * at.seconds, 0.25), 0.6)
     return layer
 
@@ -219,7 +219,7 @@ def char_ground(scene: Scene, spot: Spot, size: float) -> np.ndarray:
     return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))
 
 
-def cloud_size(at: Backdrop, site: FireSite, spot: Spot) -> float:
+def cloud_size(at: Backdrop, site: PlateSite, spot: Spot) -> float:
     """Return the height of an explosion, which bursts and then swells."""
     age = site.age + float(at.cue.durations[0]) / 2
     grown = -math.expm1(-age / BURSTING) * (0.7 + SWELLING * math.sqrt(age))
@@ -227,7 +227,7 @@ def cloud_size(at: Backdrop, site: FireSite, spot: Spot) -> float:
 
 
 def draw_cloud(
-    layer: np.ndarray, at: Backdrop, site: FireSite, spot: Spot, size: float
+    layer: np.ndarray, at: Backdrop, site: PlateSite, spot: Spot, size: float
 ) -> np.ndarray:
     """Draw an explosion into premultiplied RGBA, and return that. Its head rises from its base."""
     age = site.age + float(at.cue.durations[0]) / 2
@@ -240,7 +240,7 @@ def draw_cloud(
     return layer
 
 
-def _billowing(site: FireSite, daylight: float, exposure: float) -> np.ndarray:
+def _billowing(site: PlateSite, daylight: float, exposure: float) -> np.ndarray:
     """Key out the black around a cloud, but not its shadows, and return it as premultiplied RGBA."""
     picture, side = site.picture, len(site.picture)
     light = picture.max(2)

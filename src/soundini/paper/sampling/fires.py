@@ -24,13 +24,13 @@ from soundini.events import EditEvent
 from soundini.kit.compose import FULL_MASK
 from soundini.kit.layout import Spot
 from soundini.paper.compositing.backdrop import Backdrop
-from soundini.paper.compositing.elements import FireSite, PlateCompositor
+from soundini.paper.compositing.elements import PlateCompositor, PlateSite
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.paths import keyframe_pairs
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import blurred, resized, to_model
 from soundini.paper.guidance.compose import WeightedTerm
-from soundini.paper.sampling.canvas_chain import CanvasChain, to_array
+from soundini.paper.sampling.canvas_chain import FIREBALL, CanvasChain, to_array
 from soundini.paper.sampling.canvases import KEPT, CanvasSampler
 from soundini.paper.sampling.inbetween import morph_layers
 from soundini.paper.sampling.paste import sharpened
@@ -49,11 +49,12 @@ RETURN = 0.6
 """Share of the composite in what a later keyframe starts from. The rest is the keyframe before."""
 BILLOWED = 0.4
 """Noise level from which an explosion is sampled, in one stage. A coarser one scatters blobs around it."""
-SOOT = 0.7
+SOOT = 0.6
 GAMMA = 1.25
 """Opacity of the soot between flames, and the exponent that gives them back the contrast which sampling takes."""
-RISE = 0.3
-"""Speed at which the inside of a fire rises, in its heights a second."""
+RISE = (0.3, 0.1)
+MOST_RISE = 0.25
+"""Speeds at which the insides of flames and of a cloud rise, in their heights a second, and the limit between two keyframes."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -90,9 +91,8 @@ class FireSampler(CanvasSampler):
         return super().new_keyframes(self.windows[window.index - self._repeats(window)])
 
     def sampled_on(self, window: Window) -> str:
-        return (
-            "frame" if self._burns(window) and self.goes_on(window) else super().sampled_on(window)
-        )
+        is_in_frame = self._burns(window) and self.goes_on(window)
+        return "frame" if is_in_frame else super().sampled_on(window)
 
     def renewal(self, window: Window) -> float:
         renewal = MOVED if self._repeats(window) else super().renewal(window)
@@ -144,7 +144,10 @@ class _FireChain(CanvasChain):
             window, rows, source, draft, None if is_sudden else before, motion
         )
         sampled = yield from self._sample(window, inputs, steps)
-        cutout = cut_out(resized(sampled, _size_of(draft)), source, draft, bursts=self._bursts)
+        sampled = resized(sampled, _size_of(draft))
+        if sampler.terms:  # a user's loss may ask for another hue
+            draft[:, :3] = draft[:, 3:] * (sampled + 1) / 2
+        cutout = cut_out(sampled, source, draft, bursts=self._bursts)
         self.last = 2 * cutout - 1
         if is_first:
             return [self.last] * len(window)
@@ -152,7 +155,11 @@ class _FireChain(CanvasChain):
         between = morph_layers(keys, [0, end], [end] * is_sudden, motion, sampler.pack.flow)
         return [2 * each[:, :4] - 1 for each in (before, *(layer for _, layer in between), cutout)]
 
-    def _find(self, batch: WindowFrames, rows: list[int]) -> tuple[Backdrop, FireSite] | None:
+    def _targets(self, rows: list[int]) -> Tensor:
+        """Return the targets of the plate. After a cut it may begin in smoke, but it also serves the next hit."""
+        return self._sampler.variant(FIREBALL, rows) if self._bursts else super()._targets(rows)
+
+    def _find(self, batch: WindowFrames, rows: list[int]) -> tuple[Backdrop, PlateSite] | None:
         """Follow the fire through a window, and return it as it is to be sampled in the keyframe."""
         found, start = None, batch.window.start
         smoke = float(self._sampler.dynamics.smoke[rows].sum()) * self._bursts
@@ -162,12 +169,14 @@ class _FireChain(CanvasChain):
             site = self._scout.advance(at, plate) if at.held and i >= batch.shared else None
             if start + i in rows:
                 # A fire that has no place in this frame may get one before the next keyframe.
-                site = site or FireSite(Spot(0.9, 0.5, 0.5, 0.5), at.cue.camera[0], (), plate, 0, 1)
+                site = site or PlateSite(
+                    Spot(0.9, 0.5, 0.5, 0.5), at.cue.camera[0], (), plate, 0, 1
+                )
                 size, age = max(site.size, SMALLEST), max(site.age, YOUNGEST)
                 found = at, replace(site, size=size, age=age, opacity=1.0)
         return found
 
-    def _crop(self, at: Backdrop, site: FireSite) -> tuple[Tensor, Tensor]:
+    def _crop(self, at: Backdrop, site: PlateSite) -> tuple[Tensor, Tensor]:
         """Return the frame around a fire at the model's size, and the composite of the plate as a cut-out in [0, 1]."""
         sampler, picture = self._sampler, at.stage.inside(at.frame.source)
         extent = self._scout.extent(at, site)
@@ -184,16 +193,11 @@ class _FireChain(CanvasChain):
         return source, resized(draft, size).clamp(0, 1).to(source)
 
     def _rising(self, window: Window, cutout: Tensor) -> FlowPairs:
-        """Return the motion within the crop from each frame to the next. It ends at the fire's outline."""
+        """Return the motion within the crop from each frame to the next. It ends at the fire's outline and its foot."""
         sampler, height = self._sampler, cutout.shape[-2]
-        seconds = float(sampler.cues.durations[window.start]) * sampler.recipe.sampling.drift.speed
-        up = (
-            RISE
-            / (1 + 2 * self._bursts)
-            * height
-            * seconds
-            * blurred(cutout[:, 3:], 0.08 * height) ** 2
-        )
+        speed = RISE[self._bursts] * sampler.recipe.sampling.drift.speed
+        step = min(speed * float(sampler.cues.durations[window.start]), MOST_RISE / len(window))
+        up = step * height * blurred(cutout[:, 3:], 0.08 * height) ** 2 * _above_foot(cutout)
         flow = torch.cat([0 * up, -up], 1).expand(len(window) - 1, -1, -1, -1)
         return FlowPairs(flow, -flow, *torch.ones_like(flow).split(1, 1))
 
@@ -207,14 +211,14 @@ class _FireChain(CanvasChain):
         motion: FlowPairs,
     ) -> WindowInputs:
         sampler, both = self._sampler, [window.start, *rows]
-        embeds = (self._targets(both) if self._bursts else sampler.embeds[both]).to(source)
+        embeds = (super()._targets(both) if self._bursts else sampler.embeds[both]).to(source)
         focus = (1.6 * blurred(draft[:, 3:], 0.06 * min(_size_of(draft)))).clamp(max=1)
         level = torch.from_numpy(sampler.dynamics.level[rows]).to(source)
         pairs = motion.window(0, 1)
         if before is not None:
             pairs = keyframe_pairs(motion, [0, len(motion)])
             if not self._bursts:  # a cloud has to cool
-                draft = torch.lerp(warp(before, pairs.flow_bwd), draft, RETURN)
+                draft = draft.lerp(warp(before, pairs.flow_bwd), (1 - RETURN) * _above_foot(draft))
         return WindowInputs(
             indices=tuple(sampler.cues.frames[rows].tolist()),
             source=source,
@@ -258,10 +262,18 @@ def cut_out(picture: Tensor, source: Tensor, draft: Tensor, *, bursts: bool) -> 
     alpha = _ramp(chroma, 0.1, 0.42) * torch.maximum(is_new, draft[:, 3:])
     # A white core and dark embers lie within the flames.
     alpha = alpha.maximum(_ramp(blurred(alpha, near), 0.5, 0.8)).maximum(body)
-    soot = SOOT * (not bursts) * blurred(alpha, 2 * near)
+    if not bursts:  # a bright background has mixed white into the edge
+        edge = _ramp(blurred(alpha, near), 0.95, 0.55)
+        picture = picture - 0.6 * edge * picture.amin(1, keepdim=True) * (1 - _ramp(hue, -0.5, 0.7))
+    soot = SOOT * (not bursts) * blurred(alpha, 2 * near) ** 2
     cutout = torch.cat([alpha * picture**GAMMA, alpha + (1 - alpha) * soot], 1)
     rows, columns = (_ramp(torch.linspace(-1, 1, n).abs(), 1, 0.86) for n in _size_of(picture))
     return cutout * (rows[:, None] * columns).to(cutout)
+
+
+def _above_foot(picture: Tensor) -> Tensor:
+    """Return 0 in the rows on which a fire stands, rising to 1. Sampling frays a foot, and that must not add up."""
+    return _ramp(torch.linspace(0, 1, picture.shape[-2]), 0.75, 0.45)[:, None].to(picture)
 
 
 def _ramp(x: Tensor, low: float, high: float) -> Tensor:

@@ -1,7 +1,7 @@
 """The method of Soundini (arXiv 2304.06818) as published: all frames are denoised together, guided by four losses.
 
 There are N frames x_i with masks m_i and sound segments s_i. x̂_i is the predicted clean frame, f_v and f_s are the encoders
-of images and sounds, and d_cos is 1 minus the cosine. ``README.md`` beside this file says where the equations come from.
+of images and sounds, and d_cos is 1 minus the cosine. ``paper/README.md`` says where the equations come from.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline_inputs import (
+from soundini.paper.pipeline.inputs import (
     Array,
     MaskedVideo,
     PipelineConfig,

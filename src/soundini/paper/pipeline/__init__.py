@@ -1,0 +1,1 @@
+"""The published method by itself, on arrays or tensors."""

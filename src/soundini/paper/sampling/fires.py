@@ -137,7 +137,9 @@ class _FireChain(CanvasChain):
             return (yield from super().pictures(batch, steps))
         source, draft = self._crop(*found)
         is_first = self.last is self._origin
-        before = draft if is_first else resized((self.last + 1) / 2, _size_of(draft))
+        before = draft
+        if not is_first:  # bilinear resizing would show as a drop in sharpness after each keyframe
+            before = F.interpolate((self.last + 1) / 2, _size_of(draft), mode="bicubic").clamp(0, 1)
         is_sudden = is_first or bool(self._bursts and sampler.dynamics.is_hit[rows[0]])
         motion = self._rising(window, before)
         inputs = self._frame_inputs(

@@ -6,6 +6,7 @@ import pytest
 import media_factory as make
 import paper_factory
 from soundini.media.video import Video
+from soundini.scene import store
 from web_visitor import DRAFT, LONG, PLAYS
 
 TINY = ("sampling.steps=2", "region.size=32", "sampling.coarse=0", "guidance.augment.views=1")
@@ -143,6 +144,8 @@ def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, s
     page = visitor.page
     visitor.choose("video", path)
     visitor.frame(0)
+    for canvas in server.folder.glob("objects/canvas-*"):  # earlier tests sampled the same sea
+        store.delete(canvas)
     open_way(visitor, server, "paper")
     visitor.click("Generate")
     visitor.until(PLAYS)

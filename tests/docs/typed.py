@@ -80,7 +80,7 @@ def _pip(words: list[str]) -> None:
 
 
 def _python(words: list[str]) -> None:
-    script = words[1]
+    script = words[1].removeprefix("soundini-source/")  # the notebook's clone
     if script.startswith("-"):
         assert words[1:3] in (["-m", "venv"], ["-m", "pip"]), words
         return

@@ -57,7 +57,7 @@ _AROUND_BOLT = (0.5, 0.8, 0.4)
 """Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
 _BLACK = -0.96
 _GRID = 2048
-"""Targets are rounded to its inverse, so that the rounding errors of a longer clip make no other canvas."""
+"""Targets are rounded to multiples of 1 / _GRID, so that floating-point noise does not change their key in the store."""
 
 
 class CanvasChain:

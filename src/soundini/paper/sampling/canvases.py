@@ -224,7 +224,7 @@ class CanvasSampler(ChainSampler):
         return [self._number(window) * self.recipe.window.frames + i for i in range(len(rows))]
 
     def variant(self, phrase: str, rows: list[int]) -> Tensor:
-        """Return the targets of some frames in another state, such as calm water for surf.
+        """Shift the targets of some frames to another state of what they show, such as from surf to calm water.
 
         A phrase stands for that state of the shipped look. Whatever words, a table or an encoder add to that look is kept.
         """

@@ -53,8 +53,9 @@ SOOT = 0.6
 GAMMA = 1.25
 """Opacity of the soot between flames, and the exponent that gives them back the contrast which sampling takes."""
 RISE = (0.3, 0.1)
+"""Upward speed of the texture within flames, and within a cloud, in crop heights a second."""
 MOST_RISE = 0.25
-"""Speeds at which the insides of flames and of a cloud rise, in their heights a second, and the limit between two keyframes."""
+"""Farthest that it moves between two keyframes, in crop heights."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

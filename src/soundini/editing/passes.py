@@ -73,6 +73,7 @@ class Region:
         is_object: whether the masks are the matte of one thing.
         named: the parts of the scene that the masks show, as the user wrote them.
         kept: the alpha of what stays in front in each frame, if anything does.
+        added: the matte of what was added to the region, if anything was. The masks include it.
     """
 
     masks: Indexed[np.ndarray]
@@ -82,15 +83,20 @@ class Region:
     is_object: bool = False
     named: str = ""
     kept: Indexed[np.ndarray] | None = None
+    added: Indexed[np.ndarray] | None = None
 
     @property
     def spools(self) -> list[MaskSpool]:
-        return [each for each in (self.masks, self.kept) if isinstance(each, MaskSpool)]
+        mattes = self.masks, self.kept, self.added
+        return [each for each in mattes if isinstance(each, MaskSpool)]
 
     def picked(self, frames: list[int]) -> Region:
         kept = None if self.kept is None else Picked(self.kept, frames)
+        added = None if self.added is None else Picked(self.added, frames)
         bounds = [self.bounds[row] for row in frames]
-        return replace(self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept)
+        return replace(
+            self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept, added=added
+        )
 
     def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
         """Return the mask of a frame, and what is kept in it."""

@@ -64,17 +64,18 @@ def reading_region(
         array: masks in place of those that are asked for.
     """
     request, clip, is_inverted = suited.request(asked), maker.clip, maker.recipe.region.invert
-    masks, kept = MaskSpool(), MaskSpool() if request.keep else None
+    masks = MaskSpool()
+    kept, added = (MaskSpool() if items else None for items in (request.keep, request.add))
     for made in (yield from maker.making(request, suited.by_frame, array)):
-        masks.add(made.region)
-        if kept is not None and made.kept is not None:
-            kept.add(made.kept)
+        for spool, matte in ((masks, made.region), (kept, made.kept), (added, made.added)):
+            if spool is not None and matte is not None:
+                spool.add(matte)
         yield MaskMade(len(masks), clip.length)
     is_object = request.object is not None and not is_inverted
     if (request.paths or array is not None) and takes_outlines(maker.recipe):
         is_object = is_thing(masks.bounds, clip.frame_size[1])
     chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
-    return Region(masks, masks.bounds, clip.frame_size, chosen, is_object, named, kept)
+    return Region(masks, masks.bounds, clip.frame_size, chosen, is_object, named, kept, added)
 
 
 def suited_regions(

@@ -1,7 +1,7 @@
 """Make the finished masks that a user asks for. Edits, exports, previews and the page's outline all do it here."""
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import repeat
 
@@ -40,10 +40,12 @@ class FrameMasks:
     Args:
         region: where the sound acts. It may overlap what is kept.
         kept: alpha of what stays in front; None if nothing is to be kept.
+        added: what was added to the region, which includes it; None if nothing is to be added.
     """
 
     region: np.ndarray
     kept: np.ndarray | None = None
+    added: np.ndarray | None = None
 
     @property
     def edited(self) -> np.ndarray:
@@ -80,13 +82,15 @@ class MaskMaker:
         masks = yield from self._masks(request, self.recipe.region, by_frame, array)
         if by_frame:
             masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
+        made = map(FrameMasks, masks)
         if request.add:
             added = yield from self._corrections(request.add, "add")
-            masks = (np.maximum(*pair) for pair in zip(masks, added, strict=True))
+            pairs = zip(masks, added, strict=True)
+            made = (FrameMasks(np.maximum(mask, more), added=more) for mask, more in pairs)
         if not request.keep:
-            return map(FrameMasks, masks)
+            return made
         kept = yield from self._corrections(request.keep, "keep")
-        return (_around_kept(request, *pair) for pair in zip(masks, kept, strict=True))
+        return (_around_kept(request, *pair) for pair in zip(made, kept, strict=True))
 
     def _corrections(self, items: Sequence[str], option: str) -> Making:
         """Unite what is added, or what is kept. Each has its own outline, and a mask of one frame is tracked."""
@@ -164,11 +168,12 @@ class MaskMaker:
             yield fitted
 
 
-def _around_kept(request: MaskRequest, mask: np.ndarray, kept: np.ndarray) -> FrameMasks:
+def _around_kept(request: MaskRequest, made: FrameMasks, kept: np.ndarray) -> FrameMasks:
     """Let a region that was found in the scene meet a kept object at its own outline. The parser's is larger."""
     is_found = request.object or request.region
     if not (is_found and any(MaskRequest.of_correction(text).object for text in request.keep)):
-        return FrameMasks(mask, kept)
+        return replace(made, kept=kept)
+    mask = made.region
     is_matte = request.object or has_alpha(request.region or "")
     side = 1 + 2 * max(1, round(SLIVER * min(mask.shape)))
     square = np.ones((side, side), np.uint8)
@@ -176,8 +181,8 @@ def _around_kept(request: MaskRequest, mask: np.ndarray, kept: np.ndarray) -> Fr
     solid = cv2.dilate(cv2.erode(figures, square), square, iterations=2)
     slivers = cv2.dilate(kept, square, iterations=2) * (1 - solid)
     if is_matte:
-        return FrameMasks(figures * (1 - slivers), kept)
-    return FrameMasks(np.maximum(mask, slivers - cv2.erode(kept, square)), kept)
+        return FrameMasks(figures * (1 - slivers), kept, made.added)
+    return FrameMasks(np.maximum(mask, slivers - cv2.erode(kept, square)), kept, made.added)
 
 
 def takes_outlines(recipe: Recipe) -> bool:

@@ -1,4 +1,4 @@
-"""Check the arguments of the Python API."""
+"""Check the arguments of the Python API, and warn its callers."""
 
 import difflib
 import inspect
@@ -12,6 +12,10 @@ from soundini.errors import ConfigError
 
 P = ParamSpec("P")
 R = TypeVar("R")
+
+
+class EditWarning(UserWarning):
+    """An edit may differ from what was asked for. The command line prints the same warnings."""
 
 
 def checked(function: Callable[P, R]) -> Callable[P, R]:

@@ -14,7 +14,7 @@ import numpy as np
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
-from soundini.editing.arguments import checked
+from soundini.editing.arguments import EditWarning, checked
 from soundini.editing.arrays import array_clip, as_sound, placed_sound, planning
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
@@ -296,7 +296,7 @@ class SoundEditor:
             pack, settings, clip, placed, asked, seconds=seconds, mask=array, terms=self.terms
         )
         for note in notes:
-            warnings.warn(str(note), stacklevel=2)
+            warnings.warn(str(note), EditWarning, stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):
             if warp_error is not None and isinstance(event, FrameDone):

@@ -6,7 +6,7 @@ import pytest
 
 import media_factory as make
 from cue_factory import cues_of, path_of, turned
-from soundini.scene.picture import WHOLE, within
+from soundini.scene.picture import WHOLE, has_bars, picture_edges, within
 
 HEIGHT, WIDTH = SIZE = 108, 192
 SCENE = make.texture(*SIZE, 1)
@@ -134,6 +134,55 @@ def with_logo(frame, _number):
 def test_writing_in_a_bar_is_not_the_picture(write, level):
     frame = write(np.pad(SCENE, ((80, 80), (0, 0), (0, 0)), constant_values=level), 255 - level)
     assert within(path_of([frame]).shots[0].edges, frame.shape) == np.s_[80:188, 0:WIDTH]
+
+
+LINES = ("We had walked for most of the long morning", "when the dog suddenly found her ball")
+
+
+def subtitled(frame, line, rows, color):
+    for row in rows:
+        cv2.putText(frame, line, (14, row), cv2.FONT_HERSHEY_DUPLEX, 0.5, color, 1, cv2.LINE_AA)
+        line = line[::-1]
+    return cv2.imdecode(cv2.imencode(".jpg", frame, (cv2.IMWRITE_JPEG_QUALITY, 70))[1], 1)
+
+
+@pytest.mark.parametrize(
+    ("rows", "color", "bars"),
+    [
+        ([208], (255, 255, 255), ((27, 27), (0, 0))),
+        ([18], (255, 255, 0), ((27, 27), (0, 0))),
+        ([192, 208], (0, 255, 255), ((38, 38), (0, 0))),
+        ([193, 209], (255, 255, 255), ((27, 27), (0, 0))),
+        ([208], (255, 120, 0), ((0, 0), (48, 48))),
+    ],
+    ids=["below", "above", "two lines", "across the edge", "pillarbox"],
+)
+@pytest.mark.parametrize("changes", [False, True])
+def test_subtitles_leave_the_bars_where_they_are(rows, color, bars, changes):
+    (top, _), (left, _) = bars
+    frame = np.pad(cv2.resize(SCENE, (384 - 2 * left, 216 - 2 * top)), (*bars, (0, 0)))
+    frames = [subtitled(frame.copy(), line, rows, color) for line in LINES[: 1 + changes]]
+    assert within(picture_edges(frames), frame.shape) == np.s_[top : 216 - top, left : 384 - left]
+
+
+def test_a_logo_and_a_column_of_writing_are_part_of_a_pillar():
+    frame = np.pad(cv2.resize(SCENE, (288, 216)), ((0, 0), (48, 48), (0, 0)))
+    cv2.circle(frame, (360, 24), 16, (230, 30, 30), -1)
+    frame = subtitled(frame, "HD", range(14, 216, 14), (255, 255, 255))
+    assert within(picture_edges([frame]), frame.shape) == np.s_[0:216, 48:336]
+
+
+def test_a_dark_shot_has_bars_despite_subtitles():
+    frame = subtitled(np.zeros((216, 384, 3), np.uint8), LINES[0], [208], (255, 255, 255))
+    assert has_bars(frame, (0, 0.125, 1, 0.875))
+    frame[-20:, :200] = 90
+    assert not has_bars(frame, (0, 0.125, 1, 0.875))
+
+
+def test_a_shot_gives_as_many_glimpses_as_are_asked_for():
+    (shot,) = path_of([SCENE] * 33).shots
+    found = [list(shot.glimpses(most)) for most in (2, 4, 9)]
+    assert found == [[0, 16], [0, 8, 16, 24], [0, 8, 16, 24, 32]]
 
 
 def test_a_ticker_may_end_a_bar_and_a_white_sky_is_none():

@@ -20,8 +20,12 @@ BAR_NOISE = 5
 """Grey levels by which compression makes a bar uneven."""
 EVEN_BAR = 0.8
 """Fraction of a bar that is black at least. The rest may be subtitles or a logo."""
-WRITTEN_BAR = 0.5
+WRITTEN_BAR = 0.3
 """The same if nothing in the bar touches the picture."""
+CLEAN_LINE = 0.95
+"""Fraction of a line that is black if it parts writing from the picture. Compression leaves ripples beside both."""
+STROKE = 0.02
+"""Widest stroke of writing, as a fraction of the frame's longer side."""
 OVERLAY = 0.35
 """Fraction of a frame that logos and captions cover at most, with their surroundings."""
 SAME_OVERLAY = 0.6
@@ -62,15 +66,26 @@ def picture_edges(frames: Sequence[np.ndarray]) -> Edges:
 
     Bars that are not black count only as a pair, since a sky or a wall can be as even.
     """
-    light = np.array([cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames], np.int16)
-    if (edges := _black_edges(light.max(0))) != WHOLE:
+    light = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
+    if (edges := _black_edges(light)) != WHOLE:
         return edges
-    edges = _black_edges(np.abs(light - light[0, 0, 0]).max(0))
+    edges = _black_edges([cv2.absdiff(each, np.full_like(each, light[0][0, 0])) for each in light])
     has_bar = np.not_equal(edges, WHOLE).tolist()
     return edges if has_bar in ([True, False] * 2, [False, True] * 2) else WHOLE
 
 
-def _black_edges(light: np.ndarray) -> Edges:
+def _erase_writing(light: np.ndarray) -> np.ndarray:
+    """Remove thin strokes that stand on black, with the ripples around them. A line of them is as straight as a picture's edge."""
+    side = 1 + 2 * max(1, round(STROKE * max(light.shape) / 2))
+    square = np.ones((side, side), np.uint8)
+    backdrop = cv2.morphologyEx(light, cv2.MORPH_OPEN, square)
+    is_stroke = (backdrop <= BLACK) & (light - backdrop > BLACK)
+    is_near = cv2.dilate(is_stroke.view(np.uint8), square) > 0
+    return np.where(is_near & (backdrop <= BLACK), backdrop, light)
+
+
+def _black_edges(frames: Sequence[np.ndarray]) -> Edges:
+    light = np.max([_erase_writing(frame) for frame in frames], 0).astype(np.int16)
     height, width = light.shape
     x, y, wide, high = cv2.boundingRect((light > BLACK).view(np.uint8))
     if min(wide / width, high / height) < SMALLEST_PICTURE:
@@ -107,15 +122,15 @@ def _bar(lines: np.ndarray) -> float:
         rise = lines[inner] - lines[max(0, outer - 1)]
         is_sharp = (rise > BAR_NOISE).mean() > STRAIGHT_EDGE and light[outer] < 0.2 * light[inner]
         bar = dark[: max(1, outer)]
-        is_apart = bar[-4 * RIM :].max() == 1
+        is_apart = bar[-4 * RIM :].max() >= CLEAN_LINE
         if is_sharp and bar.mean() >= (WRITTEN_BAR if is_apart else EVEN_BAR):
             return inner - float(np.clip(light[outer:inner] / light[inner], 0, 1).sum())
     return 0.0
 
 
 def has_bars(frame: np.ndarray, edges: Edges) -> bool:
-    """Return whether a frame is black outside some edges."""
-    is_lit = cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) > BLACK
+    """Return whether a frame is black outside some edges, but for writing."""
+    is_lit = _erase_writing(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)) > BLACK
     inside = is_lit[within(edges, is_lit.shape)]
     return is_lit.sum() - inside.sum() <= 0.01 * (is_lit.size - inside.size)
 

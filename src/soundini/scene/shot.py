@@ -90,9 +90,8 @@ class ShotFootage:
         return _decoded(self.copies[frame])
 
     def glimpses(self, most: int) -> dict[int, np.ndarray]:
-        """Return some of the copies, spread evenly, by their frames."""
-        frames = list(self.copies)
-        return {frame: self.copy(frame) for frame in frames[:: -(-len(frames) // most)]}
+        """Return ``most`` of the copies, or all if there are fewer, spread evenly, by their frames."""
+        return {frame: self.copy(frame) for frame in spread_evenly(list(self.copies), most)}
 
     @property
     def is_card(self) -> bool:
@@ -165,6 +164,12 @@ class ShotFootage:
         return roll.clip(-most, most) * (np.abs(roll).max() >= least)
 
 
+def spread_evenly(frames: Sequence[int], most: int) -> list[int]:
+    """Choose up to ``most`` frames, beginning with the first."""
+    count = min(most, len(frames))
+    return [frames[number * len(frames) // count] for number in range(count)]
+
+
 def shots_of(
     spans: Sequence[tuple[int, int]],
     frame_aspect: float,
@@ -189,7 +194,7 @@ def shots_of(
         kept = [n for n in kept if not (is_hidden[n] or overlays[n].any())] or kept
         contrasts = {n: float(light[n].std()) for n in kept}
         bright = [n for n in kept if contrasts[n] >= CLEAR * max(contrasts.values())]
-        samples = [_decoded(copies[n]) for n in bright[:: -(-len(bright) // SAMPLES)]]
+        samples = [_decoded(copies[n]) for n in spread_evenly(bright, SAMPLES)]
         edges = picture_edges(samples)
         # In a dark shot, the edge of a bar cannot be seen.
         if edges == WHOLE and shots and all(has_bars(each, shots[-1].edges) for each in samples):

@@ -178,9 +178,29 @@ def test_a_song_that_drives_an_effect_is_heard_and_sets_the_length(wav):
 
 
 def test_a_track_of_the_sound_that_drives_it_is_not_heard_twice(wav):
-    song = music(2.0)
-    _, heard, _ = planned(wav("song.wav", song), driven_by=wav("drums.wav", hits.impact(2.0)))
+    drums = hits.impact(2.0)
+    song = Sound(0.5 * music(2.0).samples + 0.4 * np.roll(drums.samples, 500), drums.sample_rate)
+    _, heard, _ = planned(wav("song.wav", song), driven_by=wav("drums.wav", drums))
     assert likeness(heard, song) > 0.99
+    _, heard, _ = planned("song.wav", driven_by="drums.wav", sound__volume=0)
+    assert likeness(heard, drums) > 0.99
+
+
+@pytest.mark.parametrize(
+    "quiet", [{"sound__volume": 0}, {"sound__volume": 0.01}, {"sound__gain": 0.01}]
+)
+@pytest.mark.parametrize("is_later", [False, True])
+def test_a_driver_of_the_same_length_keeps_its_level(wav, quiet, is_later):
+    song = music(2.0)
+    fire = {"sound": wav("fire.wav", sounds.crackle(2.0)), "driven_by": wav("song.wav", song)}
+    settings = {"effect__name": "fire", **quiet}
+    if is_later:
+        also = (AddedSound(**fire, recipe=FAST.replace(**settings)),)
+        _, heard, _ = planned(effect__name="rain", end="2s", also=also)
+    else:
+        _, heard, _ = planned(**fire, **settings)
+    assert likeness(heard, song) > 0.99
+    assert level(heard, 0, 2) == pytest.approx(level(song, 0, 2), rel=0.05)
 
 
 def test_a_sound_that_repeats_lasts_as_long_as_another_effect(wav):

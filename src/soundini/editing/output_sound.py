@@ -11,14 +11,14 @@ from soundini.cues.hits import hits_along
 from soundini.cues.strikes import least_strength
 from soundini.editing.edit import FileEdit
 from soundini.editing.passes import Pass
-from soundini.editing.sounds import are_one_recording
+from soundini.editing.sounds import SAME_LENGTH, are_one_recording
 from soundini.errors import MediaError, Message, Option
 from soundini.media.decoding import decode
 from soundini.media.loudness import full_level
 from soundini.media.output_sound import INAUDIBLE, AudioMode, mixed, pauses_of
-from soundini.media.sound import Sound
+from soundini.media.sound import Sound, fit_sound, resample
 from soundini.media.synthetic.synthetic import SYNTHETIC, sound_of
-from soundini.request.edit import NO_SOUND, SELF
+from soundini.request.edit import NO_SOUND, SELF, EditRequest
 from soundini.soundtrack.align import AlignedSound
 
 IN_STEP = 1e-3
@@ -27,6 +27,9 @@ _MUTED = 1e-6
 """Least volume of the video's own sound. At 0 it would be a pause, which the source fills."""
 _PAUSE_RATE = 1000
 """Moments a second at which it is decided whether any sound plays."""
+_MATCH_RATE, _MATCH_SECONDS = 16_000, 20
+_SAME_SOUND = 15
+"""Standard deviations of their correlation from which one sound is in another. Unrelated ones reach about 6."""
 
 
 class WrittenSound(NamedTuple):
@@ -127,13 +130,35 @@ def _sounds(edit: FileEdit) -> Iterator[tuple[str, AlignedSound, float]]:
     sounds = [(each.sound, one.track.aligned, True) for each, one in given]
     is_synthetic = edit.request.recipe.output.audio == "synthetic"
     for each, one in given:
-        if each.driven_by not in (None, each.sound) and not are_one_recording(each):
+        if each.driven_by not in (None, each.sound) and not _is_driver_heard(each, one):
             plays = [(name, s.config.offset, s.during) for name, s, _ in sounds]
             if (each.driven_by, one.driver.config.offset, one.driver.during) not in plays:
                 is_alone = each.sound == NO_SOUND and not is_synthetic
                 sounds.append((each.driven_by or "", one.driver, is_alone))
     for name, sound, is_set in sounds:
         yield name, sound, sound.config.gain * sound.config.volume if is_set else 1.0
+
+
+def _is_driver_heard(request: EditRequest, one: Pass) -> bool:
+    """Return whether a driver plays as a track of its sound. Equal length alone does not make it one."""
+    sound, driver = one.track.aligned.loudness[0], one.driver.loudness[0]
+    if sound is None or driver is None or not request.recipe.sound.volume:
+        return False
+    return are_one_recording(request) and _contains(sound, driver)
+
+
+def _contains(mix: Sound, part: Sound) -> bool:
+    """Return whether two sounds correlate far more than unrelated ones with their spectra would, at some small delay."""
+    loudest = np.abs(part.samples[0]).argmax() / part.sample_rate
+    begin, seconds = max(0.0, loudest - _MATCH_SECONDS / 2), min(_MATCH_SECONDS, part.duration)
+    around = (fit_sound(sound, seconds, offset_s=-begin).mono() for sound in (mix, part))
+    both = [resample(sound, _MATCH_RATE).samples[0] for sound in around]
+    delay = round(SAME_LENGTH * _MATCH_RATE)
+    count = 1 << (max(map(len, both)) + delay).bit_length()
+    cross = np.fft.rfft(both[0], count) * np.fft.rfft(both[1], count).conj()
+    # Half whitened, or a note that both happen to play would outweigh all else.
+    likeness = np.fft.irfft(cross / np.sqrt(np.abs(cross) + 1e-12), count)
+    return bool(np.abs(np.roll(likeness, delay)[: 2 * delay]).max() > _SAME_SOUND * likeness.std())
 
 
 def _synthetic(one: Pass) -> Sound | None:

@@ -394,6 +394,8 @@ class RegionConfig(Section):
     """Padding around the region, as a share of its size."""
     feather: float = Field(default=0.1, ge=0, le=1)
     """Width of the soft edge, as a share of the region's smaller side."""
+    explicit_feather: bool = False
+    """Feather also what has an outline of its own, such as an object. Giving ``feather`` turns this on."""
     tight: bool = False
     """Parts of the scene that are given by name keep their own outline, without a feather."""
     fill: Literal["auto"] | bool = False
@@ -407,6 +409,12 @@ class RegionConfig(Section):
     """Label to edit in a mask with several objects; 0 for all of them."""
     track: bool = False
     """Move still masks along with the picture, by optical flow."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _note_feather(cls, given: Any) -> Any:
+        is_dict = isinstance(given, dict)
+        return {"explicit_feather": "feather" in given, **given} if is_dict else given
 
 
 class WindowConfig(Section):
@@ -576,7 +584,8 @@ class Recipe(Section):
     def implied_by(self, names: Iterable[str]) -> dict[str, Any]:
         """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
         turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
-        return {"method": "soundini"} if turns_on else {}
+        implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
+        return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
 
 
 def is_of_sampling(name: str) -> bool:

@@ -49,6 +49,7 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "window.warm", False),
     (3, "region.fill", False),
     (3, "mattes", "quick"),
+    (3, "region.explicit_feather", False),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

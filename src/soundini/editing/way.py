@@ -221,7 +221,8 @@ def _on(
 ) -> EditRequest:
     """Return a request for other models, with the settings that suit the way of each sound."""
     recipes, added = [], []
-    for one, way, own in zip(request.each, ways, heard, strict=True):
+    masks = (request.mask, *(more.mask for more in request.also))  # without what they inherit
+    for one, way, own, mask in zip(request.each, ways, heard, masks, strict=True):
         is_partly_drawn = any(e.weight and e.effect != NO_EFFECT and not e.is_sampled for e in own)
         if way == "material" or (_has_material(own) and not is_partly_drawn):
             recipes.append(carried_over(one.recipe, one.models, models))
@@ -231,7 +232,7 @@ def _on(
         if _has_material(own):
             rest = carried_over(one.recipe, one.models, models).replace(sound__passages="undrawn")
             added.append(
-                AddedSound(sound=one.sound, driven_by=one.driven_by, mask=one.mask, recipe=rest)
+                AddedSound(sound=one.sound, driven_by=one.driven_by, mask=mask, recipe=rest)
             )
     request = request.with_recipes(recipes)
     return request.model_copy(update={"models": models, "also": (*request.also, *added)})

@@ -105,13 +105,6 @@ def test_points_parts_and_masks_are_told_apart(given, texts, kinds):
     assert [key for each in mask.corrections for key in each.model_fields_set] == kinds
 
 
-def test_later_sounds_keep_what_the_first_keeps_unless_it_is_their_region():
-    also = [{"sound": "a.wav"}, {"sound": "b.wav", "mask": {"region": "animal", "keep": "sky"}}]
-    keep = ("animal", "3=erased.png")
-    request = EditRequest(video="in.mp4", output="out.mp4", mask={"keep": keep}, also=also)
-    assert [each.mask.keep for each in request.each] == [keep, ("animal",), ("sky",)]
-
-
 def test_a_recipe_keeps_its_masks_when_it_moves_and_takes_more():
     Path("masks").mkdir()
     for frame in range(len(FRAMES)):
@@ -140,13 +133,12 @@ def test_a_row_of_a_batch_keeps_beside_its_mask(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("kept", "said"),
     [
-        ("sky", "no sky is seen"),
         ("dog", "'dog' is unknown"),
         ("gone.png", "does not exist"),
         ("900,20", "outside the 160x96 frame"),
     ],
 )
-def test_a_mark_on_nothing_gets_one_line(kept, said, capsys):
+def test_a_wrong_correction_gets_one_line(kept, said, capsys):
     assert main(["edit", "in.mp4", "--effect", "rain", "--keep", kept, "-o", "out.mp4"]) == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert said in line

@@ -15,7 +15,7 @@ from strange_masks import DISC, INSIDE, LEFT, PALETTE, SIZE, SOFT, indices, save
 def test_every_index_of_a_palette_is_an_object(tmp_path):
     source = still(save(tmp_path / "davis.png", indices(), "P", PALETTE))
     assert np.array_equal(source.still, DISC)
-    assert "holds the labels 1, 2; all of them are edited, region.label picks one" in str(
+    assert "holds the labels 1, 2; all of them are used, region.label picks one" in str(
         source.notes[0]
     )
     one = still(tmp_path / "davis.png", label=1)
@@ -118,7 +118,7 @@ def test_several_colours_on_black_are_objects(tmp_path):
     save(tmp_path / "m.png", np.array(PALETTE, np.uint8).reshape(-1, 3)[indices()])
     source = still(tmp_path / "m.png")
     assert np.array_equal(source.still, DISC)
-    assert "holds 2 colours; all but black is edited" in str(source.notes[0])
+    assert "holds 2 colours; all but black is used" in str(source.notes[0])
     with pytest.raises(MaskError, match="is in colour and has no labels"):
         still(tmp_path / "m.png", label=1)
 

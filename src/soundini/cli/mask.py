@@ -24,7 +24,7 @@ from soundini.cli.options import (
 )
 from soundini.config.presets import load_preset, override
 from soundini.errors import ConfigError, Message
-from soundini.request.edit import EditRequest
+from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.mattes import with_mattes
 
 if TYPE_CHECKING:
@@ -42,8 +42,8 @@ class _MaskCommand:
     mask_flags: MaskFlags = field(default_factory=MaskFlags)
 
     def request(self, output: Path | None, example: str) -> EditRequest:
-        asked = self.mask.request()
-        if self.clip.video is None or output is None or asked is None:
+        asked = self.mask.request(MaskRequest())
+        if self.clip.video is None or output is None or asked == MaskRequest():
             raise ConfigError(
                 "name a VIDEO, an output (-o {example}) and what to edit: "
                 "--object, --region, --mask, --box, --ellipse, --polygon or --whole-frame",
@@ -136,7 +136,7 @@ class MaskExport(_MaskCommand):
                 keep_pictures(request.output, video, part, are_masks=True)
         notes: list[Message] = []
         with _masks(request, notes) as (info, reader, spool):
-            masks, footage = (spool[row] for row in range(len(spool))), reader.read(None)
+            masks, footage = iter(spool), reader.read(None)
             notes += write_masks(request.output, info, masks, footage.frames[0], footage.times)
         print(f"{request.output}: the masks of frames {footage.frames[0]} to {footage.frames[-1]}")
         return 0

@@ -42,6 +42,8 @@ from soundini.request.starting import (
 )
 
 _CHOICE = "|"
+_NONE = "none"
+_UNCORRECTED = {"keep": (), "add": ()}
 OF_ALL = ("compute.", "output.", "joint.", "mattes")
 """Prefixes of settings that all sounds of an edit share."""
 FLAG_OF = {key: flag for flag, key in (MASK_FLAGS | EDIT_FLAGS).items()}
@@ -165,21 +167,19 @@ class MaskOptions:
     """Edit everything."""
     keep: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
     """What stays in front of the edit, and takes only its light: an object as for --object, parts such as animal, or a mask.
-    FRAME=PATH is tracked through its shot. May be repeated."""
+    FRAME=PATH is tracked through its shot. May be repeated; none drops what a recipe keeps."""
     add: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
     """What joins the region, named in the same way."""
 
-    def request(self, stored: MaskRequest | None = None) -> MaskRequest | None:
-        """Return the request for a mask, or None if no option was given. Corrections alone go with a stored region."""
-        shapes = {name: value for name, value in vars(self).items() if name != "mask"}
-        asked = MaskRequest(paths=self.mask, **shapes)
-        if asked == MaskRequest():
-            return None
-        return (
-            stored.corrected(asked)
-            if stored and not (asked.has_region or asked.whole_frame)
-            else asked
-        )
+    def request(self, stored: MaskRequest) -> MaskRequest:
+        """Return a stored request with the options. A region replaces its region, and corrections join its own."""
+        given = {name: value for name, value in vars(self).items() if name != "mask"}
+        for name in _UNCORRECTED:
+            before = () if _NONE in given[name] else getattr(stored, name)
+            given[name] = [text for text in (*before, *given[name]) if text != _NONE]
+        asked = MaskRequest(paths=self.mask, **given)
+        names_region = asked.model_copy(update=_UNCORRECTED) != MaskRequest()
+        return (asked if names_region else stored).model_copy(update=_UNCORRECTED).corrected(asked)
 
 
 @dataclass(frozen=True)
@@ -253,6 +253,8 @@ class EditOptions:
 
         options = self.recipe
         stored = read_request(options.recipe) if options.recipe is not None else {}
+        if "video" in stored and self.clip.start is not None:
+            stored |= _with_timed_marks(EditRequest.model_validate(stored), self.clip)
         mask = self.mask.request(MaskRequest.model_validate(stored.get("mask", {})))
         prior = options.prior or (None if options.models else stored.get("prior"))
         offer_models(prior, options.listener or stored.get("listener"))
@@ -296,6 +298,22 @@ class EditOptions:
         return record.unpack_masks(request)
 
 
+def _with_timed_marks(stored: EditRequest, clip: ClipOptions) -> dict[str, Any]:
+    """Tie the marks of a recipe to its own first frame, for another part of the same video."""
+    from soundini.media.photograph import open_pictures
+    from soundini.request.part import part_bounds
+
+    if (
+        clip.start == stored.start
+        or (clip.video or stored.video).resolve() != stored.video.resolve()
+    ):
+        return {}
+    with open_pictures(stored.video) as video:
+        first, _ = part_bounds(video, stored.start, None)
+    also = [more.model_copy(update={"mask": more.mask.marked_at(first)}) for more in stored.also]
+    return {"mask": stored.mask.marked_at(first), "also": also}
+
+
 def _what_is_asked(request: EditRequest) -> list[object]:
     """Return all of a request on which the ways of its sounds depend."""
     names = [n for n in setting_names(Recipe) if n in (*SUBJECTS, "seed", "method") or is_tuning(n)]
@@ -319,19 +337,16 @@ def _effects(commands: Sequence[Any], settings: dict[str, Any]) -> list[AddedSou
         options = command.recipe
         if any((options.recipe, options.preset, options.models, options.prior, options.listener)):
             raise ConfigError("name the recipe, the preset and the models before the first --and")
-        given = {
-            "sound": options.sound,
-            "driven_by": options.driven_by,
-            "mask": command.mask.request(effects[number].mask if number < len(effects) else None),
-        }
-        given = {name: value for name, value in given.items() if value is not None}
-        if number < len(effects):
-            effect = effects[number].model_copy(update=given)
-        else:
-            effect = AddedSound(**given, recipe=recipe_of_next_sound(settings["recipe"]))
-            effects.append(effect)
+        if number == len(effects):
+            effects.append(AddedSound(recipe=recipe_of_next_sound(settings["recipe"])))
+        effect = effects[number]
         recipe = with_options(effect.recipe, parse_assignments(own))
-        effects[number] = effect.model_copy(update={"recipe": recipe})
+        named = {"sound": options.sound, "driven_by": options.driven_by}
+        given = {name: value for name, value in named.items() if value is not None}
+        mask = command.mask.request(effect.mask)
+        effects[number] = effect = effect.model_copy(
+            update={**given, "mask": mask, "recipe": recipe}
+        )
         if not (effect.sound or recipe.effect.name or recipe.guidance.words):
             raise ConfigError("name a sound after --and, such as: --and --sound rain.wav")
     return effects

@@ -1,38 +1,28 @@
-"""Read frames and sounds that are given as arrays, and plan their edit, by the same rules as files."""
+"""Read frames and sounds that are given as arrays, by the same rules as files."""
 
-from __future__ import annotations
-
-from collections.abc import Generator, Iterator
+from collections.abc import Iterator
 from fractions import Fraction
-from functools import partial
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import numpy as np
 
-from soundini.base.generators import map_events
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
-from soundini.editing.inputs import refining, wants_exact_figures
-from soundini.editing.passes import Pass, plan_pass
-from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
-from soundini.editing.warnings import misses
-from soundini.errors import MediaError, Message
-from soundini.events import MaskMade
+from soundini.errors import MediaError
 from soundini.masks.clip import ClipToMask
-from soundini.masks.requested import MaskMaker
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
 from soundini.media.video import VideoFrame
-from soundini.models.pack import Pack
-from soundini.request.edit import MaskRequest
-from soundini.request.mattes import chosen_mattes, fills_outlines
+from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.mattes import matte_source
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.timeline import plays_of
 
-if TYPE_CHECKING:
-    from soundini.paper.sampling.window import OwnTerm
+
+def array_request(recipe: Recipe, mask: MaskRequest, models: str) -> EditRequest:
+    """Return a request that names no files."""
+    return EditRequest(video=Path(), output=Path(), mask=mask, recipe=recipe, models=models)
 
 
 def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask:
@@ -51,7 +41,9 @@ def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask
             )
 
     reader, size = FootageReader(decode, matte_source(models)), (frames.shape[1], frames.shape[2])
-    return ClipToMask(reader=reader, given_size=size, frame_size=size, length=len(frames))
+    return ClipToMask(
+        reader=reader, models=models, given_size=size, frame_size=size, length=len(frames)
+    )
 
 
 def placed_sound(sound: Sound | None, recipe: Recipe, count: int, frame_rate: float) -> PlacedSound:
@@ -71,35 +63,3 @@ def as_sound(sound: Sound | np.ndarray, sample_rate: int | None) -> Sound:
     if not np.isfinite(samples).all():
         raise MediaError("the sound has values that are not finite; correct or cut them")
     return Sound(samples, sample_rate)
-
-
-def planning(
-    pack: Pack,
-    recipe: Recipe,
-    clip: ClipToMask,
-    sound: PlacedSound,
-    asked: MaskRequest,
-    *,
-    seconds: float,
-    mask: np.ndarray | None,
-    terms: tuple[OwnTerm, ...],
-) -> Generator[MaskMade, None, tuple[Pass, list[Message]]]:
-    """Find the region and plan the pass. Also return what the caller should be warned of."""
-    notes: list[Message] = []
-    mattes = chosen_mattes(recipe.mattes, fills_outlines(recipe, asked, pack.models), notes)
-    settings = recipe.replace(mattes=mattes)
-    plain = yield from refining(clip, settings, follows=wants_exact_figures(settings, asked))
-    suited = SuitedRegions()
-    if mask is None and not asked.has_region:
-        suited = suited_regions(pack, settings, sound, (0, seconds), clip.reader)
-    if asked.has_region or suited.names:
-        settings = settings.replace(region__spread=True)
-    maker = MaskMaker(clip, settings, notes if suited.request(asked).follows_objects else [])
-    reading = reading_region(maker, asked, suited, mask)
-    region = yield from map_events(reading, lambda event: event if event.is_following else None)
-    planned = plan_pass(pack, settings, clip.reader.read(None), region, sound, terms=terms)
-    if planned.covers_ground and chosen_mattes(recipe.mattes, True, []) != mattes:
-        clip.reader.footage = plain or clip.reader.footage
-        again = partial(planning, seconds=seconds, mask=mask, terms=terms)
-        return (yield from again(pack, recipe.replace(mattes="fine"), clip, sound, asked))
-    return planned, [*notes, *misses(planned)]

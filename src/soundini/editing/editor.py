@@ -11,17 +11,19 @@ from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
+from soundini.base.generators import map_events
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
 from soundini.editing.arguments import EditWarning, checked
-from soundini.editing.arrays import array_clip, as_sound, placed_sound, planning
+from soundini.editing.arrays import array_clip, array_request, as_sound, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
+from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways, with_names_resolved
-from soundini.errors import ConfigError, needing_torch
+from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
 from soundini.media.sound import Sound
 from soundini.models.config import EMBEDDED
@@ -63,6 +65,7 @@ _OF_ONE_SOUND = (
     "times",
     "during",
 )
+_OF_MASK = ("region", "object", "keep", "add")
 
 
 @dataclass(frozen=True, eq=False)
@@ -172,6 +175,7 @@ class SoundEditor:
         region: str | None = None,
         object: Marks | None = None,
         keep: Corrections = (),
+        add: Corrections = (),
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -189,27 +193,10 @@ class SoundEditor:
         Returns:
             The edited frames and the figures of the edit.
         """
+        given = {name: value for name, value in locals().items() if name != "self"}
         out = np.array(frames)
         end: EditDone | None = None
-        for event in self.stream(
-            frames,
-            sound,
-            mask=mask,
-            region=region,
-            object=object,
-            keep=keep,
-            frame_rate=frame_rate,
-            sample_rate=sample_rate,
-            recipe=recipe,
-            seed=seed,
-            heard_as=heard_as,
-            effect=effect,
-            text=text,
-            place=place,
-            size=size,
-            times=times,
-            during=during,
-        ):
+        for event in self.stream(**given):
             if isinstance(event, FrameDone):
                 out[event.index] = event.rgb
             elif isinstance(event, EditDone):
@@ -226,6 +213,7 @@ class SoundEditor:
         region: str | None = None,
         object: Marks | None = None,
         keep: Corrections = (),
+        add: Corrections = (),
         frame_rate: float = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
@@ -248,6 +236,7 @@ class SoundEditor:
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             object: what is followed instead, as in :func:`soundini.edit_file`.
             keep: what stays in front, likewise.
+            add: what joins the region, likewise.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
             recipe: settings, or the name of a preset.
@@ -266,18 +255,9 @@ class SoundEditor:
             MaskError: the mask is empty or of another size.
             ConfigError: ``heard_as`` cannot be read, or names what the models do not know.
         """
+        given = dict(locals())
         models = self._pack.models
-        settings = _with_arguments(
-            _recipe(models, recipe),
-            seed=seed,
-            heard_as=heard_as,
-            effect=effect,
-            text=text,
-            place=place,
-            size=size,
-            times=times,
-            during=during,
-        )
+        settings = _with_arguments(_recipe(models, recipe), given)
         settings = with_names_resolved(settings, models, has_sound=sound is not None)
         clip = array_clip(frames, frame_rate, models)
         heard = None if sound is None else as_sound(sound, sample_rate)
@@ -287,14 +267,16 @@ class SoundEditor:
             if self.terms or settings.guidance.words or is_sampled(settings, models)
             else self._pack
         )
-        asked = settings_from({"region": region, "object": object, "keep": keep}, MaskRequest)
+        asked = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
         array = None if mask is None else np.asarray(mask)
-        seconds = len(frames) / frame_rate
-        planned, notes = yield from planning(
-            pack, settings, clip, placed, asked, seconds=seconds, mask=array, terms=self.terms
+        request, span = array_request(settings, asked, models), (0, len(frames) / frame_rate)
+        notes: list[Message] = []
+        work = planning(
+            request, clip, [(placed, None)], span, lambda: pack, notes, self.terms, array
         )
+        _, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in notes:
             warnings.warn(str(note), EditWarning, stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
@@ -461,6 +443,7 @@ def edit_file(
         ... ).name
         'burning.recipe.json'
     """
+    given = dict(locals())
     if any(more.keys().isdisjoint(("sound", "effect", "text")) for more in also):
         raise ConfigError("edit_file: each of also names a sound of its own")
     written = output if output is not None else layer
@@ -479,34 +462,8 @@ def edit_file(
         listener and str(listener),
         {"recipe": recipe} if isinstance(recipe, Recipe) else None,
     )
-    settings = _with_arguments(
-        fields["recipe"],
-        seed=seed,
-        amount=amount,
-        strength=strength,
-        heard_as=heard_as,
-        effect=effect,
-        text=text,
-        place=place,
-        size=size,
-        times=times,
-        during=during,
-    )
-    first = _effect(
-        settings,
-        sound=sound,
-        mask=mask,
-        box=box,
-        ellipse=ellipse,
-        polygon=polygon,
-        whole_frame=whole_frame,
-        region=region,
-        object=object,
-        keep=keep,
-        add=add,
-        driven_by=driven_by,
-        paths=paths,
-    )
+    own = {name: given[name] for name in ("sound", "driven_by", "mask", *MaskRequest.model_fields)}
+    first = _added_sound(_with_arguments(fields["recipe"], given), **own)
     request = EditRequest(
         **dict(first),
         video=Path(video),
@@ -518,7 +475,7 @@ def edit_file(
         listener=fields["listener"],
         start=_bound(start),
         end=_bound(end),
-        also=tuple(_effect(recipe_of_next_sound(settings), **more) for more in also),
+        also=tuple(_added_sound(recipe_of_next_sound(first.recipe), **more) for more in also),
     )
     keep_earlier_layer(request, open_source)
     if encoder is None:
@@ -533,12 +490,13 @@ def _recipe(models: str, recipe: Recipe | str) -> Recipe:
     return recipe if isinstance(recipe, Recipe) else preset_for(models, recipe)
 
 
-def _with_arguments(recipe: Recipe, **given: Any) -> Recipe:
-    """Return a recipe with the settings that are given by their short names."""
-    return with_values(recipe, {OF_EDIT[name]: v for name, v in given.items() if v is not None})
+def _with_arguments(recipe: Recipe, given: Mapping[str, Any]) -> Recipe:
+    """Return a recipe with those of some arguments that are short names of settings."""
+    values = {OF_EDIT[name]: v for name, v in given.items() if name in OF_EDIT and v is not None}
+    return with_values(recipe, values)
 
 
-def _effect(
+def _added_sound(
     recipe: Recipe,
     *,
     sound: str | Path = NO_SOUND,
@@ -557,7 +515,7 @@ def _effect(
         sound=str(sound),
         driven_by=None if driven_by is None else str(driven_by),
         mask=settings_from({"paths": tuple(map(str, paths)), **others}, MaskRequest),
-        recipe=_with_arguments(recipe, **own),
+        recipe=_with_arguments(recipe, own),
     )
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Generator, Iterator, MutableMapping
+from collections.abc import Callable, Generator, Iterator, MutableMapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import cache
@@ -13,31 +14,35 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from soundini.base.resize import size_within
-from soundini.config.recipe import Recipe
+from soundini.cues.sheet import shown_classes
 from soundini.editing.edit import FileEdit
-from soundini.editing.passes import Pass, plan_pass
+from soundini.editing.passes import Pass, plan_pass, track_of
 from soundini.editing.regions import SuitedRegions, reading_region, suited_regions
 from soundini.editing.sounds import load_sounds, sound_notes
 from soundini.editing.source import open_source
 from soundini.editing.warnings import misses
+from soundini.effects.registry import all_effects
 from soundini.errors import MediaError, Message, SoundiniError
 from soundini.events import MaskMade
 from soundini.masks.clip import ClipToMask
 from soundini.masks.requested import MaskMaker
+from soundini.masks.spool import MaskSpool
 from soundini.media.color import COMMON, RGB
 from soundini.media.notes import input_notes
 from soundini.media.photograph import Photograph
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
+from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
-from soundini.request.edit import EditRequest, MaskRequest
+from soundini.request.edit import EditRequest, way_of
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
 from soundini.request.paths import keyed_path
 from soundini.scene.fine_mattes import FineMattes
-from soundini.scene.footage import Footage, FootageReader, footage_reader, no_frame
+from soundini.scene.footage import Footage, footage_reader, moments_of, no_frame
 from soundini.scene.objects.followed import follow_figures
 from soundini.scene.tracking import FLOW_SIDE
+from soundini.soundtrack.align import PlacedSound
 
 if TYPE_CHECKING:
     from soundini.paper.sampling.window import OwnTerm
@@ -77,20 +82,23 @@ def reading_edit(
     """
     reading = reading or Reading()
     load = cache(load)
-    passes: list[Pass] = []
     with open_source(request) as reader:
-        part = _Part.of(request, reader, reading)
+        key = key_of(reader, request.start, request.end)
+        span = whole = _span(request, reader, *key[1:])
+        if reading.excerpt is not None:
+            span = _span(request, reader, reading.excerpt.start, reading.excerpt.stop)
+        clip = _clip_of(request, reader, reading)
+        plain = clip.reader.mattes
         is_still = isinstance(reader, Photograph)
         notes = list(reader.notes if is_still else _video_notes(request, reader.info))
-        asked, request = request, with_mattes(request, notes)
-        plain = yield from _refining(request, part)
-        for alone in request.each:
-            reading_pass = _read_pass(alone, part, load, notes, bool(request.also), terms)
-            passes.append((yield from reading_pass))
-            notes += misses(passes[-1]) if reading.excerpt is None else ()
-    reading.known[part.key] = plain or passes[0].footage
-    times = [Fraction(time) for time in passes[0].footage.times]
-    edit = FileEdit(
+        sounds = [load_sounds(alone, reader, whole[0], span) for alone in request.each]
+        notes += (note for alone in request.each for note in sound_notes(alone))
+        request, passes = yield from planning(request, clip, sounds, span, load, notes, terms)
+    footage = passes[0].footage
+    unrefined = footage if footage.mattes is plain else replace(footage, mattes=plain)
+    reading.known[key[0], clip.first, clip.stop] = unrefined
+    times = [Fraction(time) for time in footage.times]
+    return FileEdit(
         request=request,
         pack=load(),
         info=reader.info,
@@ -101,132 +109,121 @@ def reading_edit(
         side=reading.side,
         notes=tuple(dict.fromkeys(notes)),
     )
-    if (heard := with_mattes(asked, [], covers_ground=edit.covers_ground)) == request:
-        return edit
-    edit.close()  # the sound brings a sea or the like, which is planned with the fine mattes
-    return (yield from reading_edit(heard, load, reading, terms))
+
+
+def planning(
+    request: EditRequest,
+    clip: ClipToMask,
+    sounds: Sequence[tuple[PlacedSound, PlacedSound | None]],
+    span: tuple[float, float],
+    load: Callable[[], Pack],
+    notes: list[Message],
+    terms: tuple[OwnTerm, ...] = (),
+    array: np.ndarray | None = None,
+) -> Generator[MaskMade, None, tuple[EditRequest, list[Pass]]]:
+    """Choose the mattes, make the masks of each sound, and plan its pass. The frames are those of a file or of an array.
+
+    Args:
+        sounds: each sound, and the one that drives it.
+        span: seconds at which the frames begin and end.
+        array: masks in place of those of the request.
+
+    Returns:
+        The request with the mattes that were chosen, and the passes.
+    """
+    covers_ground = False
+    if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
+        footage = yield from clip.reading()
+        heard = zip(request.each, sounds, strict=True)
+        covers_ground = any(_covers_ground(one, sound, footage, load) for one, (sound, _) in heard)
+    request = with_mattes(request, notes, covers_ground=covers_ground)
+    yield from _refining(request, clip)
+    passes: list[Pass] = []
+    resolved: dict[object, MaskSpool] = {}
+    own = (each.mask for each in (request, *request.also))
+    for alone, asked, (sound, driver) in zip(request.each, own, sounds, strict=True):
+        recipe, mask, suited = alone.recipe, alone.mask, SuitedRegions()
+        maker = MaskMaker(clip, recipe, notes, resolved)
+        if array is None and not (mask.has_region or mask.whole_frame):
+            kept = yield from maker.resolving(mask.keep, "keep")
+            suited = suited_regions(load(), recipe, sound, span, clip.reader, kept)
+        if clip.whole is not None and recipe.region.track:
+            excerpt = (None, *range(clip.first, clip.stop or 0))
+            inside = tuple(text for text in mask.paths if keyed_path(text)[0] in excerpt)
+            mask = mask.model_copy(update={"paths": inside or mask.paths})
+        inherited = [text for text in mask.keep if text not in asked.keep]
+        region = yield from reading_region(maker, mask, suited, array, inherited)
+        try:
+            footage = clip.reader.read(FLOW_SIDE)
+            passes.append(plan_pass(load(), recipe, footage, region, sound, driver, terms=terms))
+        except SoundiniError as error:
+            if alone.driven_by is not None:
+                error.add_note(f"the effect follows {alone.driven_by}")
+            elif request.also and alone.sound:
+                error.add_note(f"the sound is {alone.sound_path}")
+            raise
+        notes += misses(passes[-1]) if clip.whole is None else ()
+    return request, passes
 
 
 def making_masks(
-    request: EditRequest, reader: Video, notes: list[Message], side: int | None = None
+    request: EditRequest, source: Video | ClipToMask, notes: list[Message], side: int | None = None
 ) -> Generator[MaskMade, None, tuple[ClipToMask, Iterator[np.ndarray]]]:
-    """Return what the first sound of a request edits in each frame, and read no sound. The video has to stay open.
+    """Return what the first sound of a request edits in each frame, and read no sound. A video has to stay open.
 
     Args:
-        side: most pixels of a side of the masks.
+        side: most pixels of a side of the masks of a video.
     """
-    part = _Part.of(request, reader, Reading(side=side))
-    yield from _refining(request, part)
-    clip = part.clip(request.mask)
+    clip = _clip_of(request, source, Reading(side=side)) if isinstance(source, Video) else source
+    yield from _refining(request, clip)
     masks = yield from MaskMaker(clip, request.recipe, notes).making(request.mask)
-    return clip, (each.edited for each in masks)
+    return clip, masks.edited()
 
 
-@dataclass(frozen=True)
-class _Part:
-    """The frames that are read.
-
-    Args:
-        span: seconds at which they begin and end.
-        began: second at which the edited part begins, which is earlier for an excerpt.
-        whole: the first frame of that part, and one past its last or None.
-    """
-
-    reader: Video
-    reading: Reading
-    key: FootageKey
-    source: FootageReader
-    span: tuple[float, float]
-    began: float
-    whole: tuple[int, int | None]
-
-    @classmethod
-    def of(cls, request: EditRequest, reader: Video, reading: Reading) -> _Part:
-        key = key_of(reader, request.start, request.end)
-        bounds = key[1:]
-        span = whole = _span(request, reader, *bounds)
-        if (excerpt := reading.excerpt) is not None:
-            key = key[0], excerpt.start, excerpt.stop
-            span = _span(request, reader, *key[1:])
-        source = footage_reader(reader.info, *key[1:], request.models, reading.known.get(key))
-        return cls(reader, reading, key, source, span, whole[0], bounds)
-
-    def clip(self, mask: MaskRequest) -> ClipToMask:
-        """Describe it for some masks. Those of a photograph refer to the size at which it was taken."""
-        info, (_, first, stop) = self.reader.info, self.key
-        given = self.reader
-        if isinstance(given, Photograph) and (mask.has_region or mask.corrections):
-            given = given.as_taken()
-        ends = [end for end in (info.frame_count, stop) if end is not None]
-        return ClipToMask(
-            reader=self.source,
-            given_size=(given.info.height, given.info.width),
-            frame_size=size_within((info.height, info.width), self.reading.side or math.inf),
-            side=self.reading.side,
-            video=given,
-            first=first,
-            stop=stop,
-            whole=self.whole,
-            length=max(1, min(ends) - first) if ends else None,
-        )
+def _clip_of(request: EditRequest, video: Video, reading: Reading) -> ClipToMask:
+    """Describe the frames that are read. The masks of a photograph refer to the size at which it was taken."""
+    info, excerpt = video.info, reading.excerpt
+    part = key_of(video, request.start, request.end)[1:]
+    first, stop = part if excerpt is None else (excerpt.start, excerpt.stop)
+    known = reading.known.get((info.path, first, stop))
+    given = video.as_taken() if isinstance(video, Photograph) else video
+    ends = [end for end in (info.frame_count, stop) if end is not None]
+    return ClipToMask(
+        reader=footage_reader(info, first, stop, request.models, known),
+        models=request.models,
+        given_size=(given.info.height, given.info.width),
+        frame_size=size_within((info.height, info.width), reading.side or math.inf),
+        side=reading.side,
+        video=given,
+        first=first,
+        stop=stop,
+        whole=None if excerpt is None else part,
+        length=max(1, min(ends) - first) if ends else None,
+    )
 
 
-def _refining(request: EditRequest, part: _Part) -> Generator[MaskMade, None, Footage | None]:
-    follows = any(wants_exact_figures(alone.recipe, alone.mask) for alone in request.each)
-    return refining(part.clip(MaskRequest()), request.recipe, follows=follows)
+def _covers_ground(
+    request: EditRequest, sound: PlacedSound, footage: Footage, load: Callable[[], Pack]
+) -> bool:
+    """Return whether a sound brings a sea or the like."""
+    recipe = request.recipe
+    if request.models == EMBEDDED or way_of(recipe, request.models) == "effect":
+        with suppress(SoundiniError):  # planning says what is wrong, and with which sound
+            track = track_of(load(), recipe, sound.along(*moments_of(footage.times)))
+            shown = map(all_effects().get, shown_classes(track.meant, recipe.sound.typical)[0])
+            return any(effect and "ground" in effect.needs for effect in shown)
+    return False
 
 
-def refining(
-    clip: ClipToMask, recipe: Recipe, *, follows: bool
-) -> Generator[MaskMade, None, Footage | None]:
-    """Give a clip its fine mattes and its followed figures. Return the footage as it was, or None if it stays so."""
-    if recipe.mattes != "fine" and not follows:
-        return None
-    plain = yield from clip.reading()
-    if recipe.mattes == "fine":
+def _refining(request: EditRequest, clip: ClipToMask) -> Generator[MaskMade, None, None]:
+    """Give a clip its fine mattes and its followed figures. An edit of one object needs only its own matte."""
+    if request.recipe.mattes == "fine":
+        plain = yield from clip.reading()
         video = None if clip.video is None else clip.video.info.path
         clip.reader.footage = replace(plain, mattes=FineMattes(plain, video))
-    if follows:
-        yield from follow_figures(clip.reader, recipe.compute.device)
-    return plain
-
-
-def wants_exact_figures(recipe: Recipe, mask: MaskRequest) -> bool:
-    """Return whether the main figures are to be followed. An edit of one object needs only its matte."""
-    return recipe.effect.figures == "followed" and mask.object is None
-
-
-def _read_pass(
-    request: EditRequest,
-    part: _Part,
-    load: Callable[[], Pack],
-    notes: list[Message],
-    has_others: bool,
-    terms: tuple[OwnTerm, ...],
-) -> Generator[MaskMade, None, Pass]:
-    """Read the sound and the masks of an edit by one sound, and plan its pass."""
-    recipe = request.recipe
-    sound, driver = load_sounds(request, part.reader, part.began, part.span)
-    notes += sound_notes(request)
-    mask = request.mask
-    suited = SuitedRegions()
-    if not (mask.has_region or mask.whole_frame):
-        suited = suited_regions(load(), recipe, sound, part.span, part.source)
-    if (excerpt := part.reading.excerpt) is not None and recipe.region.track:
-        inside = [text for text in mask.paths if keyed_path(text)[0] in (None, *excerpt)]
-        mask = mask.model_copy(update={"paths": tuple(inside) or mask.paths})
-    maker = MaskMaker(part.clip(suited.request(mask)), recipe, notes)
-    region = yield from reading_region(maker, mask, suited)
-    try:
-        return plan_pass(
-            load(), recipe, part.source.read(FLOW_SIDE), region, sound, driver, terms=terms
-        )
-    except SoundiniError as error:
-        if request.driven_by is not None:
-            error.add_note(f"the effect follows {request.driven_by}")
-        elif has_others and request.sound:
-            error.add_note(f"the sound is {request.sound_path}")
-        raise
+    if any(one.recipe.effect.figures == "followed" and not one.mask.object for one in request.each):
+        yield from clip.reading()
+        yield from follow_figures(clip.reader, request.recipe.compute.device)
 
 
 def _span(request: EditRequest, reader: Video, first: int, stop: int | None) -> tuple[float, float]:

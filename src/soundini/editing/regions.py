@@ -8,13 +8,15 @@ from itertools import takewhile
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.editing.passes import Region, track_of
+from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.table import SAMPLED
 from soundini.masks.objects import SUBJECT
 from soundini.masks.parts import BACKGROUND, has_alpha
-from soundini.masks.requested import MaskMaker, is_thing, takes_outlines
+from soundini.masks.requested import HIDDEN, MaskMaker, hidden_share, is_thing, takes_outlines
 from soundini.masks.spool import MaskSpool
 from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
@@ -22,6 +24,7 @@ from soundini.paper.packs import with_prior
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import SoundTrack
@@ -48,42 +51,44 @@ class SuitedRegions:
         """The different regions, the most frequent first."""
         return [name for name, _ in Counter(filter(None, self.by_frame)).most_common()]
 
-    def request(self, asked: MaskRequest) -> MaskRequest:
-        """Return a request with the most frequent region in it, if there is one."""
-        if not (main := next(iter(self.names), None)):
-            return asked
-        return asked.model_copy(update={"object" if main == SUBJECT else "region": main})
-
 
 def reading_region(
-    maker: MaskMaker, asked: MaskRequest, suited: SuitedRegions, array: np.ndarray | None = None
+    maker: MaskMaker,
+    request: MaskRequest,
+    suited: SuitedRegions,
+    array: np.ndarray | None = None,
+    inherited: Sequence[str] = (),
 ) -> Generator[MaskMade, None, Region]:
-    """Make the masks of a sound, and keep them on disk. Stop iterating to cancel.
-
-    Args:
-        array: masks in place of those that are asked for.
-    """
-    request, clip, is_inverted = suited.request(asked), maker.clip, maker.recipe.region.invert
-    masks = MaskSpool()
-    kept, added = (MaskSpool() if items else None for items in (request.keep, request.add))
-    for made in (yield from maker.making(request, suited.by_frame, array)):
-        for spool, matte in ((masks, made.region), (kept, made.kept), (added, made.added)):
-            if spool is not None and matte is not None:
-                spool.add(matte)
-        yield MaskMade(len(masks), clip.length)
+    """Make the masks of a sound, and keep them on disk; see :meth:`MaskMaker.making`. Stop iterating to cancel."""
+    clip, is_inverted = maker.clip, maker.recipe.region.invert
+    if main := next(iter(suited.names), None):
+        request = request.model_copy(update={"object" if main == SUBJECT else "region": main})
+    made = yield from maker.making(request, suited.by_frame, array, inherited)
+    masks = yield from maker.spooling(made.region)
+    if made.kept is not None and hidden_share(masks, made.kept) > HIDDEN:
+        values = {"option": Option("keep")}
+        maker.notes.append(Message("{option} hides the whole region; keep less", values))
     is_object = request.object is not None and not is_inverted
     if (request.paths or array is not None) and takes_outlines(maker.recipe):
         is_object = is_thing(masks.bounds, clip.frame_size[1])
     chosen, named = " or ".join(suited.names), "" if is_inverted else request.region or ""
-    return Region(masks, masks.bounds, clip.frame_size, chosen, is_object, named, kept, added)
+    return Region(
+        masks, masks.bounds, clip.frame_size, chosen, is_object, named, made.kept, made.added
+    )
 
 
 def suited_regions(
-    pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float], reader: FootageReader
+    pack: Pack,
+    recipe: Recipe,
+    sound: PlacedSound,
+    span: tuple[float, float],
+    reader: FootageReader,
+    kept: Sequence[MaskSpool] = (),
 ) -> SuitedRegions:
     """Name the parts of each shot that suit what a pack for laptops samples.
 
     The background is the last resort: a shot gets it only if nothing suits any other. A title gets nothing but its figures.
+    What is kept does not count.
     """
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
@@ -94,8 +99,7 @@ def suited_regions(
     shots = reader.read(FLOW_SIDE).camera.shots
     ranks, regions = [], []
     for shot in shots:
-        parts = (reader.mattes.parts(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES))
-        shares = np.mean([(each > 0.5).mean((1, 2)) for each in parts], 0)
+        shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
         region = _suited(track, pack, recipe.guidance.words, dict(zip(PARTS, shares, strict=True)))
         has_figure = region == SUBJECT or (region != BACKGROUND and has_alpha(region))
         ranks.append(0 if shot.is_card and not has_figure else 1 if region == BACKGROUND else 2)
@@ -110,6 +114,17 @@ def suited_regions(
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
+
+
+def _free_shares(
+    reader: FootageReader, shot: ShotFootage, frame: int, kept: Sequence[MaskSpool]
+) -> np.ndarray:
+    """Return the share of a frame that each part fills, beside what is kept."""
+    parts = reader.mattes.parts(shot.picture(frame)) > 0.5
+    for matte in kept:
+        inside = shot.stage(frame).inside(matte[shot.first + frame])
+        parts &= shrink(inside, (parts.shape[2], parts.shape[1])) < 0.5
+    return parts.mean((1, 2))
 
 
 def _suited(track: SoundTrack, pack: Pack, words: str, shares: dict[str, float]) -> str:

@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
-from dataclasses import dataclass
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import dataclass, replace
 from itertools import repeat
 
 import numpy as np
 
 from soundini.base.resize import shrink
+from soundini.config.pointing import Point
+from soundini.errors import MaskError
 from soundini.events import MaskMade
 from soundini.media.video import Video
-from soundini.scene.footage import Footage, FootageReader
+from soundini.scene.footage import Footage, FootageReader, footage_reader
 from soundini.scene.tracking import FLOW_SIDE
 
 _REPORTED_FRAMES = 50
 """Frames that are read between two events, while no mask is ready."""
+
+
+class NothingFoundError(MaskError):
+    """What a mask names is not in the frames."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,6 +29,7 @@ class ClipToMask:
     """A part of a file, or an array of frames.
 
     Args:
+        models: whose parser finds the parts of the scene.
         given_size: height and width to which shapes, marks and mask files refer.
         frame_size: height and width of the masks.
         side: most pixels of a side of the frames that are edited.
@@ -34,6 +41,7 @@ class ClipToMask:
     """
 
     reader: FootageReader
+    models: str
     given_size: tuple[int, int]
     frame_size: tuple[int, int]
     side: int | None = None
@@ -55,6 +63,22 @@ class ClipToMask:
                 if done % _REPORTED_FRAMES == 0:
                     yield MaskMade(0, self.length)
         return self.reader.read(FLOW_SIDE)
+
+    def reaching(self, marks: Sequence[Point]) -> Generator[MaskMade, None, ClipToMask]:
+        """Extend the frames to those of the video in which something was marked, and read them."""
+        footage, video = (yield from self.reading()), self.video
+        timed = [mark for mark in marks if mark.moment is not None]
+        rows = (mark.frame_in(footage.frames, footage.times) for mark in timed)
+        if video is None or footage.is_still or all(0 <= row < len(footage.frames) for row in rows):
+            return self
+        frames, edges = range(len(video)), [*video.times(), video.end]
+        marked = (mark.frame_in(frames, edges) for mark in timed)
+        needed = [footage.frames[0], footage.frames[-1], *(n for n in marked if n in frames)]
+        first, stop = min(needed), max(needed) + 1
+        reader = footage_reader(video.info, first, stop, self.models)
+        longer = replace(self, reader=reader, first=first, stop=stop, length=stop - first)
+        yield from longer.reading()
+        return longer
 
     def pictures(self) -> Iterator[np.ndarray]:
         """Decode the frames as they are edited. A photograph has one."""

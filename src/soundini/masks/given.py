@@ -5,9 +5,11 @@ from dataclasses import dataclass
 from itertools import repeat
 from typing import get_args
 
+import cv2
 import numpy as np
 
 from soundini.base.boxes import bounds
+from soundini.config.pointing import Point
 from soundini.config.recipe import RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.events import MaskMade
@@ -17,10 +19,13 @@ from soundini.masks.shapes import ShapeKind, box_doubts, shape_mask
 from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
+from soundini.scene.footage import FootageReader
 from soundini.scene.tracking import FLOW_SIDE, track_masks
 
 SMALL_SHAPE = 8
 """Side of a shape, in pixels, below which there is a warning."""
+LEAST_LIKENESS = 0.85
+"""Bhattacharyya's coefficient of two colour histograms from which a mask still covers the same object."""
 
 Making = Generator[MaskMade, None, Iterator[np.ndarray]]
 """Does what has to come before the first mask, and returns the masks, which are made as they are asked for."""
@@ -36,21 +41,21 @@ class GivenMasks:
 
     Args:
         notes: a list to which assumptions are added, one line each.
+        option: by which they were given: ``mask``, or ``keep`` or ``add`` for a correction.
     """
 
     clip: ClipToMask
     region: RegionConfig
     notes: list[Message]
+    option: str = "mask"
 
     def files(self, request: MaskRequest) -> list[tuple[int | None, Masks]]:
         """Open the files of a request, each with its frame if it names one."""
         clip, region = self.clip, self.region
         first, stop = clip.whole or (clip.first, clip.stop)
+        shared = clip.given_size, clip.video, region.label, region.invert, stop, first
         return [
-            (
-                frame,
-                Masks(path, clip.given_size, clip.video, region.label, region.invert, stop, first),
-            )
+            (frame, Masks(path, *shared, is_correction=self.option != "mask"))
             for frame, path in map(keyed_path, request.paths)
         ]
 
@@ -73,8 +78,10 @@ class GivenMasks:
                 raise MaskError(
                     "{file}: with several masks, each is a still image at a frame, such as {option}",
                     file=masks.path,
-                    option=Option("mask", f"{frame or 0}=mask.png"),
+                    option=Option(self.option, f"{frame or 0}=mask.png"),
                 )
+        if self.option != "mask" and files[0][0] is not None:  # it is meant for its shot alone
+            return (yield from self._tracked(stills, stills.__getitem__, warns_of_cuts=False))
         return (yield from self._of_stills(stills))
 
     def of_shape(self, kind: ShapeKind, text: str) -> Making:
@@ -125,8 +132,9 @@ class GivenMasks:
     def _of_film(self, masks: Masks) -> Making:
         """Read a mask for each frame. Those that a folder lacks are tracked."""
         clip = self.clip
-        assert clip.video is not None
-        part = range(len(clip.video))[clip.first : clip.stop]
+        part = range((clip.length or 0) if clip.video is None else len(clip.video))[
+            clip.first : clip.stop
+        ]
         gaps = [frame for frame in part if masks.files and frame not in masks.files]
         if not gaps:  # frames come first: when they end, no mask is asked for
             pairs = zip(clip.each_frame(), masks.frames(clip.first), strict=False)
@@ -142,41 +150,68 @@ class GivenMasks:
         )
         return (yield from self._tracked(known, masks.at))
 
-    def _tracked(self, keyframes: Collection[int], mask_at: Callable[[int], np.ndarray]) -> Making:
-        clip = self.clip
-        footage = yield from clip.reading()
+    def _tracked(
+        self,
+        keyframes: Collection[int],
+        mask_at: Callable[[int], np.ndarray],
+        *,
+        warns_of_cuts: bool = True,
+    ) -> Making:
+        clip = yield from self.clip.reaching([Point(0, 0, frame) for frame in keyframes])
+        footage, part = clip.reader.read(FLOW_SIDE), self.clip.reader.read(FLOW_SIDE).frames
         if outside := [frame for frame in keyframes if frame not in footage.frames]:
             raise MaskError(
                 "there is a mask for frame {frame}, but the frames edited are {first} to {last}; move the "
                 "mask to one of them",
                 frame=outside[0],
-                first=footage.frames[0],
-                last=footage.frames[-1],
+                first=part[0],
+                last=part[-1],
             )
 
         def shot_by_shot() -> Iterator[np.ndarray]:
             for shot in footage.camera.shots:
-                rows = range(shot.first, shot.first + len(shot))
-                frames = footage.frames[rows.start : rows.stop]
-                if own := {frame for frame in keyframes if frame in frames}:
-                    scenes = clip.reader.scenes(FLOW_SIDE, rows)
-                    yield from track_masks(
-                        own, lambda n: clip.fit(mask_at(n)), scenes, frames[0], self._report_drift
-                    )
-                else:
-                    self._report_cut(frames)
-                    yield from repeat(np.zeros(clip.frame_size, np.float32), len(frames))
+                frames = footage.frames[shot.first : shot.first + len(shot)]
+                edited = range(max(frames.start, part.start), min(frames.stop, part.stop))
+                if edited and (own := {frame for frame in keyframes if frame in frames}):
+                    yield from self._track_shot(clip.reader, frames, edited, own, mask_at)
+                elif edited:
+                    if warns_of_cuts:
+                        self._report_cut(edited)
+                    yield from repeat(np.zeros(clip.frame_size, np.float32), len(edited))
 
         return shot_by_shot()
 
-    def _report_drift(self, frame: int) -> None:
-        self.notes.append(
-            Message(
-                "from frame {frame} on, counted from 0, the tracked region holds other colours than at first; "
-                "if it has lost its object, give a mask for that frame too: {option}",
-                {"frame": frame, "option": Option("mask", f"{frame}=mask.png")},
+    def _track_shot(
+        self,
+        reader: FootageReader,
+        frames: range,
+        edited: range,
+        keyframes: set[int],
+        mask_at: Callable[[int], np.ndarray],
+    ) -> Iterator[np.ndarray]:
+        """Track masks through the frames of a shot, and yield those that are edited. Note where they lose their object."""
+        first = reader.read(FLOW_SIDE).frames.start
+        rows = range(frames.start - first, frames.stop - first)
+        scenes = reader.scenes(FLOW_SIDE, rows)
+        masks = track_masks(keyframes, lambda n: self.clip.fit(mask_at(n)), scenes, frames[0])
+        colours = {}
+        for frame, mask, scene in zip(frames, masks, reader.scenes(FLOW_SIDE, rows), strict=True):
+            colours[frame] = _histogram(mask, scene)
+            if frame in edited:
+                yield mask
+        painted = np.array([colours[frame] for frame in keyframes])
+        likeness = (np.sqrt(painted * colours[frame]).sum(1) for frame in edited)
+        least = LEAST_LIKENESS * painted.sum(1)
+        if lost := [n for n, each in zip(edited, likeness, strict=True) if (each < least).all()]:
+            # A second correction would not take the first one away, so its object has to be marked.
+            remedy = f"{lost[0]}=mask.png" if self.option == "mask" else f"X,Y@{min(keyframes)}"
+            self.notes.append(
+                Message(
+                    "in frames {frames}, counted from 0, a tracked mask covers other colours than where it was painted; "
+                    "if it has lost its object, use {option}",
+                    {"frames": listed(lost), "option": Option(self.option, remedy)},
+                )
             )
-        )
 
     def _report_cut(self, frames: range) -> None:
         self.notes.append(
@@ -185,10 +220,18 @@ class GivenMasks:
                 {
                     "first": frames[0],
                     "last": frames[-1],
-                    "option": Option("mask", f"{frames[0]}=mask.png"),
+                    "option": Option(self.option, f"{frames[0]}=mask.png"),
                 },
             )
         )
+
+
+def _histogram(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
+    """Return the share of each colour inside a mask, or zeros if it is empty."""
+    inside = cv2.resize(mask, frame.shape[1::-1], interpolation=cv2.INTER_AREA) > 0.5
+    lab = cv2.cvtColor(frame, cv2.COLOR_RGB2LAB)
+    counts = cv2.calcHist([lab], [0, 1, 2], inside.view(np.uint8), [6, 16, 16], [0, 256] * 3)
+    return counts.ravel() / max(float(counts.sum()), 1.0)
 
 
 def _levels(values: np.ndarray) -> np.ndarray:

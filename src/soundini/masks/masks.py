@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from soundini.base.settings_files import parse_seconds
-from soundini.errors import MaskError, MediaError, Message, Option
+from soundini.errors import MaskError, MediaError, Message, Option, first_few
 from soundini.masks.pictures import (
     ARRAY,
     check_size,
@@ -57,6 +57,7 @@ class Masks:
         inverted: whether black is edited, so that the masks may be all black.
         stop: one past the last frame that needs a mask; None for all of the video.
         first: the frame at which the edited part begins.
+        is_correction: whether they are kept or added. Then they may be all black or all white.
 
     Attributes:
         still: the one mask of all frames, float32 ``[H, W]`` in [0, 1]; None if frames have different masks.
@@ -74,6 +75,8 @@ class Masks:
         inverted: bool = False,
         stop: int | None = None,
         first: int = 0,
+        *,
+        is_correction: bool = False,
     ) -> None:
         self.path = path
         self.still: np.ndarray | None = None
@@ -84,7 +87,7 @@ class Masks:
         self._first = 0
         self._video = video
         self._film: Video | None = None
-        self._meaning = Meaning(path, label)
+        self._meaning = Meaning(path, label, is_correction=is_correction)
         count = 1
         timed = False
         is_photograph = video is not None and video.info.is_photograph
@@ -124,7 +127,8 @@ class Masks:
                     break  # the first frames of a mask video show what its values mean
             if count == 1 and is_photograph:
                 self.still = self._meaning.mask(next(self._pictures())[1])
-        self._check_levels(inverted)
+        if not is_correction:
+            self._check_levels(inverted)
         self.notes += self._meaning.notes()
         self._by_time = False
         if self.still is None and not self.files and video is not None and count != len(video):
@@ -469,11 +473,7 @@ def _numbers(files: Sequence[Path]) -> list[int] | None:
 
 def listed(numbers: Sequence[int]) -> str:
     """Join numbers, and shorten runs: ``3, 4, 10 to 20``."""
-    runs: list[list[int]] = []
-    for number in numbers:
-        if runs and number == runs[-1][-1] + 1:
-            runs[-1].append(number)
-        else:
-            runs.append([number])
-    words = [f"{run[0]} to {run[-1]}" if len(run) > 2 else ", ".join(map(str, run)) for run in runs]
-    return ", ".join(words[:_MAX_RUNS]) + (", ..." if len(words) > _MAX_RUNS else "")
+    groups = itertools.groupby(enumerate(numbers), lambda item: item[1] - item[0])
+    runs = ([number for _, number in group] for _, group in groups)
+    words = (f"{run[0]} to {run[-1]}" if len(run) > 2 else ", ".join(map(str, run)) for run in runs)
+    return first_few(words, _MAX_RUNS)

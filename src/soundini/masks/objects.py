@@ -11,6 +11,7 @@ from soundini.config.pointing import Point, parse_during
 from soundini.config.written import parse_moment
 from soundini.errors import MaskError, Message, Option, first_few, message_of
 from soundini.events import MaskMade
+from soundini.masks.clip import NothingFoundError
 from soundini.masks.shapes import box_doubts, read_numbers
 from soundini.scene.footage import Footage, FootageReader
 from soundini.scene.objects.followed import Begun, FollowedObjects, following, subjects_of
@@ -92,6 +93,7 @@ def following_marks(
     *,
     during: str = "",
     option: str = "object",
+    part: range | None = None,
 ) -> Generator[MaskMade, None, FollowedObjects]:
     """Follow the object that some marks name. Stop iterating to cancel; what is done is kept.
 
@@ -100,25 +102,32 @@ def following_marks(
         notes: a list to which doubts are added, one line each.
         during: ``sound.during`` of the effect on it.
         option: by which the marks were given, for messages.
+        part: the frames that are edited, if more were read. Shots outside them are left aside.
 
     Raises:
         MaskError: a mark cannot be read, is outside the frames, or is on nothing.
     """
     marks, has_subject = parse_marks(text, size)
     footage = reader.read(READ_SIDE)
-    placed = [(_row_of(mark, footage), mark) for mark in marks]
+    part = part or footage.frames
+    rows = range(part.start - footage.frames.start, part.stop - footage.frames.start)
+    placed = [(_row_of(mark, footage, rows), mark) for mark in marks]
     prompts = {}
     for shot in footage.camera.shots:
+        if shot.first >= rows.stop or shot.first + len(shot) <= rows.start:
+            continue
         own = [m.prompt(row - shot.first) for row, m in placed if 0 <= row - shot.first < len(shot)]
         if has_subject and not any(prompt.adds for prompt in own):
             found = subjects_of(shot, footage.mattes)
             own = found and [*found, *own]
         prompts[shot] = [own] if own else []
-    if not any(prompts.values()):
-        raise MaskError(
+    if has_subject and not any(prompts.values()):
+        raise NothingFoundError(
             "the video has no clear subject; point at one, such as {option}",
             option=Option(option, "0.5,0.5"),
         )
+    if option == "object" and not any(prompts.values()):
+        raise _outside(marks[0], footage, rows)
     if (network := load_network(device)) is None:
         notes.append(
             Message(
@@ -126,7 +135,7 @@ def following_marks(
                 'run in your clone of soundini: pip install ".[objects]", and then: soundini weights fetch objects'
             )
         )
-    doubts = list(_doubts(marks, footage, size, during))
+    doubts = list(_doubts(marks, footage, rows, size, during))
     try:
         objects = yield from following(reader, prompts, network, begun=begun)
     except MaskError as error:
@@ -142,17 +151,17 @@ def following_marks(
                         "time": float(footage.times[row]),
                     },
                 )
-                raise MaskError("{problems}", problems=(missed, *doubts)) from None
+                raise NothingFoundError("{problems}", problems=(missed, *doubts)) from None
         raise
-    notes += [*doubts, *_losses(objects, option), *_swaps(objects, option)]
+    notes += [*doubts, *_losses(objects, rows, option), *_swaps(objects, rows, option)]
     return objects
 
 
 def _doubts(
-    marks: Sequence[Mark], footage: Footage, size: tuple[int, int], during: str
+    marks: Sequence[Mark], footage: Footage, rows: range, size: tuple[int, int], during: str
 ) -> Iterator[Message]:
     """Say which marks may mean another box or another frame."""
-    first, second, last = (float(footage.times[row]) for row in (0, 1, -1))
+    first, second, last = (float(footage.times[row]) for row in (rows[0], rows[0] + 1, rows.stop))
     begin = next((begin for begin, end in parse_during(during) if end > first), first)
     for mark in marks:
         if mark.width:
@@ -164,26 +173,31 @@ def _doubts(
             )
 
 
-def _row_of(mark: Mark, footage: Footage) -> int:
+def _row_of(mark: Mark, footage: Footage, rows: range) -> int:
     if mark.point.moment is None:
-        return 0
+        return rows.start
     row = mark.point.frame_in(footage.frames, footage.times)
     if not 0 <= row < len(footage.frames):
-        raise MaskError(
-            "the object {text} is marked outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
-            "mark it at a time within",
-            text=mark.text,
-            begin=float(footage.times[0]),
-            end=float(footage.times[-1]),
-        )
+        raise _outside(mark, footage, rows)
     return row
 
 
-def _losses(objects: FollowedObjects, option: str) -> list[Message]:
-    """Say when the object is missing."""
+def _outside(mark: Mark, footage: Footage, rows: range) -> MaskError:
+    return MaskError(
+        "the object {text} is marked outside the edited part, {begin:.1f} to {end:.1f} s of the video; "
+        "mark it at a time within",
+        text=mark.text,
+        begin=float(footage.times[rows.start]),
+        end=float(footage.times[rows.stop]),
+    )
+
+
+def _losses(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
+    """Say when the object is missing. A correction is only meant for the shots in which it is marked."""
     footage = objects.footage
-    count = 1 if footage.is_still else len(footage.frames)
-    missing = runs(~np.isin(np.arange(count), objects.rows(Followed.seen)))
+    meant = [row for row in rows if option == "object" or objects.shots[footage.shot_of(row)]]
+    unseen = np.setdiff1d(meant[:1] if footage.is_still else meant, objects.rows(Followed.seen))
+    missing = runs(np.isin(np.arange(rows.stop), unseen))
     spans = [(float(footage.times[first]), float(footage.times[stop])) for first, stop in missing]
     spans = [(begin, end) for begin, end in spans if end - begin >= SHORTEST_LOSS]
     if not spans:
@@ -207,10 +221,10 @@ def jump_spans(rows: Sequence[int], footage: Footage) -> list[range]:
     return spans
 
 
-def _swaps(objects: FollowedObjects, option: str) -> list[Message]:
+def _swaps(objects: FollowedObjects, rows: range, option: str) -> list[Message]:
     """Say when a look-alike may have taken the object's place."""
     footage = objects.footage
-    spans = jump_spans(objects.rows(Followed.jumps), footage)
+    spans = jump_spans([row for row in objects.rows(Followed.jumps) if row in rows], footage)
     times = [f"{float(footage.times[span.start]):.1f}" for span in spans]
     if not times:
         return []

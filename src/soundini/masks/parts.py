@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from soundini.errors import MaskError
+from soundini.masks.clip import NothingFoundError
 from soundini.scene.footage import Seen, Slate, seen_along
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import MatteSource, matte_source
@@ -40,6 +41,11 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
 def has_alpha(names: str) -> bool:
     """Return whether a region ends at the outlines of figures, so that its mask is their alpha."""
     return _OUTLINED.issuperset(_names_in(names))
+
+
+def other_parts(names: str, without: str) -> str:
+    """Return those of some parts that are not among others, joined by commas."""
+    return ",".join(name for name in _names_in(names) if name not in _names_in(without))
 
 
 def _names_in(text: str) -> list[str]:
@@ -130,7 +136,7 @@ def named_masks(
     if not shown:
         largest = [PARTS[i] for i in np.argsort(-found) if found[i] > _LEAST_NAMED * done]
         others = [part for part in largest if part in _NAMEABLE and part not in wanted]
-        raise MaskError(
+        raise NothingFoundError(
             "no {region} is seen in the video; there is {parts}",
             region=" or ".join(wanted),
             parts=", ".join(others) or "nothing that is known",

@@ -1,7 +1,7 @@
 """Make the finished masks that a user asks for. Edits, exports, previews and the page's outline all do it here."""
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field
 from functools import reduce
 from itertools import repeat
 
@@ -12,13 +12,13 @@ from soundini.base.boxes import Box, bounds
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.errors import MaskError, Message, Option
 from soundini.events import MaskMade
-from soundini.masks.clip import ClipToMask
+from soundini.masks.clip import ClipToMask, NothingFoundError
 from soundini.masks.given import GivenMasks, Making, shapes_in
-from soundini.masks.objects import following_marks
-from soundini.masks.parts import has_alpha, named_masks
+from soundini.masks.objects import following_marks, parse_marks
+from soundini.masks.parts import has_alpha, named_masks, other_parts
 from soundini.masks.shapes import dilate, feather
+from soundini.masks.spool import MaskSpool
 from soundini.request.edit import MaskRequest
-from soundini.request.paths import keyed_path
 from soundini.scene.footage import seen_along
 
 WEAK_MASK = 0.5
@@ -29,8 +29,14 @@ TIGHT_FEATHER = 0.05
 """The feather of the presets of materials, which have tight parts."""
 SLIVER = 0.018
 """Half the width of what two mattes of one figure differ by, as a fraction of the frame's shorter side."""
+OWN_REGION = 0.5
+"""Share of a later sound's region from which a matte that hides it is taken for that region."""
+HIDDEN = 0.95
+"""Share of a region that is kept, from which there is a warning."""
+COMPARED_FRAMES = 16
+"""Frames in which these shares are measured, at least."""
 
-_OWN_EDGE = RegionConfig(feather=0)
+Spooling = Generator[MaskMade, None, MaskSpool]
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,38 +46,63 @@ class FrameMasks:
     Args:
         region: where the sound acts. It may overlap what is kept.
         kept: alpha of what stays in front; None if nothing is to be kept.
-        added: what was added to the region, which includes it; None if nothing is to be added.
     """
 
     region: np.ndarray
     kept: np.ndarray | None = None
-    added: np.ndarray | None = None
 
     @property
     def edited(self) -> np.ndarray:
         return self.region if self.kept is None else self.region * (1 - self.kept)
 
 
+@dataclass(frozen=True, eq=False)
+class ClipMasks:
+    """The masks of all frames of a sound.
+
+    Args:
+        region: where the sound acts, with what is added. It may overlap what is kept.
+        kept: alpha of what stays in front; None if nothing does.
+        added: alpha of what was added; None if nothing was.
+    """
+
+    region: Iterator[np.ndarray]
+    kept: MaskSpool | None
+    added: MaskSpool | None
+
+    def edited(self) -> Iterator[np.ndarray]:
+        if self.kept is None:
+            return self.region
+        return (FrameMasks(*pair).edited for pair in zip(self.region, self.kept, strict=True))
+
+
 @dataclass(frozen=True)
 class MaskMaker:
-    """Makes the masks of a clip.
+    """Makes the masks of a clip for one sound.
 
     Args:
         notes: a list to which assumptions and doubts are added, one line each.
+        resolved: the mattes of corrections, which the sounds of an edit share.
     """
 
     clip: ClipToMask
     recipe: Recipe
     notes: list[Message]
+    resolved: dict[object, MaskSpool] = field(default_factory=dict)
 
     def making(
-        self, request: MaskRequest, by_frame: Sequence[str] = (), array: np.ndarray | None = None
-    ) -> Generator[MaskMade, None, Iterator[FrameMasks]]:
-        """Follow what has to be followed, and return the masks, which are made as they are asked for. Stop iterating to cancel.
+        self,
+        request: MaskRequest,
+        by_frame: Sequence[str] = (),
+        array: np.ndarray | None = None,
+        inherited: Sequence[str] = (),
+    ) -> Generator[MaskMade, None, ClipMasks]:
+        """Follow what has to be followed, and return the masks. The region is made as it is read. Stop iterating to cancel.
 
         Args:
             by_frame: the region that was chosen for each frame, if the user named none; empty where nothing is edited.
             array: masks in place of those of the request, ``[H, W]`` or ``[T, H, W]``.
+            inherited: those items of ``request.keep`` that an earlier sound asked for. They do not hide this one's own region.
 
         Raises:
             MaskError: several masks, an empty one, one of another size, or a mark on nothing.
@@ -79,44 +110,68 @@ class MaskMaker:
         _check_one_way(request)
         if array is not None and request.has_region:
             raise MaskError("give either a mask or a region, not both")
-        masks = yield from self._masks(request, self.recipe.region, by_frame, array)
+        masks = yield from self._region(request, by_frame, array)
         if by_frame:
             masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
-        made = map(FrameMasks, masks)
-        if request.add:
-            added = yield from self._corrections(request.add, "add")
-            pairs = zip(masks, added, strict=True)
-            made = (FrameMasks(np.maximum(mask, more), added=more) for mask, more in pairs)
-        if not request.keep:
-            return made
-        kept = yield from self._corrections(request.keep, "keep")
-        return (_around_kept(request, *pair) for pair in zip(made, kept, strict=True))
+        own = []
+        if inherited and request.has_region and not by_frame:
+            own.append((yield from self.spooling(masks)))
+            masks = iter(own[0])
+        if (added := _unite((yield from self.resolving(request.add, "add")))) is not None:
+            masks = (np.maximum(*pair) for pair in zip(masks, added, strict=True))
+            own.append(added)
+        mattes = yield from self.resolving([t for t in request.keep if t not in inherited], "keep")
+        named = "" if by_frame or self.recipe.region.invert else request.region or ""
+        shared = yield from self.resolving(_without_parts(inherited, [named, *request.add]), "keep")
+        kept = _unite([*mattes, *(reduce(_release, own, matte) for matte in shared)])
+        keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
+        if kept is not None and keeps_object and (request.object or request.region):
+            is_matte = bool(request.object) or has_alpha(request.region or "")
+            masks = (_around_kept(*pair, is_matte) for pair in zip(masks, kept, strict=True))
+        return ClipMasks(masks, kept, added)
 
-    def _corrections(self, items: Sequence[str], option: str) -> Making:
-        """Unite what is added, or what is kept. Each has its own outline, and a mask of one frame is tracked."""
-        each = []
-        for request in map(MaskRequest.of_correction, items):
-            is_keyed = any(keyed_path(text)[0] is not None for text in request.paths)
-            region = _OWN_EDGE.replace(track=is_keyed or self.recipe.region.track)
-            # It is no fault that a correction ends with its shot.
-            maker = MaskMaker(self.clip, self.recipe, []) if is_keyed else self
-            each.append((yield from maker._masks(request, region, option=option)))
-        return (reduce(cv2.max, masks) for masks in zip(*each, strict=True))
+    def spooling(self, masks: Iterable[np.ndarray]) -> Spooling:
+        spool = MaskSpool()
+        for mask in masks:
+            spool.add(mask)
+            yield MaskMade(len(spool), self.clip.length)
+        return spool
 
-    def _masks(
-        self,
-        request: MaskRequest,
-        region: RegionConfig,
-        by_frame: Sequence[str] = (),
-        array: np.ndarray | None = None,
-        option: str = "object",
+    def resolving(
+        self, items: Sequence[str], option: str
+    ) -> Generator[MaskMade, None, list[MaskSpool]]:
+        """Return the matte of each thing that is kept or added, if the clip has it. Each is made once, with its own outline."""
+        region = RegionConfig(track=self.recipe.region.track, label=self.recipe.region.label)
+        for text in items:
+            if (text, region) not in self.resolved:
+                request = MaskRequest.of_correction(text)
+                self.resolved[text, region] = yield from self._correction(request, region, option)
+        return [matte for text in items if any((matte := self.resolved[text, region]).bounds)]
+
+    def _correction(self, request: MaskRequest, region: RegionConfig, option: str) -> Spooling:
+        given = GivenMasks(self.clip, region, self.notes, option)
+        files = given.files(request)
+        try:
+            masks = yield from given.of_files(files) if files else self._found(request, (), option)
+            matte = yield from self.spooling(self._fitted(masks))
+            why = Message("nothing of it is in the edited part")
+        except NothingFoundError as error:
+            matte, why = MaskSpool(), error.message
+        if not any(matte.bounds):
+            what = files[0][1].path if files else request.object or request.region
+            values = {"option": Option(option), "what": what, "why": why}
+            self.notes.append(Message("{option} {what} changes nothing: {why}", values))
+        return matte
+
+    def _region(
+        self, request: MaskRequest, by_frame: Sequence[str], array: np.ndarray | None
     ) -> Making:
-        clip = self.clip
+        clip, region = self.clip, self.recipe.region
         given = GivenMasks(clip, region, self.notes)
         files = given.files(request)
         is_painted = bool(files) or array is not None
         if request.object is not None or request.region is not None:
-            masks = yield from self._found(request, by_frame, option)
+            masks = yield from self._found(request, by_frame, "object")
         elif files:
             masks = yield from given.of_files(files)
         elif array is not None:
@@ -139,19 +194,22 @@ class MaskMaker:
     def _found(self, request: MaskRequest, by_frame: Sequence[str], option: str) -> Making:
         """Find an object, or parts of the scene."""
         clip = self.clip
+        footage = yield from clip.reading()
         if request.object is not None:
+            marks, _ = parse_marks(request.object, clip.given_size)
+            longer = yield from clip.reaching([mark.point for mark in marks])
             objects = yield from following_marks(
                 request.object,
-                clip.reader,
+                longer.reader,
                 clip.given_size,
                 self.recipe.compute.device,
                 self.notes,
                 during=self.recipe.sound.during,
                 option=option,
+                part=footage.frames,
             )
-            footage, masks = objects.footage, objects.masks(clip.pictures())
+            masks = objects.masks(clip.pictures(), clip.first - longer.first)
         else:
-            footage = yield from clip.reading()
             seen = seen_along(footage.mattes, clip.pictures(), footage.slates())
             masks = named_masks(request.region or "", seen, by_frame=by_frame)
         if not footage.is_still:
@@ -168,21 +226,52 @@ class MaskMaker:
             yield fitted
 
 
-def _around_kept(request: MaskRequest, made: FrameMasks, kept: np.ndarray) -> FrameMasks:
-    """Let a region that was found in the scene meet a kept object at its own outline. The parser's is larger."""
-    is_found = request.object or request.region
-    if not (is_found and any(MaskRequest.of_correction(text).object for text in request.keep)):
-        return replace(made, kept=kept)
-    mask = made.region
-    is_matte = request.object or has_alpha(request.region or "")
+def _unite(mattes: Sequence[MaskSpool]) -> MaskSpool | None:
+    seen = [matte for matte in mattes if any(matte.bounds)]
+    if len(seen) < 2:
+        return seen[0] if seen else None
+    return MaskSpool(reduce(cv2.max, masks) for masks in zip(*seen, strict=True))
+
+
+def _without_parts(items: Sequence[str], named: Sequence[str]) -> list[str]:
+    """Take the parts of the scene that some corrections name out of others."""
+    parts = ",".join(MaskRequest.of_correction(text).region or "" for text in named)
+    left = (other_parts(t, parts) if MaskRequest.of_correction(t).region else t for t in items)
+    return list(filter(None, left))
+
+
+def _release(kept: MaskSpool, region: MaskSpool) -> MaskSpool:
+    """Take a region out of a matte that would hide most of it: the two show the same thing."""
+    if hidden_share(region, kept) < OWN_REGION:
+        return kept
+    grown = (cv2.dilate((mask > 0).astype(np.float32), _sliver(mask)) for mask in region)
+    return MaskSpool(matte * (1 - mask) for matte, mask in zip(kept, grown, strict=True))
+
+
+def hidden_share(region: MaskSpool, kept: MaskSpool) -> float:
+    """Return how much of a region is kept, without its feather. An empty one counts as hidden."""
+    rows = [row for row, box in enumerate(region.bounds) if box is not None]
+    shares = [
+        kept[row][region[row] > 0.9 * region[row].max()].mean()
+        for row in rows[:: max(1, len(rows) // COMPARED_FRAMES)]
+    ]
+    return float(np.mean(shares or 1))
+
+
+def _sliver(mask: np.ndarray) -> np.ndarray:
     side = 1 + 2 * max(1, round(SLIVER * min(mask.shape)))
-    square = np.ones((side, side), np.uint8)
+    return np.ones((side, side), np.uint8)
+
+
+def _around_kept(mask: np.ndarray, kept: np.ndarray, is_matte: bool) -> np.ndarray:
+    """Let a region that was found in the scene meet a kept object at its own outline. The parser's is larger."""
+    square = _sliver(mask)
     figures = (mask if is_matte else 1 - mask) * (1 - kept)
     solid = cv2.dilate(cv2.erode(figures, square), square, iterations=2)
     slivers = cv2.dilate(kept, square, iterations=2) * (1 - solid)
     if is_matte:
-        return FrameMasks(figures * (1 - slivers), kept, made.added)
-    return FrameMasks(np.maximum(mask, slivers - cv2.erode(kept, square)), kept, made.added)
+        return figures * (1 - slivers)
+    return np.maximum(mask, slivers - cv2.erode(kept, square))
 
 
 def takes_outlines(recipe: Recipe) -> bool:

@@ -3,6 +3,7 @@
 import tempfile
 import weakref
 import zlib
+from collections.abc import Iterable, Iterator
 
 import numpy as np
 
@@ -18,13 +19,15 @@ class MaskSpool:
         bounds: what each mask covers, None where it is empty.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, masks: Iterable[np.ndarray] = ()) -> None:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 -- lives as long as the spool
         weakref.finalize(self, self._file.close)
         self._places: list[tuple[int, int]] = []
         self._last: np.ndarray | None = None
         self._read = (-1, 0), np.empty(0)
         self.bounds: list[Box | None] = []
+        for mask in masks:
+            self.add(mask)
 
     def add(self, mask: np.ndarray) -> None:
         """Add the mask of the next frame."""
@@ -42,6 +45,9 @@ class MaskSpool:
 
     def __len__(self) -> int:
         return len(self._places)
+
+    def __iter__(self) -> Iterator[np.ndarray]:
+        return map(self.__getitem__, range(len(self)))
 
     def __getitem__(self, frame: int) -> np.ndarray:
         place = self._places[frame]

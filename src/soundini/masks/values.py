@@ -6,7 +6,7 @@ from typing import Literal
 
 import numpy as np
 
-from soundini.errors import MaskError, Message, Option
+from soundini.errors import MaskError, Message, Option, first_few
 
 Form = Literal["grey", "index", "integer", "float", "colour"]
 
@@ -62,16 +62,18 @@ class _Seen:
 class Meaning:
     """Decides from all pictures of a mask what their values mean, so that all are read in the same way.
 
-    ``label`` is the one label that is edited, or 0 for all. Messages call the mask ``name``.
+    ``label`` is the one label that is edited, or 0 for all. Messages call the mask ``name``. A correction, which is
+    kept or added, cannot be inverted, and is taken whole if it lacks the label, which may be meant for another mask.
 
     Attributes:
         is_exact: whether levels of grey are known to be the mask as they are.
     """
 
-    def __init__(self, name: object, label: int = 0) -> None:
+    def __init__(self, name: object, label: int = 0, *, is_correction: bool = False) -> None:
         self.is_exact = False
         self._name = name
-        self._label = label
+        self._asked_label = label
+        self._is_correction = is_correction
         self._seen: dict[Form, _Seen] = {}
         self._least_alpha = 255
         self._largest_alpha = 0
@@ -116,6 +118,15 @@ class Meaning:
         return picture.form == "grey" and bool((values > 200).any() and (values < _BLACK).any())
 
     @property
+    def _label(self) -> int:
+        is_held = (
+            self._asked_label in seen.values
+            and (form == "index" or len(seen.values) <= _MAX_NAMED or self._are_labels(form))
+            for form, seen in self._seen.items()
+        )
+        return self._asked_label if not self._is_correction or any(is_held) else 0
+
+    @property
     def _uses_alpha(self) -> bool:
         """Return whether the alpha channel is the mask. An all-zero alpha over a real picture is ignored."""
         return self._least_alpha <= _ALPHA_USED and (self._largest_alpha > 0 or not self._is_drawn)
@@ -140,7 +151,7 @@ class Meaning:
 
     def notes(self) -> Iterator[Message]:
         """Yield the assumptions about ambiguous values, in one line each."""
-        if self._opaque and not self._label:
+        if self._opaque and not (self._label or self._is_correction):
             fraction = float(np.mean(self._opaque))
             yield Message(
                 "the mask {file} is a picture with an alpha channel: its opaque part, "
@@ -158,12 +169,12 @@ class Meaning:
                 len(labels) > 1 or (form == "integer" and labels not in ([], [1]))
             ):
                 yield Message(
-                    "the mask {file} holds the labels {labels}; all of them are edited, {option} picks one",
+                    "the mask {file} holds the labels {labels}; all of them are used, {option} picks one",
                     {"file": self._name, "labels": named, "option": Option("region.label")},
                 )
             elif form == "colour" and len(seen.colours) > 1 and seen.has_black:
                 yield Message(
-                    "the mask {file} holds {count} colours; all but black is edited",
+                    "the mask {file} holds {count} colours; all but black is used",
                     {"file": self._name, "count": len(seen.colours)},
                 )
             elif form == "colour" and not seen.has_black and seen.colours:
@@ -246,7 +257,7 @@ class Meaning:
 
 
 def _joined_labels(labels: list[int]) -> str:
-    return ", ".join(map(str, labels[:_MAX_NAMED])) + (", ..." if len(labels) > _MAX_NAMED else "")
+    return first_few(map(str, labels), _MAX_NAMED)
 
 
 def snapped(grey: np.ndarray) -> np.ndarray:

@@ -113,6 +113,19 @@ class MaskRequest(Section):
         keep, add = (dict.fromkeys(x) for x in (self.keep + other.keep, self.add + other.add))
         return self.model_copy(update={"keep": tuple(keep), "add": tuple(add)})
 
+    def marked_at(self, frame: int) -> MaskRequest:
+        """Return the same request, in which marks without a moment name a frame."""
+
+        def timed(text: str) -> str:
+            return re.sub(r"(^|;)([^;@]*\d[^;@]*)(?=;|$)", rf"\1\2@{frame}", text)
+
+        keep, add = (
+            tuple(timed(text) if self.of_correction(text).object else text for text in items)
+            for items in (self.keep, self.add)
+        )
+        marks = self.object and timed(self.object)
+        return self.model_copy(update={"object": marks, "keep": keep, "add": add})
+
     def with_paths(self, change: Callable[[str], str]) -> MaskRequest:
         return MaskRequest.model_validate(_changed_masks(self.model_dump(), change))
 
@@ -235,12 +248,9 @@ class EditRequest(Section):
         return (alone, *(EditRequest(**dict(alone) | dict(self._keeping(m))) for m in self.also))
 
     def _keeping(self, more: AddedSound) -> AddedSound:
-        """Let a later sound keep what the first one keeps, unless that is its own region or a painted keyframe."""
-        mask = more.mask
-        own = (mask.object, mask.region, *mask.paths, *mask.keep)
-        shared = (text for text in self.mask.keep if keyed_path(text)[0] is None)
-        keep = (*(text for text in shared if text not in own), *mask.keep)
-        return more.model_copy(update={"mask": mask.model_copy(update={"keep": keep})})
+        """Let a later sound keep what the first one keeps, but for painted keyframes."""
+        shared = MaskRequest(keep=[text for text in self.mask.keep if keyed_path(text)[0] is None])
+        return more.model_copy(update={"mask": more.mask.corrected(shared)})
 
     @property
     def recipes(self) -> tuple[Recipe, ...]:

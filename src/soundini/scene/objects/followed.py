@@ -63,9 +63,9 @@ class FollowedObjects:
         frame = 0 if self.footage.is_still else row - shot.first
         return [each.matte(frame, picture) for each in self.shots[shot]]
 
-    def masks(self, pictures: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
-        """Yield the matte of the one object in each frame."""
-        for row, picture in enumerate(pictures):
+    def masks(self, pictures: Iterable[np.ndarray], first: int = 0) -> Iterator[np.ndarray]:
+        """Yield the matte of the one object in each frame, from some row on."""
+        for row, picture in enumerate(pictures, first):
             yield next(iter(self.mattes(row, picture)), np.zeros(picture.shape[:2], np.float32))
 
     def close_up(self, shot: ShotFootage) -> float:

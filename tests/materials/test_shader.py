@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 import media_factory as make
+from soundini.masks.shapes import feather
 from soundini.materials.body import GRID, Body, Follower, outlines_thing
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.finishes import FINISHES
@@ -149,6 +150,20 @@ def test_a_matte_that_crumbles_gives_a_whole_thing():
     crumbled[54:68:4, 45:95:5] = 0.3
     crumbled[20:30:4, 45:95:5] = 1
     np.testing.assert_array_equal(*(body_of(frame, each)[0].solid for each in (crumbled, mask)))
+
+
+def test_thin_and_doubtful_parts_belong_to_a_thing_and_its_feather_does_not():
+    frame, mask, _ = scene()
+
+    def solid(mask):
+        pose, whole = body_of(frame, mask)[0], np.zeros(mask.shape, bool)
+        whole[pose.view.y : pose.view.bottom, pose.view.x : pose.view.right] = pose.solid
+        return whole
+
+    assert solid(feather(mask, 7)).sum() == pytest.approx(mask.sum(), rel=0.08)
+    mask[59:61, 110:125] = mask[30:46, 70:72] = 0.6
+    mask[59:62, 127:130] = 0.7  # a fingertip that has come apart
+    np.testing.assert_array_equal(solid(mask), mask > 0.5)
 
 
 def test_water_flows_and_gold_does_not(body):

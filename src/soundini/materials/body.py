@@ -23,9 +23,9 @@ PLATE = 2 * GRID
 MARGIN = 1.3
 """Side of that square, in longer sides of the thing."""
 SOLID = 0.97
-"""Share of a mask's highest level from which a pixel belongs to the thing. The rest is the mask's feather."""
+"""Share of a mask's highest level from which a pixel is no part of its feather."""
 DEEP = 0.03
-"""Depth inside the mask from which half of that level is enough, as a share of its shorter side."""
+"""Widest feather that is taken off a mask, as a share of its shorter side."""
 CRUMB = 0.006
 """Share of a thing's area below which a hole in its mask, or a loose piece, is taken for a flaw."""
 MOSTLY = 0.55
@@ -366,20 +366,26 @@ def _is_person(parts: np.ndarray, mask: np.ndarray) -> bool:
 
 
 def _solid(mask: np.ndarray) -> np.ndarray:
-    """Return the pixels of a thing: those at the mask's full level, and doubtful ones that lie too deep to be its feather.
+    """Return the pixels of a thing: all that its mask outlines at half level, less a feather that runs all around it.
 
-    Where a follower is unsure, its matte crumbles. So small holes are filled, and crumbs are dropped.
+    Where a follower is unsure, its matte crumbles. So small holes are filled, and crumbs are dropped unless they are near.
     """
     highest = mask.max()
     likely = (mask >= highest / 2).view(np.uint8)
     crumb = CRUMB * cv2.countNonZero(likely)
     _draw_small(likely, crumb, 1)
-    side = 3 + 2 * round(DEEP * min(cv2.boundingRect(likely)[2:]))
-    solid = cv2.erode(likely, np.ones((side, side), np.uint8)) | (mask >= SOLID * highest)
-    _draw_small(solid, crumb, 1)
+    is_full = mask >= SOLID * highest
+    depth = cv2.distanceTransform(likely, cv2.DIST_L2, 3)
+    beyond = cv2.distanceTransform((~is_full).view(np.uint8), cv2.DIST_L2, 3)
+    rim = beyond[(depth > 0) & (depth < 1.5)]
+    feather = np.quantile(rim, 0.25) if len(rim) else 0
+    widest = min(feather, 2 + DEEP * min(cv2.boundingRect(likely)[2:]))
+    # Every matte fades over one pixel, which is no feather.
+    solid = ((depth > np.clip(3 * (feather - 1), 0, widest)) | is_full).view(np.uint8)
     whole = solid.copy()
     _draw_small(whole, crumb, 0)
-    return whole if whole.any() else solid
+    reach = 1 + 4 * round(crumb**0.5)
+    return solid & cv2.dilate(whole, np.ones((reach, reach), np.uint8)) if whole.any() else solid
 
 
 def _draw_small(mask: np.ndarray, area: float, level: int) -> None:

@@ -94,7 +94,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     preset = min(presets, key=lambda name: (len(presets[name]), name != "fast"))
     others = presets[preset]
     left_out = [name for name in others if name.startswith("compute.")]  # the server chooses these
-    elsewhere = {*FIELD_SETTINGS.values(), *left_out}
+    elsewhere = {*FIELD_SETTINGS.values(), *left_out, "region.explicit_feather"}
     if is_described:
         elsewhere.add("guidance.text")
     changed = _assignments({name: others[name] for name in others if name not in elsewhere})
@@ -116,6 +116,8 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     values = {field: attrgetter(setting)(recipe) for field, setting in FIELD_SETTINGS.items()}
     if "method" not in others:
         values["method"] = "auto"
+    if others.keys().isdisjoint(("region.feather", "region.explicit_feather")):
+        values["feather"] = None
     values["dilate"] = max(-_MAX_DILATION, min(_MAX_DILATION, recipe.region.dilate))
     if values["dilate"] != recipe.region.dilate:
         left_out.append("region.dilate")

@@ -14,7 +14,7 @@ from close_scenes import LIKE_TESTS, PERSON, Scene, masked, pets
 from PIL import Image
 
 from soundini.base.resize import fit_within
-from soundini.scene.large_parser import CLASSES
+from soundini.scene.large_network import CLASSES
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN
 
 NUMBERS = {name: n for n, name in enumerate(CLASSES)} | {"unknown": UNKNOWN, "none": NO_FIGURE}

@@ -20,7 +20,7 @@ from large_parser_data import labelled, portraits
 
 from soundini.base.resize import shrink
 from soundini.models.store import LARGE_PARSER, ready_weights
-from soundini.scene.large_network import LargeNetwork, load_backbone
+from soundini.scene.large_network import Backbone, LargeNetwork
 from soundini.scene.large_parser import HEAD_FILE
 from soundini.scene.parts import PARTS
 from soundini_lab.scenes import NO_FIGURE, UNKNOWN
@@ -96,7 +96,7 @@ def main() -> None:
     for name in ("repositories", "photographs", "out"):
         parser.add_argument(name, type=Path)
     given = parser.parse_args()
-    network = LargeNetwork(load_backbone(ready_weights(LARGE_PARSER)), HEAD_FILE)
+    network = LargeNetwork(Backbone(ready_weights(LARGE_PARSER)), HEAD_FILE)
 
     def teacher(picture: np.ndarray, patches: int) -> np.ndarray:
         return network.logits(network.encode(picture, patches), None)

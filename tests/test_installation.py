@@ -190,6 +190,15 @@ def test_the_light_installation_reports(light: Environment, command: str, word: 
 
 
 @pytest.mark.long
+def test_the_light_installation_can_fetch_only_what_it_runs(light: Environment) -> None:
+    assert "pip install" in light.run("soundini", "weights", "fetch", "objects", "--yes", code=2)
+    code = "from soundini.checkpoints.fetching import plan_fetch as p; print(p(['recommended']))"
+    planned = light.run("python", "-c", code)
+    assert "name='dinov2_small'" in planned
+    assert "name='objects'" not in planned
+
+
+@pytest.mark.long
 def test_the_light_installation_says_what_sampling_needs(light: Environment) -> None:
     command = "edit in.mp4 --sound x.wav --method soundini -o sampled.mp4"
     (line,) = light.run("soundini", *command.split(), code=2).splitlines()

@@ -92,6 +92,6 @@ def test_without_the_download_one_line_says_what_would_be_better(capsys):
     assert mattes_of("in.mp4 --effect rain") == "quick"
     assert "weights fetch" not in "".join(capsys.readouterr())
     assert mattes_of("in.mp4 --text lava") == "quick"
-    assert "".join(capsys.readouterr()).count("weights fetch objects") == 1
+    assert "".join(capsys.readouterr()).count("weights fetch recommended") == 1
     assert mattes_of("in.mp4 --effect rain --mattes fine") == "quick"
     assert "warning     the mattes are quick" in capsys.readouterr().out

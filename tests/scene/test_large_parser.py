@@ -1,20 +1,19 @@
-"""The large parser, with a stand-in for DINOv2."""
+"""The large parser, with random weights for DINOv2."""
+
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
+import torch.nn.functional as F
+from safetensors.torch import load_file, save_file
 
+from soundini.base.dnn import log_softmax
+from soundini.checkpoints.files import layout_of, random_tensors
 from soundini.errors import ModelError
-from soundini.scene.large_parser import CLASSES, HEAD_FILE, as_parts
+from soundini.scene.large_network import CLASSES, LAYERS, WIDTH, Backbone, LargeNetwork, Patches
+from soundini.scene.large_parser import HEAD_FILE, as_parts
 from soundini.scene.parts import PARTS
-
-
-@pytest.fixture(scope="module")
-def network():
-    """Import it late, since every process that collects tests would wait for transformers."""
-    from soundini.scene import large_network
-
-    return large_network
 
 
 def parts_of(**boxes):
@@ -47,23 +46,58 @@ def test_a_toy_in_a_hand_is_of_the_person_and_one_on_the_floor_is_not():
     assert parts_of(person=person, portable=np.s_[25:33, 60:68])[28, 63] == "other"
 
 
-def test_a_figure_keeps_the_kind_that_it_has_in_the_rest_of_its_shot(network):
+def test_a_figure_keeps_the_kind_that_it_has_in_the_rest_of_its_shot():
     def patches(kind):
-        features = torch.zeros(3 * network.WIDTH, 2, 2)
-        features[-1, 0], features[-2, 1] = 1, 1
-        logits = torch.zeros(len(CLASSES), 2, 2)
+        keys = np.zeros((WIDTH, 2, 2), np.float32)
+        keys[-1, 0], keys[-2, 1] = 1, 1
+        logits = np.zeros((len(CLASSES), 2, 2), np.float32)
         logits[CLASSES.index(kind), 0], logits[CLASSES.index("ground"), 1] = 5, 5
-        return network.Patches(features, logits.log_softmax(0))
+        return Patches(keys, log_softmax(logits, 0), np.zeros((32, 2, 2), np.float32))
 
     def kinds(*others):
-        logits = network.LargeNetwork(None, HEAD_FILE).logits(patches("vehicle"), others)
+        logits = LargeNetwork(None, HEAD_FILE).logits(patches("vehicle"), others)
         return [CLASSES[number] for number in logits[:, ::7, 0].argmax(0)]
 
     assert kinds() == ["vehicle", "ground"]
     assert kinds(patches("person"), patches("person")) == ["person", "ground"]
 
 
-def test_damaged_weights_get_one_line(network, tmp_path):
+@pytest.mark.long
+def test_the_features_are_those_of_transformers(tmp_path):
+    """The file has the names of transformers, as those that earlier releases converted."""
+    from transformers import Dinov2Config, Dinov2Model
+
+    with torch.device("meta"):
+        model = Dinov2Model(Dinov2Config(hidden_size=WIDTH, num_attention_heads=6, image_size=518))
+    state = dict(random_tensors(layout_of(model.state_dict())))
+    state["embeddings.position_embeddings"] *= 500
+    model.load_state_dict(state, assign=True)
+    save_file(state, tmp_path / "model.safetensors")
+    picture = np.random.default_rng(0).integers(0, 256, (3 * 14, 5 * 14, 3), np.uint8)
+    pixels = (picture / 255 - (0.485, 0.456, 0.406)) / (0.229, 0.224, 0.225)
+    with torch.no_grad():
+        batch = torch.from_numpy(pixels).float().permute(2, 0, 1)[None]
+        states = model.eval()(batch, output_hidden_states=True).hidden_states
+    wanted = torch.cat([F.layer_norm(states[n][0, 1:], (WIDTH,)) for n in LAYERS], 1)
+    found = Backbone(tmp_path / "model.safetensors")(picture, 15)
+    np.testing.assert_allclose(found.reshape(-1, 15).T, wanted, atol=1e-3)
+
+
+@pytest.mark.long
+def test_the_head_is_the_one_that_is_trained(monkeypatch):
+    monkeypatch.syspath_prepend(Path(__file__).parents[2] / "bench")
+    from train_large_parser import Head
+
+    head = Head().eval().requires_grad_(False)
+    head.load_state_dict(load_file(HEAD_FILE))
+    seen = np.random.default_rng(0).normal(size=(len(LAYERS) * WIDTH, 3, 5)).astype(np.float32)
+    network = LargeNetwork(lambda *_: seen, HEAD_FILE)
+    found = network.logits(network.encode(np.zeros((1, 1, 3), np.uint8)), None)
+    wanted = head(torch.from_numpy(seen)).log_softmax(0)
+    np.testing.assert_allclose(log_softmax(found, 0), wanted, atol=1e-3)
+
+
+def test_damaged_weights_get_one_line(tmp_path):
     (tmp_path / "model.safetensors").write_bytes(b"junk")
-    with pytest.raises(ModelError, match=r"is damaged.*weights fetch objects"):
-        network.load_backbone(tmp_path / "model.safetensors")
+    with pytest.raises(ModelError, match=r"is damaged.*weights fetch dinov2_small"):
+        Backbone(tmp_path / "model.safetensors")

@@ -1,11 +1,12 @@
-"""Run small convolutional networks in OpenCV, without torch.
+"""Run convolutional networks and transformers in OpenCV, without torch.
 
 A :class:`Graph` is built layer by layer from the weights in a ``.safetensors`` file, and handed to OpenCV as an ONNX model in
 memory. So training and inference share one file of weights.
 """
 
+import struct
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,31 +18,40 @@ from safetensors.numpy import load_file
 
 from soundini.errors import ModelError
 
-_IR_VERSION = 7
-_OPSET = 13
-_FLOAT32 = 1
-"""ONNX's code of the element type."""
+_IR_VERSION = 8
+_OPSET = 17
+_FLOAT32, _INT64 = 1, 7
+"""ONNX's codes of the element types."""
 
-_Attribute = int | str | tuple[int, ...]
+_Attribute = int | float | str | tuple[int, ...]
 
 
 @contextmanager
-def reading_weights(path: Path, what: str) -> Iterator[dict[str, np.ndarray]]:
+def reading_weights(path: Path, what: str, fetched_as: str = "") -> Iterator[dict[str, np.ndarray]]:
     """Read a ``.safetensors`` file as ``float32``, for a block that builds a network from it.
 
     Args:
         what: the network, for the message.
+        fetched_as: its name in the registry, if it is a download.
 
     Raises:
         ModelError: the file is missing or damaged, or the block raises ``KeyError`` or ``ValueError`` because a weight is missing
             or has the wrong shape.
     """
     try:
-        weights = {name: value.astype(np.float32) for name, value in load_file(path).items()}
+        weights = {
+            name: value.astype(np.float32, copy=False) for name, value in load_file(path).items()
+        }
         if not all(np.isfinite(value).all() for value in weights.values()):
             raise ValueError("some weights are not finite")
         yield weights
     except (OSError, SafetensorError, KeyError, TypeError, ValueError) as error:
+        if fetched_as:
+            raise ModelError(
+                "{file} is damaged; delete it, and run: soundini weights fetch {name}",
+                file=path,
+                name=fetched_as,
+            ) from error
         raise ModelError(
             "cannot load {what} from {file}: {why}; reinstall soundini or replace the file",
             what=what,
@@ -52,22 +62,26 @@ def reading_weights(path: Path, what: str) -> Iterator[dict[str, np.ndarray]]:
 
 @dataclass(frozen=True)
 class Value:
-    """The input of a graph or the output of a layer, ``[1, channels, H, W]``."""
+    """The input of a graph or the output of a layer: an image ``[1, channels, H, W]``, or tokens ``[1, N, channels]``."""
 
     name: str
     channels: int
 
 
 class Graph:
-    """A network under construction, for one image of any size.
+    """A network under construction, for one input of any size.
 
     Args:
         weights: a state dict of torch modules.
         channels: number of channels of :attr:`input`.
+        tokens: whether it works on tokens, and not on an image.
     """
 
-    def __init__(self, weights: Mapping[str, np.ndarray], channels: int) -> None:
+    def __init__(
+        self, weights: Mapping[str, np.ndarray], channels: int, *, tokens: bool = False
+    ) -> None:
         self.weights = weights
+        self._tokens = tokens
         self.input = Value("input", channels)
         self._nodes: list[bytes] = []
         self._constants: list[bytes] = []
@@ -125,6 +139,47 @@ class Graph:
         bounds = [self._constant(np.array(bound)) for bound in (0, 6)]
         return self._layer("Clip", [x.name, *bounds], x.channels)
 
+    def gelu(self, x: Value) -> Value:
+        """Add the exact GELU, in the steps that OpenCV recognises and fuses."""
+        erf = self._layer("Erf", [self._with("Div", x, np.array(2**0.5)).name], x.channels)
+        product = self._layer("Mul", [x.name, self._with("Add", erf, np.array(1)).name], x.channels)
+        return self._with("Mul", product, np.array(0.5))
+
+    def linear(self, x: Value, name: str, gain: np.ndarray | float = 1.0) -> Value:
+        """Add the ``Linear`` of that name, whose outputs are multiplied by ``gain``."""
+        weight = self.weights[f"{name}.weight"].T * gain
+        if len(weight) != x.channels:
+            raise ValueError(f"{name} has the wrong shape")
+        x = self._layer("MatMul", [x.name, self._constant(weight)], weight.shape[1])
+        bias = self.weights.get(f"{name}.bias")
+        return x if bias is None else self._with("Add", x, bias * gain)
+
+    def layer_norm(self, x: Value, name: str, eps: float) -> Value:
+        """Add the ``LayerNorm`` of that name."""
+        affine = [self._constant(self.weights[f"{name}.{part}"]) for part in ("weight", "bias")]
+        return self._layer("LayerNormalization", [x.name, *affine], x.channels, axis=2, epsilon=eps)
+
+    def attention(self, query: Value, key: Value, value: Value, head_width: int) -> Value:
+        """Add attention with several heads, whose queries are scaled already."""
+        width = query.channels
+
+        def heads(x: Value, order: tuple[int, ...]) -> str:
+            shape = self._constant(np.array([1, -1, width // head_width, head_width]), _INT64)
+            split = self._layer("Reshape", [x.name, shape], width)
+            return self._layer("Transpose", [split.name], width, perm=order).name
+
+        x = self._layer("MatMul", [heads(query, (0, 2, 1, 3)), heads(key, (0, 2, 3, 1))], width)
+        x = self._layer("Softmax", [x.name], width, axis=3)
+        x = self._layer("MatMul", [x.name, heads(value, (0, 2, 1, 3))], width)
+        x = self._layer("Transpose", [x.name], width, perm=(0, 2, 1, 3))
+        shape = self._constant(np.array([1, -1, width]), _INT64)
+        return self._layer("Reshape", [x.name, shape], width)
+
+    def concat(self, values: Sequence[Value]) -> Value:
+        """Add the channels of some tokens side by side."""
+        channels = sum(value.channels for value in values)
+        return self._layer("Concat", [value.name for value in values], channels, axis=2)
+
     def add(self, x: Value, y: Value) -> Value:
         """Add the sum of two values of the same shape."""
         if x.channels != y.channels:
@@ -136,7 +191,7 @@ class Graph:
 
         A single pixel would not do, because OpenCV 5 cannot broadcast the output of a convolution in a sum.
         """
-        zeros = self._layer("Mul", [x.name, self._constant(np.array(0))], x.channels)
+        zeros = self._with("Mul", x, np.array(0))
         return self.add(zeros, self._layer("GlobalAveragePool", [x.name], x.channels))
 
     def upsample(self, x: Value) -> Value:
@@ -152,10 +207,20 @@ class Graph:
             *((1, node) for node in self._nodes),
             (2, "soundini"),
             *((5, constant) for constant in self._constants),
-            (11, _value_info(self.input)),
-            (12, _value_info(output)),
+            (11, self._value_info(self.input)),
+            (12, self._value_info(output)),
         )
         return _message((1, _IR_VERSION), (7, graph), (8, _message((2, _OPSET))))
+
+    def _value_info(self, value: Value) -> bytes:
+        """Serialise a ``ValueInfoProto``. OpenCV 4 cannot load variable sides, and every version runs others than the stated."""
+        sides = (1, 96, value.channels) if self._tokens else (1, value.channels, 96, 96)
+        shape = _message(*((1, _message((1, side))) for side in sides))
+        tensor_type = _message((1, _FLOAT32), (2, shape))
+        return _message((1, value.name), (2, _message((1, tensor_type))))
+
+    def _with(self, operator: str, x: Value, constant: np.ndarray) -> Value:
+        return self._layer(operator, [x.name, self._constant(constant)], x.channels)
 
     def _layer(
         self, operator: str, inputs: list[str], channels: int, **attributes: _Attribute
@@ -170,11 +235,11 @@ class Graph:
         self._nodes.append(node)
         return output
 
-    def _constant(self, values: np.ndarray) -> str:
+    def _constant(self, values: np.ndarray, kind: int = _FLOAT32) -> str:
         name = f"constant{len(self._constants)}"
-        data = values.astype("<f4", copy=False).tobytes()
+        data = values.astype("<f4" if kind == _FLOAT32 else "<i8", copy=False).tobytes()
         sides = ((1, side) for side in values.shape)
-        self._constants.append(_message(*sides, (2, _FLOAT32), (8, name), (9, data)))
+        self._constants.append(_message(*sides, (2, kind), (8, name), (9, data)))
         return name
 
 
@@ -186,8 +251,9 @@ class Network:
         self._lock = threading.Lock()
 
     def __call__(self, image: np.ndarray) -> np.ndarray:
-        """Compute the output: ``[C, H, W]`` -> ``float32 [C', H', W']``."""
-        batch = np.ascontiguousarray(image[None], np.float32)
+        """Compute the output: ``[C, H, W]`` -> ``float32 [C', H', W']``, or for tokens ``[N, C]`` -> ``[N, C']``."""
+        # A plain array of three dimensions would be taken for a picture with channels.
+        batch = cv2.Mat(np.ascontiguousarray(image[None], np.float32), wrap_channels=False)
         with self._lock:
             self._net.setInput(batch)
             return self._net.forward()[0].copy()
@@ -199,20 +265,19 @@ def softmax(logits: np.ndarray, axis: int) -> np.ndarray:
     return weights / weights.sum(axis, keepdims=True)
 
 
+def log_softmax(logits: np.ndarray, axis: int) -> np.ndarray:
+    return logits - np.logaddexp.reduce(logits, axis, keepdims=True)
+
+
 def _attribute(name: str, value: _Attribute) -> bytes:
     """Serialise an ``AttributeProto``, whose field 20 says which other field has the value."""
     if isinstance(value, int):
         return _message((1, name), (3, value), (20, 2))
+    if isinstance(value, float):
+        return _message((1, name), (20, 1)) + _varint(2 << 3 | 5) + struct.pack("<f", value)
     if isinstance(value, str):
         return _message((1, name), (4, value), (20, 3))
     return _message((1, name), *((8, number) for number in value), (20, 7))
-
-
-def _value_info(value: Value) -> bytes:
-    """Serialise a ``ValueInfoProto``. OpenCV 4 cannot load variable sides, and every version runs other sides than the stated."""
-    shape = _message(*((1, _message((1, side))) for side in (1, value.channels, 96, 96)))
-    tensor_type = _message((1, _FLOAT32), (2, shape))
-    return _message((1, value.name), (2, _message((1, tensor_type))))
 
 
 def _message(*fields: tuple[int, int | str | bytes]) -> bytes:

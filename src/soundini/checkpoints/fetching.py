@@ -8,13 +8,13 @@ import shutil
 from collections.abc import Generator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from soundini.base.files import delete_own, home_folder, make_folder_of, take_lock, write_error
-from soundini.checkpoints.formats import find_format
-from soundini.checkpoints.importing import Imported, import_checkpoint
+from soundini.checkpoints.copying import Imported, copy_published
 from soundini.errors import Message, ModelError, Option
 from soundini.models import store
 from soundini.models.downloading import (
@@ -94,6 +94,10 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
     """
     alternatives = _candidates(names, sound_encoder)
     needs = tuple(Need(entries, status_of(entries[0]).state) for entries in alternatives)
+    if not all(need.entry.copied for need in needs):
+        import_module(
+            "torch"
+        )  # which converts the others; if it is missing, say so before a download
     root = home_folder()
     missing = [need.entry for need in needs if need.state == "missing"]
     arrived = sum(arrived_bytes(entry) for entry in missing)
@@ -138,10 +142,9 @@ def _obtain(
 
     Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
     """
-    kind = (find_format(entry.name),)
     for path, source in downloads(entry):
         if not mismatch(path, source, entry.least_bytes(source)):
-            yield import_checkpoint(path, kind)
+            yield _install(path, entry)
             return True
     if client is None:
         return False
@@ -153,7 +156,7 @@ def _obtain(
                 raise UnreachableError("nobody answered at {host} before", host=host)
             path = yield from download(client, entry, source, address)
             try:
-                result = import_checkpoint(path, kind)
+                result = _install(path, entry)
             except ModelError as error:
                 if source.sha256 or source.sha256_prefix or source.git_blob:
                     raise  # the file has the published hash, so another address would not help
@@ -169,6 +172,15 @@ def _obtain(
             yield result
             return True
     return False
+
+
+def _install(path: Path, entry: Entry) -> Imported:
+    if copied := copy_published(path):
+        return copied
+    from soundini.checkpoints.formats import find_format
+    from soundini.checkpoints.importing import import_checkpoint
+
+    return import_checkpoint(path, (find_format(entry.name),))
 
 
 def _candidates(names: Sequence[str], sound_encoder: str | None) -> list[tuple[Entry, ...]]:

@@ -10,11 +10,10 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from soundini.base.installed import fitting_library
 from soundini.baselines.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 from soundini.checkpoints.files import Layout, Shape, layout_of, read_checkpoint, strip_prefix
 from soundini.errors import ModelError
-from soundini.models.store import LARGE_PARSER, OBJECTS
+from soundini.models.store import OBJECTS
 from soundini.paper.diffusion.adm import (
     GUIDED_256_UNCOND,
     GUIDED_512_COND,
@@ -332,18 +331,6 @@ def _object_network() -> nn.Module:
     return empty_model()
 
 
-def _parser_backbone() -> nn.Module:
-    with fitting_library():
-        from soundini.scene.large_network import empty_backbone
-    return empty_backbone()
-
-
-def _parser_name(key: str) -> str:
-    from soundini.scene.large_network import published_name
-
-    return published_name(key)
-
-
 FORMATS = (
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
@@ -397,12 +384,6 @@ FORMATS = (
         OBJECTS,
         {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
         _object_network,
-    ),
-    Format(
-        LARGE_PARSER,
-        {"embeddings.position_embeddings": (1, 1370, 384)},
-        _parser_backbone,
-        published=_parser_name,
     ),
 )
 

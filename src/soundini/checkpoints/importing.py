@@ -1,11 +1,10 @@
 """Convert published checkpoints to soundini's files."""
 
-import json
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from soundini.base.files import file_hash, files_in, make_folder_of, write_whole
+from soundini.base.files import file_hash, files_in
+from soundini.checkpoints.copying import Imported, copy_published, write_json
 from soundini.checkpoints.files import (
     NOTE,
     SUFFIXES,
@@ -16,24 +15,8 @@ from soundini.checkpoints.files import (
 )
 from soundini.checkpoints.formats import FORMATS, Format, find_format, recognise
 from soundini.errors import ModelError
-from soundini.models.store import (
-    SOURCE_SUFFIX,
-    converted_file,
-)
+from soundini.models.store import converted_file
 from soundini.paper.state_files import naming
-
-
-@dataclass(frozen=True)
-class Imported:
-    """A converted checkpoint. ``note`` is soundini's note in the file, such as "random weights, seed 0"."""
-
-    format: str
-    weights: Path
-    source: Path
-    source_sha256: str
-    tensors: int
-    parameters: int
-    note: str = ""
 
 
 def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Imported:
@@ -42,6 +25,8 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
     The result is a safetensors file. All keys and shapes are checked. No code from the file is run. The weights are written last
     and atomically, so an interrupted import does not look complete. Earlier weights are replaced.
     """
+    if copied := copy_published(path):
+        return copied
     state = read_checkpoint(path)
     with naming(path):
         kind = recognise(state, formats)
@@ -49,18 +34,12 @@ def import_checkpoint(path: Path, formats: tuple[Format, ...] = FORMATS) -> Impo
     target = converted_file(kind.name)
     note = read_note(path)
     for name, content in kind.texts.items():
-        _write_json(target.parent / name, content)
+        write_json(target.parent / name, content)
     write_safetensors(target, converted, {NOTE: note})
     numbers = sum(value.numel() for value in converted.values())
     result = Imported(kind.name, target, path, file_hash(path), len(converted), numbers, note)
-    origin = asdict(result) | {"weights": target.name, "source": path.name}
-    _write_json(target.with_suffix(SOURCE_SUFFIX), origin | {"sha256": file_hash(target)})
+    result.write()
     return result
-
-
-def _write_json(path: Path, content: object) -> None:
-    make_folder_of(path)
-    write_whole(path, json.dumps(content, indent=2) + "\n")
 
 
 def import_folder(folder: Path, formats: tuple[Format, ...] = FORMATS) -> Iterator[Imported]:

@@ -34,8 +34,8 @@ from soundini.models.hub import (
 )
 
 if TYPE_CHECKING:
+    from soundini.checkpoints.copying import Imported
     from soundini.checkpoints.fetching import FetchEvent, FetchPlan, Need
-    from soundini.checkpoints.importing import Imported
     from soundini.models.store import Entry
 
 DECLINED = 1

@@ -48,7 +48,7 @@ def print_way(*requests: EditRequest, width: int = 12) -> None:
 def print_mattes(request: EditRequest, *, covers_ground: bool = False) -> None:
     """Print which mattes run, and how to get fine ones if they would be taken."""
     is_missed = needs_fine(request, covers_ground=covers_ground) and not has_large_parser()
-    better = "; for truer floors and figures, run: soundini weights fetch objects" * is_missed
+    better = "; for truer floors and figures, run: soundini weights fetch recommended" * is_missed
     print(f"mattes      {request.recipe.mattes}{better}", flush=True)
 
 

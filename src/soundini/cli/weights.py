@@ -37,8 +37,9 @@ class Fetch:
     """Download and import checkpoints, after showing their purpose, licence and size."""
 
     names: _Names
-    """Names from ``weights list``, or a pack: paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond; or
-    OWNER/MODEL on huggingface.co, for --prior or --listener."""
+    """``recommended`` for all that improves everyday edits and runs in this installation; names from ``weights list``; a pack:
+    paper-small, paper-cpu, paper-256, paper-512, paper-512-uncond; or OWNER/MODEL on huggingface.co, for --prior or
+    --listener."""
     yes: FlagCreatePairsOff[bool] = False
     """Download without asking."""
     offline: FlagCreatePairsOff[bool] = False
@@ -51,7 +52,7 @@ class Fetch:
         from soundini.cli.fetching import fetch
 
         _require(
-            self.names, "name the weights to fetch, or a pack: soundini weights fetch paper-256"
+            self.names, "name the weights to fetch, or a pack: soundini weights fetch recommended"
         )
         return fetch(
             self.names, yes=self.yes, offline=self.offline, sound_encoder=self.sound_encoder
@@ -67,16 +68,18 @@ class Import:
 
     def run(self) -> int:
         """Convert each file. The published files can be deleted afterwards."""
-        from soundini.checkpoints.importing import import_checkpoint, import_folder
+        from soundini.checkpoints.copying import copy_published
         from soundini.cli.fetching import report_import
 
         _require(self.paths, "name the files to import, or their folder")
         for path in self.paths:
-            if path.is_dir():
-                for done in import_folder(path):
-                    report_import(done)
-            else:
-                report_import(import_checkpoint(path))
+            if copied := copy_published(path):
+                report_import(copied)
+                continue
+            from soundini.checkpoints.importing import import_checkpoint, import_folder  # torch
+
+            for done in import_folder(path) if path.is_dir() else [import_checkpoint(path)]:
+                report_import(done)
         return 0
 
 

@@ -566,8 +566,8 @@ class Recipe(Section):
     embedded models then start from a drawn effect. ``blended-diffusion``, ``layered-atlases`` and ``vqgan-clip`` are the paper's
     baselines."""
     mattes: Literal["auto", "quick", "fine"] = "auto"
-    """How figures and surfaces are found. ``fine`` is slower, and needs ``soundini weights fetch objects``. With that, ``auto``
-    takes it for materials, sampling, named regions and effects that cover a surface."""
+    """How figures and surfaces are found. ``fine`` is slower, and needs ``soundini weights fetch recommended``. With that,
+    ``auto`` takes it for materials, sampling, named regions and effects that cover a surface."""
     effect: EffectConfig = EffectConfig()
     sampling: SamplingConfig = SamplingConfig()
     guidance: GuidanceConfig = GuidanceConfig()

@@ -17,6 +17,7 @@ dinov2_small:
   purpose: finds figures and surfaces for fine mattes (Meta's DINOv2, small); comes with objects
   licence: Apache-2.0
   numbers: 22056576
+  copied: [embeddings., encoder.]
   sources:
     - file: dinov2-small.safetensors
       bytes: 88249960

@@ -10,6 +10,7 @@ from typing import Literal
 from pydantic.dataclasses import dataclass
 
 from soundini.base.files import file_hash, home_folder
+from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_yaml
 from soundini.errors import ModelError
 
@@ -46,6 +47,9 @@ OBJECTS = "objects"
 
 LARGE_PARSER = "dinov2_small"
 """The backbone of the large parser."""
+
+RECOMMENDED = "recommended"
+"""Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
 
 SOURCE_SUFFIX = ".source.json"
 """Of the file beside converted weights that says where they came from."""
@@ -101,6 +105,8 @@ class Entry:
     """Restrictions of the licence, or doubts about it. Empty for a free licence."""
     converted: str = ""
     """Path of the converted weights in the models folder, if it is not ``NAME/model.safetensors``."""
+    copied: tuple[str, ...] = ()
+    """Beginnings of the names of the weights that are used as they are published. Such a checkpoint has no format."""
 
     @property
     def file(self) -> str:
@@ -133,7 +139,7 @@ def find_entry(name: str) -> Entry:
     for entry in entries():
         if entry.name == name:
             return entry
-    names = ", ".join((*PACKS, *(entry.name for entry in entries())))
+    names = ", ".join((RECOMMENDED, *PACKS, *(entry.name for entry in entries())))
     raise ModelError(
         "there are no weights {name!r} in the registry; use one of {names}", name=name, names=names
     )
@@ -141,7 +147,12 @@ def find_entry(name: str) -> Entry:
 
 def fetched_as(name: str) -> list[Entry]:
     """Return the checkpoints that are fetched by a name. The large parser comes with the network for objects."""
-    return [find_entry(each) for each in ((name, LARGE_PARSER) if name == OBJECTS else (name,))]
+    names = [name, LARGE_PARSER] if name == OBJECTS else [name]
+    if name == RECOMMENDED:
+        names = [entry.name for entry in entries() if entry.copied]
+        if can_run_network():
+            names += [OBJECTS, _CLIPS[0]] if find_spec("open_clip") else [OBJECTS]
+    return [find_entry(each) for each in names]
 
 
 def git_blob(path: Path) -> str:

@@ -1,19 +1,17 @@
 """Decide between quick and fine mattes."""
 
-from soundini.base.installed import can_run_network
 from soundini.config.recipe import Recipe
 from soundini.errors import Message
 from soundini.models.store import LARGE_PARSER, converted_file
 from soundini.request.edit import EditRequest, MaskRequest, way_of
 
 _NOT_INSTALLED = Message(
-    'the mattes are quick; for fine ones, run in your clone of soundini: pip install ".[objects]", '
-    "and then: soundini weights fetch objects"
+    "the mattes are quick; for fine ones, run: soundini weights fetch recommended"
 )
 
 
 def has_large_parser() -> bool:
-    return converted_file(LARGE_PARSER).is_file() and can_run_network()
+    return converted_file(LARGE_PARSER).is_file()
 
 
 def fills_outlines(recipe: Recipe, mask: MaskRequest, models: str) -> bool:

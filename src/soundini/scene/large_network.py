@@ -1,34 +1,33 @@
-"""The network of the large parser: DINOv2 (Oquab et al., arXiv 2304.07193), frozen, and a small head."""
+"""The network of the large parser: DINOv2 (Oquab et al., arXiv 2304.07193), frozen, and a small head.
+
+The head is trained as ``Head`` of ``bench/train_large_parser.py``.
+"""
 
 import re
 from collections.abc import Sequence
 from functools import lru_cache
-from math import sqrt
+from math import isqrt, sqrt
 from pathlib import Path
 from typing import NamedTuple
 
+import cv2
 import numpy as np
-import torch
-import torch.nn.functional as F
-from safetensors import SafetensorError
-from safetensors.torch import load_file
-from torch import Tensor, nn
 
-# Not from the package itself, for which the type checker reads all of its models.
-from transformers.models.dinov2.configuration_dinov2 import Dinov2Config
-from transformers.models.dinov2.modeling_dinov2 import Dinov2Model
-
-from soundini.base.installed import fitting_library
+from soundini.base.dnn import Graph, Network, log_softmax, reading_weights, softmax
 from soundini.base.resize import shrink
-from soundini.errors import ModelError
-from soundini.scene.large_parser import CLASSES
-from soundini.scene.parts import FOREGROUND
+from soundini.base.transformer import LayerNames, build_encoder
+from soundini.models.store import LARGE_PARSER
+from soundini.scene.parts import FOREGROUND, PARTS
 
-IS_FIGURE = torch.from_numpy(np.isin(CLASSES, FOREGROUND))
+CLASSES = (*PARTS, "table", "portable")
+"""What the head tells apart. Portable things are bags, toys, cups and the like."""
+IS_FIGURE = np.isin(CLASSES, FOREGROUND)
 
 PATCH = 14
 PATCHES = 576
 """Approximate number of patches of a picture."""
+PLACES = 4
+"""Places along a side of a patch. Each takes its class from a point nearby."""
 WIDTH = 384
 LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
@@ -38,118 +37,115 @@ KIND_TEMPERATURE = 0.12
 
 If both were as high as the second, the scenery would outvote a small figure."""
 KEPT = 32
-"""Pictures whose patches stay in memory, at 3 MB each. The glimpses of a shot are asked for again after its frames."""
+"""Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are asked for again after its frames."""
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
+_NAMES = LayerNames(
+    "encoder.layer",
+    ("norm1", "norm2"),
+    tuple(f"attention.{name}" for name in (*_PUBLISHED.values(), "output.dense")),
+    ("mlp.fc1", "mlp.fc2"),
+    eps=1e-6,
+    scales=("layer_scale1.lambda1", "layer_scale2.lambda1"),
+)
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
-def empty_backbone() -> Dinov2Model:
-    with torch.random.fork_rng(devices=[]):
-        return Dinov2Model(Dinov2Config(hidden_size=WIDTH, num_attention_heads=6, image_size=518))
-
-
-def published_name(name: str) -> str:
-    """Return the name of a weight in the published file. Recent releases of transformers have their own."""
+def _published_name(name: str) -> str:
+    """Return the name of a weight in the published file. Earlier releases stored it by its name in transformers."""
     return re.sub(r"\b([qkvo])_proj", lambda m: _PUBLISHED.get(m[1], "output.dense"), name)
 
 
-def load_backbone(weights: Path) -> Dinov2Model:
-    try:
-        tensors = {published_name(name): value for name, value in load_file(weights).items()}
-    except (SafetensorError, RuntimeError, OSError):
-        raise ModelError(
-            "{file} is damaged; delete it, and run: soundini weights fetch objects", file=weights
-        ) from None
-    with fitting_library(KeyError, RuntimeError):  # layers have other names or shapes
-        with torch.device("meta"):
-            backbone = empty_backbone()
-        state = {name: tensors[published_name(name)] for name in backbone.state_dict()}
-        backbone.load_state_dict(state, assign=True)
-    return backbone.eval()
+class Backbone:
+    def __init__(self, path: Path) -> None:
+        with reading_weights(path, "DINOv2", fetched_as=LARGE_PARSER) as stored:
+            weights = {_published_name(name): value for name, value in stored.items()}
+            self._layers = build_encoder(weights, _NAMES, LAYERS)
+            kernel = weights["embeddings.patch_embeddings.projection.weight"]
+            self._projection = kernel.reshape(WIDTH, -1).T
+            first, positions = np.split(weights["embeddings.position_embeddings"][0], [1])
+            self._first = weights["embeddings.cls_token"][0] + first
+            positions = positions + weights["embeddings.patch_embeddings.projection.bias"]
+            self._positions = positions.reshape(isqrt(len(positions)), -1, WIDTH)
 
-
-@torch.no_grad()
-def features(backbone: Dinov2Model, picture: np.ndarray, patches: int = PATCHES) -> Tensor:
-    """Encode a ``uint8`` picture of any size as ``[3 * WIDTH, rows, columns]``."""
-    scale = sqrt(patches / (picture.shape[0] * picture.shape[1]))
-    rows, columns = (max(1, round(side * scale)) for side in picture.shape[:2])
-    small = shrink(picture, (columns * PATCH, rows * PATCH)).astype(np.float32) / 255
-    pixels = torch.from_numpy((small - _MEAN) / _DEVIATION).permute(2, 0, 1)[None]
-    states = backbone(pixels, output_hidden_states=True).hidden_states
-    tokens = torch.cat([F.layer_norm(states[n][0, 1:], (WIDTH,)) for n in LAYERS], 1)
-    return tokens.T.reshape(-1, rows, columns)
-
-
-class Head(nn.Module):
-    """Classifies each patch, and says for 4 x 4 places in it from which patch nearby they take their class."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.narrow = nn.Sequential(nn.Dropout2d(0.3), nn.Conv2d(len(LAYERS) * WIDTH, 64, 1))
-        self.classify = nn.Conv2d(64, len(CLASSES), 1)
-        self.shift = nn.Sequential(
-            nn.Conv2d(64, 64, 3, padding=1, padding_mode="replicate"),
-            nn.GELU(),
-            nn.Conv2d(64, 2 * 4 * 4, 1),
-            nn.PixelShuffle(4),
-            nn.Tanh(),
+    def __call__(self, picture: np.ndarray, patches: int = PATCHES) -> np.ndarray:
+        """Encode a ``uint8`` picture of any size as ``[3 * WIDTH, rows, columns]``."""
+        scale = sqrt(patches / (picture.shape[0] * picture.shape[1]))
+        rows, columns = (max(1, round(side * scale)) for side in picture.shape[:2])
+        small = shrink(picture, (columns * PATCH, rows * PATCH)).astype(np.float32) / 255
+        pixels = ((small - _MEAN) / _DEVIATION).reshape(rows, PATCH, columns, PATCH, 3)
+        tokens = pixels.transpose(0, 2, 4, 1, 3).reshape(rows * columns, -1) @ self._projection
+        unit = np.eye(len(self._positions), dtype=np.float32)
+        down, across = (
+            cv2.resize(unit, (len(unit), count), interpolation=cv2.INTER_CUBIC)
+            for count in (rows, columns)
         )
-
-    def forward(self, features: Tensor, logits: Tensor | None = None) -> Tensor:
-        """Return the logits of the places, ``[classes, 4 * rows, 4 * columns]``.
-
-        Args:
-            logits: of the patches, in place of the head's own.
-        """
-        x = self.narrow(features[None])
-        shift = self.shift(x).permute(0, 2, 3, 1) * 2 / x.new_tensor(x.shape[:1:-1])
-        grid = F.affine_grid(torch.eye(2, 3).to(x)[None], [1, 1, *shift.shape[1:3]], False)
-        coarse = self.classify(x) if logits is None else logits[None]
-        return F.grid_sample(coarse, grid + shift, "bilinear", "border", False)[0]
+        tokens += (across @ np.tensordot(down, self._positions, 1)).reshape(tokens.shape)
+        states = self._layers(np.concatenate([self._first, tokens]))[1:].reshape(-1, WIDTH)
+        states -= states.mean(1, keepdims=True)
+        states /= np.sqrt(states.var(1, keepdims=True) + 1e-5)
+        return states.reshape(rows, columns, -1).transpose(2, 0, 1)
 
 
 class Patches(NamedTuple):
-    """Of one picture: the features, and the log probabilities of each patch by itself, ``[classes, rows, columns]``."""
+    """What is seen in one picture, each ``[channels, rows, columns]``.
 
-    features: Tensor
-    logits: Tensor
+    Args:
+        keys: features of unit length, by which patches are similar.
+        logits: log probabilities of each patch by itself.
+        shifts: from where each place takes its class, in patches to the right and down.
+    """
+
+    keys: np.ndarray
+    logits: np.ndarray
+    shifts: np.ndarray
 
 
 class LargeNetwork:
-    def __init__(self, backbone: Dinov2Model, head: Path) -> None:
+    def __init__(self, backbone: Backbone, head: Path) -> None:
         self._backbone = backbone
-        with torch.device("meta"):
-            self._head = Head().eval()
-        self._head.load_state_dict({n: v.float() for n, v in load_file(head).items()}, assign=True)
+        with reading_weights(head, "the large parser") as weights:
+            graph = Graph(weights, len(LAYERS) * WIDTH)
+            narrow = graph.conv(graph.input, "narrow.1")
+            self._narrow = Network(graph, narrow)
+            graph = Graph(weights, narrow.channels)
+            self._classify = Network(graph, graph.conv(graph.input, "classify"))
+            graph = Graph(weights, narrow.channels)
+            hidden = graph.gelu(graph.conv(graph.input, "shift.0", pads=(0, 0, 0, 0)))
+            self._shift = Network(graph, graph.conv(hidden, "shift.2"))
         self._encoded = lru_cache(KEPT)(self._encode)
 
     def encode(self, picture: np.ndarray, patches: int = PATCHES) -> Patches:
         return self._encoded(picture.tobytes(), picture.shape, patches)
 
-    @torch.no_grad()
     def _encode(self, pixels: bytes, shape: tuple[int, ...], patches: int) -> Patches:
-        seen = features(self._backbone, np.frombuffer(pixels, np.uint8).reshape(shape), patches)
-        return Patches(seen, self._head.classify(self._head.narrow(seen[None]))[0].log_softmax(0))
+        seen = self._backbone(np.frombuffer(pixels, np.uint8).reshape(shape), patches)
+        x = self._narrow(seen)
+        shifts = np.tanh(self._shift(np.pad(x, ((0, 0), (1, 1), (1, 1)), "edge")))
+        keys = seen[-WIDTH:] / np.linalg.norm(seen[-WIDTH:], axis=0)
+        return Patches(keys, log_softmax(self._classify(x), 0), shifts)
 
-    @torch.no_grad()
     def logits(self, own: Patches, others: Sequence[Patches] | None) -> np.ndarray:
-        """Return the logits of the places of a picture.
+        """Return the logits of the places of a picture, ``[classes, PLACES * rows, PLACES * columns]``.
 
         Args:
             others: pictures of the same shot. Each patch takes the votes of similar ones, there and in its own picture, so
                 a thing is the same all over and in every frame. With None, no patch votes.
         """
-        return self._head(
-            own.features, own.logits if others is None else _voted(own, others)
-        ).numpy()
+        coarse = own.logits if others is None else _voted(own, others)
+        rows, columns = coarse.shape[1:]
+        shifts = own.shifts.reshape(2, PLACES, PLACES, rows, columns).transpose(0, 3, 1, 4, 2)
+        places = np.indices((PLACES * rows, PLACES * columns), np.float32)[::-1]
+        x, y = (places + 0.5) / PLACES - 0.5 + shifts.reshape(places.shape)
+        border = cv2.BORDER_REPLICATE
+        return np.stack([cv2.remap(c, x, y, cv2.INTER_LINEAR, borderMode=border) for c in coarse])
 
 
-def _voted(own: Patches, others: Sequence[Patches]) -> Tensor:
-    keys = [F.normalize(each.features[-WIDTH:].flatten(1), dim=0) for each in (own, *others)]
-    votes = torch.cat([each.logits.flatten(1) for each in (own, *others)], 1)
-    similarity = torch.cat(keys, 1).T @ keys[0]
-    logits = votes @ (similarity / TEMPERATURE).softmax(0)
-    kinds = votes[IS_FIGURE] @ (similarity / KIND_TEMPERATURE).softmax(0)
-    logits[IS_FIGURE] = kinds.log_softmax(0) + logits[IS_FIGURE].logsumexp(0)
+def _voted(own: Patches, others: Sequence[Patches]) -> np.ndarray:
+    keys = [each.keys.reshape(WIDTH, -1) for each in (own, *others)]
+    votes = np.concatenate([each.logits.reshape(len(CLASSES), -1) for each in (own, *others)], 1)
+    similarity = np.concatenate(keys, 1).T @ keys[0]
+    logits = votes @ softmax(similarity / TEMPERATURE, 0)
+    kinds = votes[IS_FIGURE] @ softmax(similarity / KIND_TEMPERATURE, 0)
+    logits[IS_FIGURE] = log_softmax(kinds, 0) + np.logaddexp.reduce(logits[IS_FIGURE])
     return logits.reshape(own.logits.shape)

@@ -6,28 +6,22 @@ import hashlib
 from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 
 from soundini.base.dnn import softmax
 from soundini.base.files import file_hash
-from soundini.base.installed import fitting_library
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
 from soundini.media.file_cache import once_per_file
 from soundini.models.config import embedded_folder
 from soundini.models.store import LARGE_PARSER, converted_file
 from soundini.scene.figures import SMALLEST, pieces
+from soundini.scene.large_network import CLASSES, IS_FIGURE, Backbone, LargeNetwork, Patches
 from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
 
-if TYPE_CHECKING:
-    from soundini.scene.large_network import LargeNetwork, Patches
-
-CLASSES = (*PARTS, "table", "portable")
-"""What the head tells apart. Portable things are bags, toys, cups and the like."""
 GROUND, PERSON, OTHER, TABLE, PORTABLE = map(
     CLASSES.index, ("ground", "person", "other", "table", "portable")
 )
@@ -54,7 +48,7 @@ HELD = (0.15, 0.3)
 
 
 class LargeParser(Parser):
-    """Loads torch and its network when it first parses, which it does not for stored mattes.
+    """Loads its network when it first parses, which it does not for stored mattes.
 
     Args:
         glimpses: some pictures of the shot, by which it decides once for all frames. Without any, each decides for itself.
@@ -80,9 +74,9 @@ class LargeParser(Parser):
         coarse = network.logits(own, self._shot)
         logits = np.stack([cv2.resize(each, front.shape[::-1]) for each in coarse])
         outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
-        logits[np.isin(CLASSES, FOREGROUND)] += OUTLINE_WEIGHT * outlines
+        logits[IS_FIGURE] += OUTLINE_WEIGHT * outlines
         logits[GROUND] += GROUND_BIAS - GROUND_YIELDS * np.maximum(outlines, 0)
-        seen = [_with_tables(each.logits.exp().numpy()).argmax(0) for each in self._shot or [own]]
+        seen = [_with_tables(np.exp(each.logits)).argmax(0) for each in self._shot or [own]]
         areas = np.bincount(np.concatenate(seen, None), minlength=len(CLASSES))
         return as_parts(_with_tables(softmax(logits, 0)), areas / areas.sum())
 
@@ -126,6 +120,4 @@ def as_parts(classes: np.ndarray, areas: np.ndarray) -> np.ndarray:
 
 @once_per_file(1)
 def _network(weights: Path) -> LargeNetwork:
-    with fitting_library():
-        from soundini.scene.large_network import LargeNetwork, load_backbone
-    return LargeNetwork(load_backbone(weights), HEAD_FILE)
+    return LargeNetwork(Backbone(weights), HEAD_FILE)

@@ -1,0 +1,51 @@
+"""Install the checkpoints that OpenCV runs as they are published. That needs no torch."""
+
+import json
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from safetensors import safe_open
+from safetensors.numpy import save
+
+from soundini.base.files import file_hash, make_folder_of, write_whole
+from soundini.models.store import SOURCE_SUFFIX, converted_file, entries, mismatch
+
+
+@dataclass(frozen=True)
+class Imported:
+    """A converted checkpoint. ``note`` is soundini's note in the file, such as "random weights, seed 0"."""
+
+    format: str
+    weights: Path
+    source: Path
+    source_sha256: str
+    tensors: int
+    parameters: int
+    note: str = ""
+
+    def write(self) -> None:
+        """Write beside the weights where they came from."""
+        origin = asdict(self) | {"weights": self.weights.name, "source": self.source.name}
+        origin["sha256"] = file_hash(self.weights)
+        write_json(self.weights.with_suffix(SOURCE_SUFFIX), origin)
+
+
+def write_json(path: Path, content: object) -> None:
+    make_folder_of(path)
+    write_whole(path, json.dumps(content, indent=2) + "\n")
+
+
+def copy_published(path: Path) -> Imported | None:
+    """Copy the weights that are used from a file that has the hash of such a checkpoint. Return None for any other."""
+    for entry in entries():
+        if entry.copied and path.is_file() and not mismatch(path, entry.sources[0]):
+            with safe_open(path, "np") as file:
+                names = file.keys()
+                kept = {n: file.get_tensor(n) for n in names if n.startswith(entry.copied)}
+            make_folder_of(target := converted_file(entry.name))
+            write_whole(target, save(kept))
+            numbers = sum(value.size for value in kept.values())
+            result = Imported(entry.name, target, path, file_hash(path), len(kept), numbers)
+            result.write()
+            return result
+    return None

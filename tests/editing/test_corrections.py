@@ -1,5 +1,6 @@
 """What is kept or added is found once, as a matte, and is the same in every part, sound and recipe."""
 
+import json
 import re
 from contextlib import closing
 from pathlib import Path
@@ -11,6 +12,7 @@ import pytest
 import media_factory as make
 from soundini import SoundEditor, load_preset
 from soundini.cli import main
+from soundini.cli.main import parse
 from soundini.editing.files import prepare_edit
 from soundini.errors import MaskError
 from soundini.masks import requested
@@ -31,8 +33,8 @@ def ball(row, column, radius=12):
     return cv2.circle(np.zeros(SIZE, np.float32), (column, row), radius, 1, -1)
 
 
-def scene(person=PERSON, animal=ANIMAL, ground=(60, 140, 50)):
-    picture = make.texture(*SIZE) // 8 + np.uint8(ground)
+def scene(person=PERSON, animal=ANIMAL, ground=(40, 120, 30)):
+    picture = make.texture(*SIZE) // 3 + np.uint8(ground)
     for name, place, radius in (("person", person, 12), ("animal", animal, 20)):
         if place:
             picture[ball(*place, radius) > 0] = COLOURS[name]
@@ -170,7 +172,7 @@ def test_a_batch_edits_a_clip_with_nothing_to_keep(capsys):
 def two_shots():
     """A person walks to the right for 10 frames. After a cut, an animal stands still for 8."""
     walk = [scene((40, 30 + 4 * frame), None) for frame in range(10)]
-    still = scene(None, ground=(190, 170, 120))[::-1, ::-1]
+    still = scene(None, ground=(165, 150, 100))[::-1, ::-1]
     make.write_video(Path("in.mp4"), walk + [still] * 8)
     make.write_image(Path("animal.png"), ball(*ANIMAL, 20)[::-1, ::-1])
 
@@ -246,6 +248,43 @@ def test_a_tracked_mask_that_loses_its_object_says_when(mask, is_late, said):
     recipe = RAIN.replace(region__track="paths" in mask)
     _, (note,) = masks_of(asking(mask=mask, recipe=recipe))
     assert re.search(said, note)
+
+
+def soft_pixels(options, recipe=()):
+    """Count the pixels of a planned region that are neither in nor out."""
+    command = parse(["edit", *recipe, *options.split(), "-o", "out.mp4"])
+    with closing(prepare_edit(command.decide(command.request(command.output)))) as edit:
+        mask = edit.passes[0].region.masks[0]
+    return np.count_nonzero((mask > 0.02) & (mask < 0.98))
+
+
+@pytest.mark.parametrize("feather", [0.05, 0.1])
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--text gold --object 0.69,0.62",
+        "--effect rain --object 0.69,0.62",
+        "--text gold --region animal",
+        "--text gold --mask big.png --spread",
+        "--effect rain --box 0,0,1,1 --add big.png",
+    ],
+)
+def test_a_feather_that_is_given_softens_any_outline(options, feather):
+    make.write_video(Path("in.mp4"), [cv2.resize(scene(), (320, 192))] * 2)
+    make.write_image(Path("big.png"), cv2.resize(ball(*ANIMAL, 20), (320, 192)).round())
+    plain = soft_pixels(f"in.mp4 {options}")
+    assert plain == soft_pixels(f"in.mp4 {options} --feather 0")
+    assert soft_pixels(f"in.mp4 {options} --feather {feather}") > plain + 100
+
+
+def test_a_feather_of_an_earlier_release_stays_as_it_was():
+    gold = "in.mp4 --text gold --region animal"
+    assert main(f"edit {gold} --feather 0.3 -o a.mp4".split()) == 0
+    record = json.loads(Path("a.recipe.json").read_text())
+    del record["request"]["recipe"]["region"]["explicit_feather"]
+    Path("old.recipe.json").write_text(json.dumps(record))
+    new, old = (soft_pixels("", ["--recipe", f"{name}.recipe.json"]) for name in ("a", "old"))
+    assert new > old == soft_pixels(gold)
 
 
 def test_arrays_take_a_folder_of_masks_as_a_correction():

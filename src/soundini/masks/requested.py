@@ -113,15 +113,16 @@ class MaskMaker:
         masks = yield from self._region(request, by_frame, array)
         if by_frame:
             masks = (m if name else 0 * m for name, m in zip(by_frame, masks, strict=True))
-        own = []
+        own, region = [], self.recipe.region
         if inherited and request.has_region and not by_frame:
             own.append((yield from self.spooling(masks)))
             masks = iter(own[0])
         if (added := _unite((yield from self.resolving(request.add, "add")))) is not None:
-            masks = (np.maximum(*pair) for pair in zip(masks, added, strict=True))
+            edge = RegionConfig(feather=region.feather if region.explicit_feather else 0)
+            masks = map(np.maximum, masks, refine_masks(added, edge, []))
             own.append(added)
         mattes = yield from self.resolving([t for t in request.keep if t not in inherited], "keep")
-        named = "" if by_frame or self.recipe.region.invert else request.region or ""
+        named = "" if by_frame or region.invert else request.region or ""
         shared = yield from self.resolving(_without_parts(inherited, [named, *request.add]), "keep")
         kept = _unite([*mattes, *(reduce(_release, own, matte) for matte in shared)])
         keeps_object = any(MaskRequest.of_correction(text).object for text in request.keep)
@@ -188,7 +189,7 @@ class MaskMaker:
             self.notes,
             clip.frame_size[0] / clip.given_size[0],
             may_be_thing=is_painted and takes_outlines(self.recipe),
-            spares=_has_usual_feather(region) and (region.invert or not request.region),
+            spares=_has_preset_feather(region) and (region.invert or not request.region),
         )
 
     def _found(self, request: MaskRequest, by_frame: Sequence[str], option: str) -> Making:
@@ -284,17 +285,19 @@ def is_thing(covered: Iterable[Box | None], width: int) -> bool:
     return next((box.width < WIDEST_THING * width for box in covered if box is not None), False)
 
 
-def _has_usual_feather(region: RegionConfig) -> bool:
-    return region.feather in (RegionConfig().feather, TIGHT_FEATHER if region.tight else None)
+def _has_preset_feather(region: RegionConfig) -> bool:
+    """Return whether no feather was given. Older recipes only show that by its value."""
+    presets = RegionConfig().feather, TIGHT_FEATHER if region.tight else None
+    return not region.explicit_feather and region.feather in presets
 
 
 def _with_own_edge(region: RegionConfig) -> RegionConfig:
-    return region.model_copy(update={"feather": 0.0}) if _has_usual_feather(region) else region
+    return region.model_copy(update={"feather": 0.0}) if _has_preset_feather(region) else region
 
 
 def edge_settings(request: MaskRequest, region: RegionConfig) -> RegionConfig:
-    """Return the settings for a mask. Tight parts keep their fitted edges, and so do objects, unless the feather was changed."""
-    if request.region is not None and region.tight:
+    """Return the settings for a mask. Tight parts and objects keep their fitted edges, unless a feather is given."""
+    if request.region is not None and region.tight and not region.explicit_feather:
         return region.model_copy(update={"feather": 0.0})
     return region if request.object is None else _with_own_edge(region)
 

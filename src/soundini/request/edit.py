@@ -35,7 +35,7 @@ Way = Literal["effect", "material", "paper"]
 OWN_METHODS = ("auto", "soundini")
 PRESET_PACKS = (*PACKS, READY_PACK)
 """Packs that have presets of their own."""
-OF_MASKS = ("label", "track", "dilate", "feather", "invert", "spread")
+OF_MASKS = ("label", "track", "dilate", "feather", "explicit_feather", "invert", "spread")
 """Settings of the region that belong to the mask."""
 
 

@@ -28,9 +28,9 @@ from soundini.scene.objects.following import (
 from soundini.scene.objects.prompts import Prompt, subjects
 from soundini.scene.parser import Parser
 from soundini.scene.parts import FOREGROUND, PARTS
-from soundini.scene.shot import ShotFootage
+from soundini.scene.shot import ShotFootage, spread_evenly
 
-GLIMPSES = 8
+GLIMPSES = 5
 """Frames of a shot in which its subjects are looked for, at most."""
 MAIN_FIGURES = 3
 """Figures of a shot that get an exact matte, at most."""
@@ -70,7 +70,7 @@ class FollowedObjects:
 
     def close_up(self, shot: ShotFootage) -> float:
         """Rate a shot as a close-up of its objects, from 0 to 1, by their usual area."""
-        frames = range(0, 1 if self.footage.is_still else len(shot), -(-len(shot) // GLIMPSES))
+        frames = spread_evenly(range(1 if self.footage.is_still else len(shot)), GLIMPSES)
         area = sum((o.logits(n) > 0).mean() for o in self.shots[shot] for n in frames) / len(frames)
         left, top, right, bottom = shot.edges
         return float(smoothstep(area / ((right - left) * (bottom - top)), *CLOSE_UP))

@@ -7,9 +7,11 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini import SoundEditor
+from soundini import SoundEditor, edit_file, load_preset
 from soundini.cli import main
+from soundini.editing import inputs
 from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.request.record import Record
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.parts import PARTS
 
@@ -65,6 +67,38 @@ def test_the_output_and_the_recipe_say_which_ran(parsed, capsys, options, wanted
 def test_arrays_take_them_as_files_do(parsed, effect, is_fine):
     SoundEditor.from_pretrained()(np.stack([make.field()] * 2), None, effect=effect)
     assert bool(parsed) == is_fine
+
+
+def test_a_sea_that_is_heard_is_planned_once_with_them(parsed, monkeypatch):
+    planned, plan = [], inputs.plan_pass
+    monkeypatch.setattr(inputs, "plan_pass", lambda *a, **k: planned.append(a) or plan(*a, **k))
+    make.write_sound(Path("hum.wav"), make.tone(1.0))
+    assert mattes_of("in.mp4 --sound hum.wav --heard-as sea --end 2") == "fine"
+    assert len(planned) == 1
+
+
+def test_a_batch_says_which_ran_and_redoes_quick_ones_only_when_asked(request, capsys):
+    def run(*options):
+        assert main(["batch", "rows.yaml", *options]) == 0
+        return capsys.readouterr().out
+
+    Path("rows.yaml").write_text(
+        "{video: in.mp4, end: 2, effect: rain, rows: [{mattes: fine, name: a}, {region: ground}]}"
+    )
+    assert "mattes      quick; for truer floors" in run()
+    assert "0 done, 2 done before" in run()
+    request.getfixturevalue("parsed")
+    assert "1 done, 1 done before" in run()
+    assert "1 done, 1 done before" in run("--again")
+    assert Record.read(Path("in-rain.recipe.json")).request.recipe.mattes == "fine"
+    assert "0 done, 2 done before" in run("--again")
+
+
+def test_edit_file_warns_its_caller_that_they_are_missing():
+    recipe = load_preset("fast").replace(mattes="fine")
+    with pytest.warns(UserWarning, match="the mattes are quick") as caught:
+        edit_file("in.mp4", output="out.mp4", effect="rain", recipe=recipe, end=2)
+    assert caught[0].filename == __file__
 
 
 def test_a_second_edit_parses_nothing(parsed):

@@ -150,6 +150,7 @@ class Row:
         problem: why it cannot be edited, in one line, or None.
         number: number of the edit, from 1.
         frames: number of frames to edit; 0 before the check.
+        mattes: ``quick`` or ``fine``, as the check found them.
         finished: the earlier result if it need not be edited again.
         any_models: whether the models are left to soundini. The check then chooses them.
     """
@@ -161,6 +162,7 @@ class Row:
     problem: Message | None = None
     number: int = 0
     frames: int = 0
+    mattes: str = ""
     finished: Outcome | None = None
     any_models: bool = False
 

@@ -28,6 +28,7 @@ from soundini.jobs.job import JOB_PATIENCE, Job, JobStatus, delete_job, jobs_fol
 from soundini.media.layer import layer_files
 from soundini.models.store import LIGHT_PACK
 from soundini.request.edit import NO_SOUND, SELF, EditRequest
+from soundini.request.mattes import with_mattes
 from soundini.request.own_files import keep_other_files
 from soundini.request.part import keep_earlier_layer
 from soundini.request.paths import sidecar_path
@@ -160,7 +161,7 @@ def check_row(row: Row, place: Place, models: ModelCache) -> Row:
             return check_row(replace(row, request=chosen, any_models=False), place, models)
         checking = preparing_edit(request, models.open(request), new_folder=True)
         with closing(finish(checking)) as edit:
-            return replace(row, frames=len(edit.frames))
+            return replace(row, frames=len(edit.frames), mattes=edit.request.recipe.mattes)
     except SoundiniError as error:
         return replace(row, problem=error.message)
     except OSError as error:
@@ -208,7 +209,7 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
     """Return the earlier result if the output is intact and nothing it depends on has changed.
 
     A new release changes settings and weights. Outputs of an earlier one are kept, with a warning, and so are those whose
-    objects were followed by other means.
+    objects were followed by other means, or whose mattes would now be fine.
     """
     path = sidecar_path(request.output)
     if not all(written.exists() for written in request.written):
@@ -221,11 +222,13 @@ def _find_finished(request: EditRequest, models: ModelCache) -> Outcome | None:
             return None
         ratio = None if record.temporal is None else record.temporal["ratio"]
         earlier = Outcome("skipped", record.seconds["total"], ratio)
-        is_same = request.is_same(record.request) and (
-            record.models["sha256"] == weight_hashes(models.open(request), *request.recipes)
-        )
+        now = with_mattes(request, [])
+        is_same = (request if request.recipe.mattes == "auto" else now).is_same(
+            record.request
+        ) and (record.models["sha256"] == weight_hashes(models.open(request), *request.recipes))
         mattes = record.versions.get(MATTES)
-        if is_same and (mattes is None or mattes == follower_versions()[MATTES]):
+        is_rougher = (record.request.recipe.mattes, now.recipe.mattes) == ("quick", "fine")
+        if is_same and not is_rougher and (mattes is None or mattes == follower_versions()[MATTES]):
             return earlier
         release = record.versions["soundini"]
     except (SoundiniError, KeyError):
@@ -260,6 +263,8 @@ def attempt(
         make_folder_of(request.output)
         place.fetch(*_read_by(request))
         folder = job_of(request.output, jobs)
+        if folder.exists() and JobStatus.of(folder).state == "done":
+            delete_job(folder)  # it would make the same again
         pack = models.open(request)
         job, edit = yield from Job.beginning(request, folder, pack, patience)
         ratio = None

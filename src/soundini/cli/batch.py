@@ -40,7 +40,8 @@ class Batch:
     dry_run: FlagCreatePairsOff[bool] = False
     """Check everything, print what would be done, and write nothing."""
     again: FlagCreatePairsOff[bool] = False
-    """Redo rows that an earlier release finished with other settings or models. By default they are kept."""
+    """Redo rows that an earlier release finished with other settings or models, or that have rougher mattes. By default
+    they are kept."""
     force: Force = False
     """Replace files that soundini did not write."""
     cluster: Annotated[str | None, option("auto|ray://HOST:PORT")] = None
@@ -64,7 +65,7 @@ class Batch:
 
         from soundini.batch.file import read_batch
         from soundini.batch.place import Place, RemotePlace, is_url
-        from soundini.cli.job import print_way
+        from soundini.cli.job import print_mattes, print_way
         from soundini.cli.progress import BatchProgress
 
         root = self.root
@@ -78,6 +79,10 @@ class Batch:
             bad = [row for row in rows if row.problem]
             if not bad and not self.dry_run:
                 print_way(*(row.edit for row in rows if row.finished is None))
+                for mattes, row in {row.mattes: row for row in rows if row.mattes}.items():
+                    print_mattes(
+                        row.edit.with_recipes([r.replace(mattes=mattes) for r in row.edit.recipes])
+                    )
                 ended = self._run_rows(runner, rows, progress)
         for row in bad:
             assert row.problem is not None

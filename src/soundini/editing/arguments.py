@@ -12,6 +12,8 @@ from soundini.errors import ConfigError
 
 P = ParamSpec("P")
 R = TypeVar("R")
+CALLER = 5
+"""The ``stacklevel`` of whoever calls a function that is :func:`checked`."""
 
 
 class EditWarning(UserWarning):

@@ -15,7 +15,7 @@ from soundini.base.generators import map_events
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
-from soundini.editing.arguments import EditWarning, checked
+from soundini.editing.arguments import CALLER, EditWarning, checked
 from soundini.editing.arrays import array_clip, array_request, as_sound, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
@@ -24,7 +24,7 @@ from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
 from soundini.editing.way import choose_ways, with_names_resolved
 from soundini.errors import ConfigError, Message, needing_torch
-from soundini.events import EditDone, EditEvent, FrameDone, TemporalFigures
+from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
 from soundini.media.sound import Sound
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
@@ -379,7 +379,7 @@ def edit_file(
     """Edit a video file, as ``soundini edit`` does.
 
     Give one of ``mask``, ``box``, ``ellipse``, ``polygon``, ``region``, ``object`` and ``whole_frame``, or none: the effect
-    goes where it belongs in the scene.
+    goes where it belongs in the scene. What the command prints as a warning goes to :func:`warnings.warn`.
 
     Args:
         video: any video that FFmpeg reads, or a photograph, which becomes a film as long as the sound.
@@ -481,8 +481,9 @@ def edit_file(
     if encoder is None:
         request = choose_ways(request, any_models=not named)
     pack = load_with_objects(request, None if is_named else prior, encoder) if has_objects else None
-    for _ in run_edit(prepare_edit(request, pack, tuple(terms))):
-        pass
+    for event in run_edit(prepare_edit(request, pack, tuple(terms))):
+        for note in event.warnings if isinstance(event, FileDone) else ():
+            warnings.warn(str(note), EditWarning, stacklevel=CALLER)
     return sidecar_path(request.output)
 
 

@@ -170,7 +170,9 @@ class Worker:
         request = _moved(request, self._root, place.root)
         if kind != "edit":
             row = check_row(Row("", "", request, any_models=kind == "choose"), place, self._models)
-            checked = {name: getattr(row, name) for name in ("problem", "finished", "frames")}
+            checked = {
+                name: getattr(row, name) for name in ("problem", "finished", "frames", "mattes")
+            }
             if row.edit != request:
                 checked["request"] = _moved(row.edit, place.root, self._root)
             return checked

@@ -1,5 +1,6 @@
 """Nodes for ComfyUI: edit a video by a sound, classify a sound, and mask parts of a scene by name."""
 
+import logging
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import cache, lru_cache
@@ -11,10 +12,18 @@ import numpy as np
 import torch
 from PIL import Image
 
-from soundini import MediaError, Recipe, Sound, SoundEditor, layer, load_preset, masks_of_parts
+from soundini import MediaError, Recipe, Sound, SoundEditor, layer
+from soundini.base.generators import finish
+from soundini.config.presets import preset_of
+from soundini.editing.arrays import array_clip, array_request
+from soundini.editing.inputs import making_masks
 from soundini.effects.registry import all_effects
+from soundini.errors import Message
 from soundini.events import FrameDone, MasksReady, StepDone
-from soundini.request.edit import is_sampled, preset_for
+from soundini.models.ready import READY_PACK
+from soundini.models.store import LAPTOP_PACKS
+from soundini.request.edit import MaskRequest, is_sampled, preset_for
+from soundini.request.mattes import has_large_parser, with_mattes
 from soundini.scene.objects.following import load_network
 
 _STRENGTH = (
@@ -28,6 +37,15 @@ _EFFECT = "The effect to draw. By default the sound chooses it."
 _OBJECT = (
     "Instead of a mask, a thing that is followed: a point 0.4,0.6, a box x,y,w,h, or subject. @2s names a time."
     " It is rough without soundini's extra 'objects' and its network."
+)
+_KEEP = (
+    "What stays in front of the edit, one a line: an object as above, parts of the scene such as animal,"
+    " or the path of a mask."
+)
+_ADD = "What joins the region, named in the same way."
+_MATTES = (
+    ["auto", "quick", "fine"],
+    {"tooltip": "Fine mattes are slower, and need soundini's extra 'objects' and its networks."},
 )
 _MODELS = "Or materials, paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."
@@ -77,6 +95,10 @@ class EditBySound:
                 "text": ("STRING", {"default": "", "tooltip": "What to show, in words."}),
                 "effect": ([_BY_SOUND, *all_effects()], {"tooltip": _EFFECT}),
                 "object": ("STRING", {"default": "", "tooltip": _OBJECT}),
+                # Stored workflows hold their values by position, so new inputs come last.
+                "keep": ("STRING", {"default": "", "multiline": True, "tooltip": _KEEP}),
+                "add": ("STRING", {"default": "", "multiline": True, "tooltip": _ADD}),
+                "mattes": _MATTES,
             },
         }
 
@@ -96,10 +118,14 @@ class EditBySound:
         text: str = "",
         effect: str = _BY_SOUND,
         object: str = "",
+        keep: str = "",
+        add: str = "",
+        mattes: str = "auto",
     ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
         """Edit frames, and return them, the alpha of the effect and its colours."""
-        recipe = _recipe(models, preset, strength, text)
-        if object.strip() or recipe.effect.figures == "followed":
+        recipe = _recipe(models, preset, strength, text).replace(mattes=mattes)
+        asked = MaskRequest(object=object.strip() or None, keep=_lines(keep), add=_lines(add))
+        if asked.follows_objects or recipe.effect.figures == "followed":
             recipe = _following_on_gpu(recipe)
         chosen = None if effect == _BY_SOUND else effect
         with _gradients(), _editor(models, recipe, keep_loaded) as editor:
@@ -111,7 +137,9 @@ class EditBySound:
                 None if (chosen or text.strip()) and audio is None else _sound(audio),
                 mask=None if mask is None else _fitted(mask, source.shape[1:3]),
                 region=region.strip() or None,
-                object=object.strip() or None,
+                object=asked.object,
+                keep=asked.keep,
+                add=asked.add,
                 frame_rate=fps,
                 recipe=recipe,
                 seed=seed,
@@ -178,12 +206,20 @@ class RegionByName:
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:  # noqa: N802
         region = {"default": "sky", "tooltip": f"One or several, joined by commas: {PARTS}."}
-        return {"required": {"images": ("IMAGE",), "region": ("STRING", region)}}
+        required = {"images": ("IMAGE",), "region": ("STRING", region)}
+        return {"required": required, "optional": {"mattes": _MATTES}}
 
-    def find(self, images: torch.Tensor, region: str) -> tuple[torch.Tensor]:
-        """Return a mask for each frame."""
+    def find(self, images: torch.Tensor, region: str, mattes: str = "auto") -> tuple[torch.Tensor]:
+        """Return a mask for each frame, as ``soundini mask export`` does."""
+        notes: list[Message] = []
+        recipe = Recipe().replace(mattes=mattes, region__feather=0)
+        request = with_mattes(array_request(recipe, MaskRequest(region=region), "embedded"), notes)
+        clip = array_clip(_frames(images), 24, request.models)
+        _, found = finish(making_masks(request, clip, notes))
+        for note in notes:
+            logging.getLogger("soundini").warning(note)
         bar, masks = comfy.utils.ProgressBar(len(images)), []
-        for mask in masks_of_parts(region, _frames(images)):
+        for mask in found:
             comfy.model_management.throw_exception_if_processing_interrupted()
             masks.append(torch.from_numpy(mask))
             bar.update(1)
@@ -208,8 +244,8 @@ def _sampling_editor(models: str) -> SoundEditor:
 @contextmanager
 def _editor(models: str, recipe: Recipe, keep_loaded: bool) -> Iterator[SoundEditor]:
     """Provide an editor. If it samples, let ComfyUI unload models of its own first, and free what the edit used."""
-    if not is_sampled(recipe, models):
-        yield _drawing_editor()
+    if models == READY_PACK or not is_sampled(recipe, models):
+        yield SoundEditor.from_pretrained(models) if models == READY_PACK else _drawing_editor()
         return
     needed = _EMBEDDED_BYTES if models == "embedded" else _ALL_BYTES
     comfy.model_management.free_memory(needed, comfy.model_management.get_torch_device())
@@ -238,13 +274,15 @@ def _following_on_gpu(recipe: Recipe) -> Recipe:
 
 
 def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
-    recipe = (
-        preset_for(models, preset)
-        if models in ("materials", "paper-small", "paper-cpu")
-        else load_preset(preset)
-    )
+    """Return the settings. A pack of the paper has only those of its own name."""
+    is_published = preset_of(models) == models and models not in LAPTOP_PACKS
+    recipe = preset_for(models, models if is_published else preset)
     recipe = recipe.replace(effect__amount=min(strength, _MAX_AMOUNT))
     return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
+
+
+def _lines(text: str) -> list[str]:
+    return [line.strip() for line in text.splitlines() if line.strip()]
 
 
 def _frames(images: torch.Tensor) -> np.ndarray:
@@ -278,3 +316,7 @@ NODE_DISPLAY_NAME_MAPPINGS = {
     "SoundiniHear": "Hear Sound",
     "SoundiniRegion": "Region by Name",
 }
+if not has_large_parser():
+    logging.getLogger("soundini").info(
+        "soundini: mattes are quick and objects rough; better ones need transformers 5 and: soundini weights fetch objects"
+    )

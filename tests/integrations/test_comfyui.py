@@ -11,10 +11,13 @@ import pytest
 import torch
 
 import media_factory as make
-from soundini import MaskError, MediaError, SoundEditor
+from soundini import MaskError, MediaError, SoundEditor, load_preset
 from soundini.effects.registry import all_effects
 from soundini.media.synthetic.sounds import shower
 from soundini.models.pack import embedded_pack
+from soundini.models.store import LARGE_PARSER, converted_file
+from soundini.scene.large_parser import LargeParser
+from soundini.scene.parts import PARTS
 
 pytestmark = pytest.mark.long
 
@@ -188,6 +191,40 @@ def test_a_region_is_masked_by_name(nodes):
     assert mask.shape == images.shape[:3]
     assert mask[:, :40].mean() > 0.9
     assert mask[:, 80:].mean() < 0.1
+
+
+def test_a_region_takes_the_mattes_that_an_edit_takes(nodes, monkeypatch):
+    def parse(parser, picture):
+        parts = np.zeros((len(PARTS), *parser.output_size(picture)[::-1]), np.float32)
+        parts[PARTS.index("sky")] = 1
+        return parts
+
+    converted_file(LARGE_PARSER).parent.mkdir(parents=True)
+    converted_file(LARGE_PARSER).touch()
+    monkeypatch.setattr(LargeParser, "parse_resized", parse)
+    images = torch.from_numpy(np.stack([make.field()] * 2)).float() / 255
+    assert do(nodes["SoundiniRegion"], images, "sky")[0].mean() > 0.99
+    assert do(nodes["SoundiniRegion"], images, "sky", mattes="quick")[0].mean() < 0.7
+
+
+def test_a_ready_material_leaves_comfyui_its_models(module, comfy, inputs):
+    asked = {"models": "materials", "text": "gold", "mask": torch.ones(1, 24, 32)}
+    _, alpha, _ = edit(module.NODE_CLASS_MAPPINGS, inputs[0], None, **asked)
+    assert alpha.mean() > 0.1
+    assert comfy.freed == []
+
+
+@pytest.mark.parametrize("preset", ["fast", "quality"])
+def test_a_pack_of_the_paper_gets_its_own_preset(module, preset):
+    assert module._recipe("paper-256", preset, 1, "").sampling == load_preset("paper-256").sampling
+
+
+def test_stored_workflows_find_their_values_at_the_same_positions(module):
+    declared = module.EditBySound.INPUT_TYPES()
+    assert [*declared["required"], *declared["optional"]][:14] == [
+        *("images", "fps", "strength", "seed", "preset", "audio", "mask", "region", "heard_as"),
+        *("models", "keep_loaded", "text", "effect", "object"),
+    ]
 
 
 def test_the_nodes_ask_no_package_index_for_soundini():

@@ -172,6 +172,13 @@ def test_a_logo_and_a_column_of_writing_are_part_of_a_pillar():
     assert within(picture_edges([frame]), frame.shape) == np.s_[0:216, 48:336]
 
 
+def test_a_thing_before_an_even_wall_has_no_bars():
+    frame = SCENE // 16 + np.uint8((60, 140, 50))
+    cv2.circle(frame, (30, 40), 12, (230, 40, 40), -1)
+    cv2.rectangle(frame, (100, 40), (140, 90), (40, 40, 230), -1)
+    assert picture_edges([frame]) == WHOLE
+
+
 def test_a_dark_shot_has_bars_despite_subtitles():
     frame = subtitled(np.zeros((216, 384, 3), np.uint8), LINES[0], [208], (255, 255, 255))
     assert has_bars(frame, (0, 0.125, 1, 0.875))

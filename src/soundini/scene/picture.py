@@ -64,18 +64,21 @@ Edges = tuple[float, float, float, float]
 def picture_edges(frames: Sequence[np.ndarray]) -> Edges:
     """Return where the picture is between bars, given some frames of a shot. See :data:`WHOLE`.
 
-    Bars that are not black count only as a pair, since a sky or a wall can be as even.
+    Bars that are not black count only as a pair with a picture all along them, since a sky or a studio's wall can be as even.
     """
     light = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
     if (edges := _black_edges(light)) != WHOLE:
         return edges
-    edges = _black_edges([cv2.absdiff(each, np.full_like(each, light[0][0, 0])) for each in light])
+    light = [cv2.absdiff(each, np.full_like(each, light[0][0, 0])) for each in light]
+    edges = _black_edges(light)
     has_bar = np.not_equal(edges, WHOLE).tolist()
-    return edges if has_bar in ([True, False] * 2, [False, True] * 2) else WHOLE
+    is_pair = has_bar in ([True, False] * 2, [False, True] * 2)
+    along = np.max(light, 0)[within(edges, light[0].shape)].max(int(has_bar[0]))
+    return edges if is_pair and (along > BLACK).mean() >= EVEN_BAR else WHOLE
 
 
 def _erase_writing(light: np.ndarray) -> np.ndarray:
-    """Remove thin strokes that stand on black, with the ripples around them. A line of them is as straight as a picture's edge."""
+    """Remove thin strokes that stand on black, with their ripples. A line of them is as straight as a picture's edge."""
     side = 1 + 2 * max(1, round(STROKE * max(light.shape) / 2))
     square = np.ones((side, side), np.uint8)
     backdrop = cv2.morphologyEx(light, cv2.MORPH_OPEN, square)

@@ -36,7 +36,7 @@ LONGEST = 1000
 _LONGEST_VALUE = 160
 """Maximum length of a value in it, in characters."""
 _FIELD = re.compile(rf"\{{([\w.]+)(?::(\w+))?\}}({'|'.join(map(re.escape, PARTICLES))})?")
-_LABELS = {"region.track": "mask.track"}
+_LABELS = {"region.track": "mask.track", "keep": "object.stays", "add": "object.joins"}
 """Texts of the page for options whose label is not ``look.NAME``."""
 
 

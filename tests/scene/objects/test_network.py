@@ -156,6 +156,27 @@ def test_the_published_network_follows_one_of_two_balls_behind_a_post(make_film,
         finish(follow(make_film(1, scale=3), [Prompt(0, 0.6, 0.1)], parse, FETCHED))
 
 
+@pytest.mark.parametrize(
+    ("box", "quality", "is_object"),
+    [
+        (Box(0, 70, 30, 30), 0.95, True),
+        (Box(0, 70, 30, 30), 0.85, False),
+        (Box(0, 55, 45, 45), 0.95, False),
+    ],
+)
+def test_a_distinct_thing_in_a_corner_of_the_ground_is_an_object(network, box, quality, is_object):
+    shape = 100, 100
+    shares = np.zeros((len(PARTS), *shape), np.float32)
+    shares[PARTS.index("ground")] = 1
+    found = [network.Proposal(pasted(np.float32([[8]]), box, shape), quality, None)]
+    sam = SimpleNamespace(
+        encode=lambda _: None, propose=lambda *_, **__: found, remember=lambda *_: np.zeros(1)
+    )
+    seeker = NetworkSeeker(sam, lambda _: shares)
+    picked = seeker.pick(np.zeros((*shape, 3), np.uint8), [Prompt(0, 0.05, 0.95)])
+    assert (picked.logits.max() > 0) == is_object
+
+
 def test_a_loose_box_of_which_the_network_is_unsure_takes_the_figure_in_it(sam, make_film):
     film = make_film()
     picture, shares = film.picture(0), np.zeros((len(PARTS), 96, 160), np.float32)

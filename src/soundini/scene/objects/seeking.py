@@ -38,6 +38,10 @@ _LOOSE = (0.25, 0.5)
 """Margins of the boxes that are tried around a piece of a figure, as fractions of its size."""
 _BACKDROP_BORDER = (0.33, 0.1)
 """Share of the frame's border from which a mask is no object: usually, and where the parser sees sky, ground or water."""
+_DISTINCT, _IN_CORNER = 0.9, 0.25
+"""Quality from which a mask on the scenery may cover more of the border, as a boulder in a corner does, and how much."""
+_SMALL = 0.15
+"""Share of the frame that such a mask covers at most."""
 _MEMORABLE = 0.5
 """Quality from which a mask is remembered. A worse one would lead the next frames astray."""
 _WITHIN = 0.9
@@ -206,6 +210,8 @@ def _likely(proposals: list[Proposal], is_scenery: bool) -> list[Proposal]:
     """Return the likely ones of the masks at a point; none if it is on a backdrop, such as the sky or a road."""
     surest = _surest(proposals)
     border = _BACKDROP_BORDER[is_scenery]
+    if surest.quality > _DISTINCT and (surest.logits > 0).mean() < _SMALL:
+        border = max(border, _IN_CORNER)
     if _at_border(surest) > border or (is_scenery and surest.quality < _CONVINCING):
         return []
     return [p for p in proposals if _at_border(p) <= border and 2 * p.quality >= surest.quality]

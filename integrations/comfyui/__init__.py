@@ -281,8 +281,8 @@ def _recipe(models: str, preset: str, strength: float, text: str) -> Recipe:
     return recipe.replace(guidance__text=text.strip()) if text.strip() else recipe
 
 
-def _lines(text: str) -> list[str]:
-    return [line.strip() for line in text.splitlines() if line.strip()]
+def _lines(text: str) -> tuple[str, ...]:
+    return tuple(line.strip() for line in text.splitlines() if line.strip())
 
 
 def _frames(images: torch.Tensor) -> np.ndarray:

@@ -8,11 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Literal, Self
 
-from pydantic import (
-    ValidationInfo,
-    field_validator,
-    model_validator,
-)
+from pydantic import ValidationInfo, field_validator, model_validator
 
 from soundini.config.presets import differing, load_preset
 from soundini.config.recipe import Recipe, RegionConfig, SoundConfig, is_of_sampling
@@ -164,10 +160,8 @@ class MaskRequest(Section):
     @field_validator("paths")
     @classmethod
     def _exist(cls, paths: tuple[str, ...]) -> tuple[str, ...]:
-        files = [keyed_path(text)[1] for text in paths]
-        return tuple(
-            t.replace(str(f), str(spelled_on_disk(f))) for t, f in zip(paths, files, strict=True)
-        )
+        files = ((text, keyed_path(text)[1]) for text in paths)
+        return tuple(text.replace(str(file), str(spelled_on_disk(file))) for text, file in files)
 
 
 class AddedSound(Section):
@@ -249,8 +243,8 @@ class EditRequest(Section):
 
     def _keeping(self, more: AddedSound) -> AddedSound:
         """Let a later sound keep what the first one keeps, but for painted keyframes."""
-        shared = MaskRequest(keep=[text for text in self.mask.keep if keyed_path(text)[0] is None])
-        return more.model_copy(update={"mask": more.mask.corrected(shared)})
+        shared = tuple(text for text in self.mask.keep if keyed_path(text)[0] is None)
+        return more.model_copy(update={"mask": more.mask.corrected(MaskRequest(keep=shared))})
 
     @property
     def recipes(self) -> tuple[Recipe, ...]:
@@ -372,11 +366,11 @@ def preset_for(models: str | Path, name: str, prior: str = "") -> Recipe:
     if prior:
         is_plain = name in (*_SMALL_PRESETS, SMALL_PACK)
         return with_values(preset_for(SMALL_PACK, name), advice(prior) if is_plain else {})
-    if str(models) == READY_PACK and name in _READY_PRESETS:
-        return with_values(load_preset(LIGHT_PACK), _READY_PRESETS[name])
-    own = {LIGHT_PACK: _LIGHT_PRESETS, SMALL_PACK: _SMALL_PRESETS}.get(str(models), {})
-    if name in own:
-        return with_values(load_preset(str(models)), own[name])
+    own = {READY_PACK: _READY_PRESETS, LIGHT_PACK: _LIGHT_PRESETS, SMALL_PACK: _SMALL_PRESETS}
+    if (changes := own.get(str(models), {}).get(name)) is not None:
+        return with_values(
+            load_preset(LIGHT_PACK if str(models) == READY_PACK else str(models)), changes
+        )
     preset = load_preset(name)
     method = "soundini" if preset.method == "auto" and str(models) != EMBEDDED else preset.method
     return with_values(preset, {"method": method, **preset_changes(models, name)})

@@ -126,8 +126,10 @@ def the_wipe_and_the_tools_share_the_viewer(film):
     film.choose_where()
     page.locator(".stage .edited").wait_for(state="hidden")
     film.tap(0.3, 0.1)
+    film.click("changes alone")
+    film.choose_where()
     page.locator(".chosen").get_by_role("button", name="sky: leave it out").wait_for()
-    page.keyboard.press("Escape")
+    page.locator(".stage .above").press("Escape")
     film.drawn()
     assert film.trouble == []
 

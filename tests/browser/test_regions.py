@@ -170,6 +170,34 @@ def test_a_generated_surface_is_repaired_and_shortened_without_sampling(visit, s
     assert visitor.trouble == []
 
 
+def test_the_paused_picture_says_what_to_do_and_a_click_always_asks(visit, clip):
+    visitor = visit()
+    page = visitor.page
+    page.route("**/mattes", lambda route: route.fulfill(json="fine"))
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("sea")
+    page.locator(".stage-place").get_by_text("Click what is wrong").wait_for()
+    page.get_by_text("Rough preview").wait_for()
+    outlined(visitor)
+    assert not page.locator(".stage-tip").is_visible()
+    visitor.tap(*GROUND)
+    page.get_by_role("button", name="stays as it is").wait_for()
+    visitor.click("Cancel")
+    assert page.evaluate(f"[{DRAFT}.layers, {DRAFT}.repairs]") == [[], []]
+
+    def failing(words, head=b""):
+        problem = b'{"detail": "%s"}\n' % words
+        body = head + len(problem).to_bytes(4) + problem if head else b"0.5\n" + problem
+        return lambda route: route.fulfill(body=body)
+
+    page.route("**/plays?*problems=true", failing(b"frame 4 is damaged", b"\xff" * 4))
+    page.route("**/readings?problems=true", failing(b"the file ends early"))
+    page.reload()
+    page.get_by_text("Frame 4 is damaged").wait_for()
+    page.get_by_text("The file ends early").wait_for()
+
+
 def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
     path, source = clip
     visitor = visit()

@@ -68,6 +68,8 @@ def test_two_sounds_have_two_places(visit, media, tmp_path):
     visitor.heard()
     visitor.choose_where()
     visitor.tap(0.3, 0.1)
+    visitor.click("changes alone")
+    visitor.choose_where()
     chip = page.locator(".chosen").get_by_role("button", name="sky: leave it out")
     chip.wait_for()  # until then, the outline is a guess
     visitor.until_painted((0.5, 0.1))

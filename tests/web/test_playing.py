@@ -327,10 +327,10 @@ def test_fine_frames_come_only_if_the_download_takes_fine_mattes(service, form, 
     named = EditForm(video=form.video, effect="rain", region="sky,ground", end="2")
     assert list(service.play(ME, named, fine=True)) == []
     forms = named, *(EditForm(video=form.video, effect=name, end="2") for name in ("sea", "fire"))
-    assert [service.lacks_fine_mattes(ME, each) for each in forms] == [True, True, False]
+    assert [service.choose_mattes(ME, each) for each in forms] == ["missing", "missing", "quick"]
     refined = []
     monkeypatch.setattr(mattes, "has_large_parser", lambda: True)
     monkeypatch.setattr(inputs, "FineMattes", lambda plain, _: refined.append(1) or plain.mattes)
     assert (len(list(service.play(ME, named))), refined) == (2, [])
     assert (len(list(service.play(ME, named, fine=True))), refined) == (2, [1])
-    assert not service.lacks_fine_mattes(ME, named)
+    assert service.choose_mattes(ME, named) == "fine"

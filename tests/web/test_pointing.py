@@ -12,9 +12,12 @@ from soundini.errors import ConfigError, MaskError
 from soundini.masks.pictures import mask_png
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from soundini.request import mattes
+from soundini.scene.mattes import Mattes, ParsedMattes
 from soundini.scene.objects.colours import ParsedPicture
 from soundini.scene.parser import load_parser
-from soundini.web import footage, small_frames
+from soundini.scene.parts import PARTS
+from soundini.web import footage, playing, small_frames
 from soundini.web.form import EditForm, FurtherSound
 from soundini.web.limits import Limits
 from soundini.web.service import EditService
@@ -151,3 +154,21 @@ def test_settings_yield_only_to_fields_that_are_set(service, form, tmp_path):
     recipe = service.edit_request(ME, asked, tmp_path).recipe
     assert (recipe.seed, recipe.effect.amount) == (5, 0.5)
     assert (recipe.region.dilate, recipe.region.track) == (7, True)
+
+
+def test_a_clicked_surface_is_found_by_the_mattes_of_the_download(service, form, monkeypatch):
+    class AllWater(ParsedMattes):
+        def parts(self, picture):
+            return np.eye(len(PARTS), dtype=np.float32)[:, np.full((8, 8), PARTS.index("water"))]
+
+        def follow(self, pictures, *_):
+            return (Mattes(self.parts(picture), ()) for picture in pictures)
+
+    quick = service.named_parts(ME, form)
+    assert quick.shape == make.field().shape[:2]
+    assert (quick == PARTS.index("water")).mean() < 0.5
+    monkeypatch.setattr(mattes, "has_large_parser", lambda: True)
+    monkeypatch.setattr(playing, "FineMattes", lambda plain, _: AllWater(plain.mattes.parser))
+    assert (service.named_parts(ME, form) == PARTS.index("water")).all()
+    asked = form.model_copy(update={"settings": ("mattes=quick",)})
+    assert np.array_equal(service.named_parts(ME, asked), quick)

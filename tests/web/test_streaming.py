@@ -46,4 +46,8 @@ def test_a_late_error_is_no_defect(service, visitor, monkeypatch, caplog, route,
         client, form = visitor(address), {"video": "a" * 32}
         with pytest.raises(httpx.RemoteProtocolError):
             client.post(f"/api/v1/{route}", json=form)
+        told = client.post(f"/api/v1/{route}?problems=true", json=form).content
+    problem = b'{"detail":"nothing is there","field":"masks"}\n'
+    frames = b"\0\0\0\0\0\0\0\4jpeg\xff\xff\xff\xff" + len(problem).to_bytes(4)
+    assert told == (frames if route == "plays" else b"0.500\n") + problem
     assert not any(record.exc_info for record in caplog.records)

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from copy import copy
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -224,26 +224,9 @@ def _track_details(track: AudioStream) -> list[str]:
 
 
 def _is_audible(path: Path, index: int) -> bool:
-    with open_input(path) as container:
-        track = container.streams.audio[index]
-        if track.codec_context is None or track.codec_context.codec is None:
-            return False
-        try:
-            for packet in packets_of(container, track):
-                if any(_amplitude(frame.to_ndarray()) >= AUDIBLE_PEAK for frame in packet.decode()):
-                    return True
-        except (av.error.FFmpegError, ValueError):
-            return False  # reading the track reports the damage
+    with suppress(MediaError):  # reading the track reports the damage
+        return any(np.ptp(block.samples) >= 2 * AUDIBLE_PEAK for block in decode(path, index + 1))
     return False
-
-
-def _amplitude(samples: np.ndarray) -> float:
-    """Return half the distance from the lowest sample to the highest. Full scale is 1."""
-    if samples.size == 0:
-        return 0.0
-    full = 1.0 if samples.dtype.kind == "f" else float(np.iinfo(samples.dtype).max)
-    full = full / 2 if samples.dtype.kind == "u" else full
-    return (float(samples.max()) - float(samples.min())) / 2 / full
 
 
 def _no_sound(path: Path) -> MediaError:

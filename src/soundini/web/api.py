@@ -4,6 +4,7 @@ import asyncio
 import struct
 from collections import Counter
 from collections.abc import AsyncIterator
+from functools import partial
 from typing import Annotated, Literal
 
 from fastapi import APIRouter, Header, Query, Request, Response
@@ -26,7 +27,7 @@ from soundini.web.replies import (
     film_reply,
     name_for,
     picture_reply,
-    problem_reply,
+    problem_line,
     recipe_reply,
     saved_film_reply,
     streamed_reply,
@@ -41,6 +42,7 @@ from soundini.web.views import (
     Heard,
     JobView,
     Marks,
+    MatteChoice,
     Naming,
     OverlayProgress,
     OverlayView,
@@ -50,6 +52,7 @@ from soundini.web.views import (
 )
 
 PREFIX = "/api/v1"
+_FRAME = "/files/{file_id}/frames/{index}"
 _POLL_SECONDS = 0.1
 """Seconds between two checks for new events."""
 _KEEP_ALIVE_SECONDS = 15.0
@@ -60,6 +63,11 @@ Draft = Annotated[
     Query(description="Do not wait until a long part is read and its objects are followed."),
 ]
 Fine = Annotated[bool, Query(description="Take fine mattes, which are slower to come.")]
+Problems = Annotated[
+    bool,
+    Query(description="End with an error that comes late, instead of breaking the connection."),
+]
+_NO_FRAME = 2**32 - 1
 
 
 def make_router(service: EditService) -> APIRouter:
@@ -147,7 +155,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         """List the second at which each frame begins and the last one ends; nothing if they are evenly spaced."""
         return service.frame_times(owner, file_id)
 
-    @router.get("/files/{file_id}/frames/{index}.png", tags=["files"], response_class=Response)
+    @router.get(_FRAME + ".png", tags=["files"], response_class=Response)
     def frame(
         owner: Owner,
         file_id: str,
@@ -157,9 +165,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         """Get a frame of a video as a picture."""
         return picture_reply(service.small_frame(owner, file_id, index, side))
 
-    @router.get(
-        "/files/{file_id}/frames/{index}/parts.png", tags=["files"], response_class=Response
-    )
+    @router.get(_FRAME + "/parts.png", tags=["files"], response_class=Response)
     def parts(owner: Owner, file_id: str, index: int) -> Response:
         """Return what each pixel of a frame shows, in a small grey picture.
 
@@ -167,9 +173,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
         """
         return picture_reply(service.parts(owner, file_id, index))
 
-    @router.get(
-        "/files/{file_id}/frames/{index}/thing.png", tags=["files"], response_class=Response
-    )
+    @router.get(_FRAME + "/thing.png", tags=["files"], response_class=Response)
     def thing(
         owner: Owner,
         file_id: str,
@@ -202,11 +206,7 @@ def _add_file_routes(router: APIRouter, service: EditService) -> None:
 
 
 def _add_effect_routes(router: APIRouter, service: EditService) -> None:
-    @router.get(
-        "/files/{file_id}/frames/{index}/effects/{name}.jpg",
-        tags=["files"],
-        response_class=Response,
-    )
+    @router.get(_FRAME + "/effects/{name}.jpg", tags=["files"], response_class=Response)
     def effect_picture(
         owner: Owner,
         file_id: str,
@@ -220,11 +220,7 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
         picture = service.effect_picture(owner, file_id, index, name, setting or ())
         return picture_reply(picture, "JPEG")
 
-    @router.get(
-        "/files/{file_id}/frames/{index}/materials/{name}.jpg",
-        tags=["files"],
-        response_class=Response,
-    )
+    @router.get(_FRAME + "/materials/{name}.jpg", tags=["files"], response_class=Response)
     def material_picture(owner: Owner, file_id: str, index: int, name: str) -> Response:
         """Get a small picture of a ready material on a frame of a video."""
         return picture_reply(service.material_picture(owner, file_id, index, name), "JPEG")
@@ -285,6 +281,11 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
         """Find the object that the last mark of ``object`` means. After other marks, it is one like that of the first."""
         return PickView(mark=service.pick(owner, form))
 
+    @router.post("/parts", tags=["looking first"], response_class=Response)
+    def surfaces(owner: Owner, form: EditForm) -> Response:
+        """Show the parts of frame ``at`` as a download that names one finds them, numbered as in ``parts.png``."""
+        return picture_reply(service.named_parts(owner, form))
+
     @router.post("/outlines", tags=["looking first"], response_class=Response)
     def outline(owner: Owner, form: EditForm, fine: Fine = False) -> Response:
         """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
@@ -305,7 +306,7 @@ def _add_object_routes(router: APIRouter, service: EditService) -> None:
             service.follow(owner, form),
             lambda known: f"{known.model_dump_json()}\n".encode(),
             "application/x-ndjson",
-            lambda error: bytes(problem_reply(request.scope, error.message, 400).body) + b"\n",
+            partial(problem_line, request.scope),
         )
 
 
@@ -383,6 +384,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
 def _add_play_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/plays", tags=["looking first"], response_class=StreamingResponse)
     async def play(
+        request: Request,
         owner: Owner,
         form: EditForm,
         side: Annotated[
@@ -392,32 +394,53 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
         draft: Draft = False,
         job: Annotated[str, Query(description="Play this finished job of the form.")] = "",
         fine: Fine = False,
+        problems: Problems = False,
     ) -> StreamingResponse:
         """Draw the frames of an edit for playing, from frame ``at`` on, and stream them in order.
 
         Each frame is its number in the video and the size of its picture in bytes, both as 32 bits, big-endian, then the
         picture as JPEG. After the last frame of the part, the frames before ``at`` follow. Close the connection to stop drawing.
-        With ``fine``, there are no frames if the download would take quick mattes.
+        With ``fine``, there are no frames if the download would take quick mattes. With ``problems``, an error comes as
+        JSON in the place of a picture, under the number 4294967295.
         """
+
+        def packed(number: int, content: bytes) -> bytes:
+            return struct.pack(">II", number, len(content)) + content
+
         return await streamed_reply(
             service.play(owner, form, side, step, draft=draft, job=job, fine=fine),
-            lambda frame: struct.pack(">II", frame[0], len(frame[1])) + frame[1],
+            lambda frame: packed(*frame),
             "application/octet-stream",
+            (lambda error: packed(_NO_FRAME, problem_line(request.scope, error)))
+            if problems
+            else None,
         )
 
     @router.post("/readings", tags=["looking first"], response_class=StreamingResponse)
-    async def read(owner: Owner, form: EditForm) -> StreamingResponse:
+    async def read(
+        request: Request, owner: Owner, form: EditForm, problems: Problems = False
+    ) -> StreamingResponse:
         """Read the part of a form ahead, and stream the share that is done, one number a line.
 
-        The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop.
+        The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop. With
+        ``problems``, an error is the last line, as JSON.
         """
-        shares = service.read(owner, form)
-        return await streamed_reply(shares, lambda share: f"{share:.3f}\n".encode(), "text/plain")
+        return await streamed_reply(
+            service.read(owner, form),
+            lambda share: f"{share:.3f}\n".encode(),
+            "text/plain",
+            partial(problem_line, request.scope) if problems else None,
+        )
+
+    @router.post("/mattes", tags=["looking first"])
+    def mattes(owner: Owner, form: EditForm) -> MatteChoice:
+        """Say which mattes the download of an edit takes: ``quick`` or ``fine``, or that their model is ``missing``."""
+        return service.choose_mattes(owner, form)
 
     @router.post("/rough", tags=["looking first"])
     def rough(owner: Owner, form: EditForm) -> bool:
         """Say whether an edit would take fine mattes and their model is missing. It comes with SAM."""
-        return service.lacks_fine_mattes(owner, form)
+        return service.choose_mattes(owner, form) == "missing"
 
     @router.post("/marks", tags=["looking first"])
     def marks(

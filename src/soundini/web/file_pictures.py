@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from soundini.scene.objects.following import ObjectNetwork
     from soundini.web.effect_pictures import EffectPictures
 
-_PARSED_SIDE = 512
+PARSED_SIDE = 512
 """Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
 _EVEN = 0.001
 """Seconds by which evenly spaced frames may be off, as in files that count milliseconds."""
@@ -143,7 +143,7 @@ class FilePictures:
         from soundini.masks.parts import parts_of
         from soundini.scene.mattes import matte_source
 
-        picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
+        picture = self.small_frame(owner, file_id, index, PARSED_SIDE)
         with self._loading:
             return parts_of(picture, matte_source(self.models))
 
@@ -157,7 +157,7 @@ class FilePictures:
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
 
         def parsed() -> ParsedPicture:
-            picture = self.small_frame(owner, file_id, index, _PARSED_SIDE)
+            picture = self.small_frame(owner, file_id, index, PARSED_SIDE)
             return ParsedPicture(picture, load_parser(self.models))
 
         with self._finding:
@@ -181,6 +181,8 @@ class FilePictures:
             start: second from which they are taken.
             end: second up to which, by default the end of the video.
         """
+        from soundini.base.resize import shrink
+
         facts = self.uploads.facts(owner, file_id)
         width = max(1, round(height * facts.width / facts.height))
         strip = np.zeros((height, count * width, 3), np.uint8)
@@ -188,7 +190,7 @@ class FilePictures:
         moments = [start + (i + 0.5) * max(0.0, seconds) / count for i in range(count)]
         reader = self.uploads.open(owner, file_id, side=4 * height)
         for place, picture in enumerate(reader.near(moments)):
-            strip[:, place * width : (place + 1) * width] = shrunk(picture, height, width)
+            strip[:, place * width : (place + 1) * width] = shrink(picture, (width, height))
         return strip
 
 
@@ -201,9 +203,3 @@ def _uneven_times(path: Path, frame_rate: float, seconds: float) -> tuple[float,
     if all(abs(time - n / frame_rate) <= _EVEN for n, time in enumerate(times)):
         return ()
     return *times, seconds if seconds > times[-1] else times[-1] + 1 / frame_rate
-
-
-def shrunk(picture: np.ndarray, height: int, width: int) -> np.ndarray:
-    import cv2
-
-    return cv2.resize(picture, (width, height), interpolation=cv2.INTER_AREA)

@@ -62,54 +62,20 @@ def _no_path(item: str | PaintedMask) -> str | PaintedMask:
     return item
 
 
+_Settings = Annotated[tuple[Annotated[str, Field(max_length=1000)], ...], Field(max_length=200)]
 _Named = Annotated[str, Field(min_length=1, max_length=2000)]
 _Repair = Annotated[_Named | PaintedMask, AfterValidator(_no_path)]
 Repairs = Annotated[tuple[_Repair, ...], Field(max_length=50)]
 
 
 class FurtherSound(Section):
-    """One more sound of an edit, and where it acts. Its fields are those of :class:`EditForm`."""
+    """A sound of an edit, and where it acts."""
 
-    sound: FileId | Literal["self", ""] = ""
-    masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
-    region: str | None = Field(default=None, max_length=100)
-    object: str | None = Field(default=None, max_length=2000)
-    add: Repairs = ()
-    keep: Repairs = ()
-    track: bool | None = None
-    strength: float = Field(default=1.0, ge=0, le=4)
-    heard_as: str = Field(default="", max_length=2000)
-    effect: str = Field(default="", max_length=100)
-    place: str = Field(default="", max_length=20_000)
-    times: str = Field(default="auto", max_length=200_000)
-    during: str = Field(default="", max_length=20_000)
-    description: str | None = Field(default=None, max_length=500)
-    material: FileId | Literal["", "ready"] = ""
-    generate: bool = False
-    settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
-    """Settings of the section ``sound``, and those of its effect."""
-
-
-class EditForm(Section):
-    """An edit, by the ids of uploaded files.
-
-    Painted masks, a box and an ellipse say where to edit (several of them: their union), or parts of the scene by name, an
-    object, or the whole frame. Without any of these the effect goes where it belongs.
-    """
-
-    video: FileId | Literal[""] = ""
-    """The uploaded video; required when the edit is submitted."""
     sound: FileId | Literal["self", ""] = ""
     """The uploaded sound (or video with sound), or ``self`` for the video's own; required too, unless there is an ``effect``, or
     words in the ``description``."""
     masks: tuple[PaintedMask, ...] = Field(default=(), max_length=100)
     """Painted keyframes; no two of one frame."""
-    box: tuple[Place, Place, Place, Place] | None = None
-    """Left, top, width and height, as shares of the frame."""
-    ellipse: tuple[Place, Place, Place, Place] | None = None
-    """Centre x and y, radius across and down, as shares of the frame."""
-    whole_frame: bool = False
-    """Edit everything."""
     region: str | None = Field(default=None, max_length=100)
     """Parts of the scene by name, several joined by commas: ``sky``, ``person,animal``."""
     object: str | None = Field(default=None, max_length=2000)
@@ -120,15 +86,8 @@ class EditForm(Section):
     """What stays as it is through its shot, as for ``--keep``; written like ``add``."""
     track: bool | None = None
     """Carry the mask along the optical flow; by default where there are several keyframes."""
-    dilate: float = Field(default=0, ge=-512, le=512)
-    """Pixels by which the mask grows, or shrinks where negative."""
-    feather: float | None = Field(default=None, ge=0, le=1)
-    """Soft edge, as a share of the region's smaller side; None for the preset's."""
-    preset: str = Field(default="fast", max_length=64)
-    """Settings to begin with."""
-    settings: tuple[Annotated[str, Field(max_length=1000)], ...] = Field(default=(), max_length=200)
-    """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused.
-    A field for the same setting, such as ``seed``, wins unless it has its default."""
+    strength: float = Field(default=1.0, ge=0, le=4)
+    """Amount of the effect, as ``effect.amount``: 0.5 gives half the flames."""
     heard_as: str = Field(default="", max_length=2000)
     """Name of the sound, if the models recognise it wrongly: ``rain``, ``rain=0.7,wind=0.3``, or by its own seconds
     ``0s:fire,4.2s:rain``. It takes the words of ``GET /api/v1/sound-classes``, and every class that ``soundini hear`` prints."""
@@ -147,11 +106,37 @@ class EditForm(Section):
     the ``description`` is a name from ``GET /api/v1/materials``: that needs no CLIP."""
     generate: bool = False
     """Sample the frames themselves for the ``description``, by the paper's method with ``paper-small``, and no material."""
+    settings: _Settings = ()
+    """Settings of the section ``sound``, and those of its effect."""
+
+
+class EditForm(FurtherSound):
+    """An edit, by the ids of uploaded files.
+
+    Painted masks, a box and an ellipse say where to edit (several of them: their union), or parts of the scene by name, an
+    object, or the whole frame. Without any of these the effect goes where it belongs.
+    """
+
+    video: FileId | Literal[""] = ""
+    """The uploaded video; required when the edit is submitted."""
+    box: tuple[Place, Place, Place, Place] | None = None
+    """Left, top, width and height, as shares of the frame."""
+    ellipse: tuple[Place, Place, Place, Place] | None = None
+    """Centre x and y, radius across and down, as shares of the frame."""
+    whole_frame: bool = False
+    """Edit everything."""
+    dilate: float = Field(default=0, ge=-512, le=512)
+    """Pixels by which the mask grows, or shrinks where negative."""
+    feather: float | None = Field(default=None, ge=0, le=1)
+    """Soft edge, as a share of the region's smaller side; None for the preset's."""
+    preset: str = Field(default="fast", max_length=64)
+    """Settings to begin with."""
+    settings: _Settings = ()
+    """More settings, ``section.name=value`` each, as for ``soundini edit --set``; settings of ``compute`` are refused.
+    A field for the same setting, such as ``seed``, wins unless it has its default."""
     film: FileId | Literal["", "example"] = ""
     """A finished job of this video, or ``example`` for the paper's example. Its frames are taken, and only the part and the
     sound are made anew."""
-    strength: float = Field(default=1.0, ge=0, le=4)
-    """Amount of the effect, as ``effect.amount``: 0.5 gives half the flames."""
     start: Bound | None = None
     """First frame (``48``) or time (``2.0s``) of the part to edit."""
     end: Bound | None = None
@@ -211,6 +196,11 @@ class EditForm(Section):
     def painted(self) -> list[PaintedMask]:
         """All masks of the first sound."""
         return [one for one in (*self.masks, *self.add, *self.keep) if isinstance(one, PaintedMask)]
+
+    @property
+    def traced(self) -> list[bool]:
+        """Whether each sound has an object that can be played while it is followed. Repairs need all of its matte."""
+        return [bool(one.object) and not (one.add or one.keep or self.keep) for one in self.each]
 
     def without_repairs(self, numbers: Container[int]) -> EditForm:
         """Return the same form, in which some sounds add and keep nothing."""

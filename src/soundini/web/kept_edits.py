@@ -146,7 +146,8 @@ class KeptEdits:
 
         def planned() -> PlayedEdit:
             masks = _key_of_masks(form, request, is_draft=is_draft)
-            plain = _without_objects(request if form.is_described else _without_sounds(request))
+            plain = request if form.is_described else _without_sounds(request)
+            plain = _without_objects(plain, form.traced)
             first, read = self._reads.get(masks, lambda: self._read(plain, pack, is_draft=is_draft))
             traced = _with_objects(first, request, traces) if any(traces) else read
             edit = traced.planned(request, pack)
@@ -173,13 +174,10 @@ class KeptEdits:
         return edit, ReadEdit(edit)
 
 
-def _without_objects(request: EditRequest) -> EditRequest:
-    def mask_of(mask: MaskRequest) -> dict[str, MaskRequest]:
-        is_traced = mask.object is not None and not (mask.add or mask.keep)
-        return {"mask": MaskRequest(whole_frame=True) if is_traced else mask}
-
-    also = tuple(more.model_copy(update=mask_of(more.mask)) for more in request.also)
-    return request.model_copy(update={**mask_of(request.mask), "also": also})
+def _without_objects(request: EditRequest, traced: Sequence[bool]) -> EditRequest:
+    first, *others = ({"mask": MaskRequest(whole_frame=True)} if each else {} for each in traced)
+    also = (more.model_copy(update=own) for more, own in zip(request.also, others, strict=True))
+    return request.model_copy(update={**first, "also": tuple(also)})
 
 
 def _with_objects(edit: FileEdit, request: EditRequest, traces: Sequence[Trace | None]) -> ReadEdit:
@@ -197,7 +195,9 @@ def _with_objects(edit: FileEdit, request: EditRequest, traces: Sequence[Trace |
 def _key_of_masks(form: EditForm, request: EditRequest, *, is_draft: bool) -> Hashable:
     places = [alone.model_dump_json(include=_OF_MASKS) for alone in form.each]
     regions = [recipe.region.model_dump_json() for recipe in request.recipes]
-    objects = [one.object if one.add or one.keep else one.object is None for one in form.each]
+    objects = [
+        is_traced or one.object for one, is_traced in zip(form.each, form.traced, strict=True)
+    ]
     heard = [(one.sound, one.heard_as) for one in form.each if one.generate]
     return *places, *regions, *objects, *heard, request.end, is_draft
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import cache, partial
-from itertools import groupby
 from pathlib import Path
 
 import numpy as np
@@ -25,6 +24,7 @@ from soundini.scene.footage import Footage, footage_reader
 from soundini.scene.mattes import matte_source
 from soundini.scene.objects.edges import plain_matte
 from soundini.scene.objects.following import READ_SIDE, Followed, load_network, seeker_of
+from soundini.scene.picture import runs
 from soundini.web.clicks import mark_for
 from soundini.web.latest import Latest
 from soundini.web.views import Following
@@ -101,9 +101,7 @@ class Trace:
 
 
 def _runs(frames: Sequence[int]) -> tuple[tuple[int, int], ...]:
-    groups = groupby(enumerate(sorted(frames)), lambda item: item[1] - item[0])
-    runs = ([frame for _, frame in group] for _, group in groups)
-    return tuple((run[0], run[-1] + 1) for run in runs)
+    return tuple((first, stop) for first, stop in runs(np.bincount(np.array(frames, int)) > 0))
 
 
 @dataclass(frozen=True)

@@ -6,12 +6,11 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
-import cv2
-import numpy as np
 from PIL import Image
 
 from soundini.base.files import delete_own
 from soundini.base.generators import finish
+from soundini.base.resize import shrink
 from soundini.config.recipe import RegionConfig
 from soundini.editing.inputs import making_masks
 from soundini.editing.source import open_source
@@ -87,10 +86,6 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
         info = reader.info
         scale = min(1.0, _LONGEST_SIDE / max(info.width, info.height))
         width, height = (2 * max(8, round(side * scale / 2)) for side in (info.width, info.height))
-
-        def shrunk(picture: np.ndarray) -> np.ndarray:
-            return cv2.resize(picture, (width, height), interpolation=cv2.INTER_AREA)
-
         making = making_masks(request, reader, [], _LONGEST_SIDE)
         _, masks = finish(making, lambda _: state.check())
         like = replace(info, width=width, height=height, sample_aspect_ratio=Fraction(1))
@@ -103,7 +98,7 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 zip(masks, small.frames(first, stop), strict=True)
             ):
                 began = frame.time if began is None else began
-                drawn = overlay(shrunk(frame.rgb), shrunk(mask))
+                drawn = overlay(*(shrink(each, (width, height)) for each in (frame.rgb, mask)))
                 writer.write(drawn, frame.time - began, frame.duration)
                 if number < _MAX_PICTURES:
                     Image.fromarray(drawn).save(state.folder / f"{first + number}.jpg", quality=80)

@@ -7,6 +7,7 @@ import io
 import re
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
@@ -26,14 +27,16 @@ from soundini.editing.models import ModelCache
 from soundini.effects.registry import all_effects
 from soundini.errors import SoundiniError
 from soundini.events import FrameDone
-from soundini.masks.requested import FrameMasks
 from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.mattes import needs_fine
 from soundini.request.part import FootageKey
+from soundini.scene.fine_mattes import FineMattes
+from soundini.scene.footage import seen_along
 from soundini.scene.mattes import KEYFRAME_STEP
+from soundini.scene.parts import PARTS
 from soundini.web.downloads import refuse_while_installing
 from soundini.web.edit_requests import preview_frames
 from soundini.web.footage import FadedMattes, reading
@@ -147,6 +150,7 @@ class FramePlayer:
         self._reading = threading.Lock()
         self._urgency = Urgency()
         self._pack = models
+        self._is_fine = mattes == "fine"
         self._models = ModelCache()
         self.objects = Objects(MAX_SIDE, models, device)
         self._edits = KeptEdits(MAX_SIDE, mattes)
@@ -262,11 +266,26 @@ class FramePlayer:
         edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
         with self._working:
             if played.form.is_described or played.request.mask.has_region:
-                return FrameMasks(*edit.passes[0].region.of_frame(0)).edited
+                mask, kept = edit.passes[0].region.of_frame(0)
+                return mask if kept is None else mask * (1 - kept)
             (source,) = (frame.rgb for frame in edit.sources())
             (edited,) = (event.rgb for event in edit.run([source]) if isinstance(event, FrameDone))
         is_changed = cv2.absdiff(edited, source).max(2) > _VISIBLE
         return cv2.medianBlur(is_changed.view(np.uint8), 5)
+
+    def parts(self, info: VideoInfo, key: FootageKey, at: int, picture: np.ndarray) -> np.ndarray:
+        """Return the index in ``PARTS`` of each pixel of a frame, ``uint8 [H, W]``. Doubtful ones get the last."""
+        deque(self.read(info, key), 0)
+        with self._working:
+            footage = self._edits.footage(info, key)
+            slate = footage and next((s for s in footage.slates() if s.number == at), None)
+            if footage is None or slate is None:
+                return np.full(picture.shape[:2], len(PARTS) - 1, np.uint8)
+            source = FineMattes(footage, None) if self._is_fine else footage.mattes
+            (seen,) = seen_along(source, [picture], [slate])
+            layers = seen.layers()
+        shares = [seen.in_frame(layers.of(name)) for name in PARTS[:-1]]
+        return np.argmax([*shares, np.full_like(shares[0], 0.5)], 0).astype(np.uint8)
 
     def _still(self, form: EditForm, request: EditRequest) -> Iterator[tuple[int, bytes]]:
         with suppress(SoundiniError):  # the whole edit reports what is wrong

@@ -6,6 +6,7 @@ from operator import attrgetter
 from pathlib import Path, PurePath
 from typing import Any
 
+import numpy as np
 from pydantic import ValidationError
 
 from soundini.base.settings_files import read_json
@@ -16,12 +17,7 @@ from soundini.masks.pictures import mask_png
 from soundini.masks.shapes import ShapeKind, shape_mask
 from soundini.models.ready import DESCRIBED_PACKS, READY_PACK
 from soundini.models.store import SMALL_PACK
-from soundini.request.edit import (
-    SELF,
-    AddedSound,
-    preset_for,
-    recipe_of_next_sound,
-)
+from soundini.request.edit import SELF, AddedSound, preset_for, recipe_of_next_sound
 from soundini.request.part import part_bounds
 from soundini.request.paths import is_mask_file, keyed_path, sidecar_path
 from soundini.request.record import Record, read_request
@@ -45,6 +41,9 @@ _OF_FURTHER = {
 _OF_EFFECT = "effect.settings"
 _EVERYWHERE = 0.5
 """A mask above this everywhere becomes "the whole frame" in the form, because masks that are all white are refused."""
+
+_Find = Callable[[FileKind, object], str]
+"""Returns the id of the visitor's file for a kind and a name in the recipe, or an empty text."""
 
 
 def restored(
@@ -161,35 +160,26 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     return Restored(form=form, left_out=(*missing, *left_out), names=names)
 
 
-def _further_sound(
-    effect: AddedSound, first: Recipe, find: Callable[[FileKind, object], str]
-) -> dict[str, Any]:
+def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, Any]:
     """Return the fields of a further sound, or none if a form cannot hold them or a file is missing.
 
     Args:
         first: settings of the first sound.
-        find: as for :func:`_mask_fields`.
     """
     own = differing(effect.recipe, recipe_of_next_sound(first))
     fields = {name: own.pop(name, None) for name in _OF_FURTHER.values()}
     own.pop("region.spread", None)  # follows from the region
-    masks = [(frame or 0, find("mask", path)) for frame, path in map(keyed_path, effect.mask.paths)]
+    masks = [_painted(text, find) for text in effect.mask.paths]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
     drawn = effect.mask.model_dump(exclude_defaults=True).keys() & {*_SHAPES, "whole_frame"}
     repairs, is_complete = _repairs(dict(effect.mask), find)
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
-    if (
-        (effect.sound and not sound)
-        or drawn
-        or not is_complete
-        or others
-        or effect.driven_by
-        or not all(file for _, file in masks)
-    ):
+    is_found = is_complete and all(masks) and (sound or not effect.sound)
+    if not is_found or drawn or others or effect.driven_by:
         return {}
     return {
         "sound": sound,
-        "masks": [{"frame": frame, "file": file} for frame, file in masks],
+        "masks": masks,
         "region": effect.mask.region,
         "object": effect.mask.object,
         **repairs,
@@ -198,21 +188,20 @@ def _further_sound(
     }
 
 
-def _repairs(
-    mask: Mapping[str, Any], find: Callable[[FileKind, object], str]
-) -> tuple[dict[str, list[Any]], bool]:
+def _repairs(mask: Mapping[str, Any], find: _Find) -> tuple[dict[str, list[Any]], bool]:
     """Return the fields ``add`` and ``keep`` of a form, and whether all of their masks were found."""
+    found = {
+        name: [_painted(text, find) if is_mask_file(text) else text for text in mask.get(name, ())]
+        for name in ("add", "keep")
+    }
+    is_complete = all(map(all, found.values()))
+    return {name: list(filter(None, own)) for name, own in found.items()}, is_complete
 
-    def item(text: str) -> object:
-        if not is_mask_file(text):
-            return text
-        frame, path = keyed_path(text)
-        return (file := find("mask", path)) and {"frame": frame or 0, "file": file}
 
-    found = {name: [item(text) for text in mask.get(name, ())] for name in ("add", "keep")}
-    return {name: list(filter(None, own)) for name, own in found.items()}, all(
-        map(all, found.values())
-    )
+def _painted(text: str, find: _Find) -> dict[str, Any] | None:
+    """Return a mask file of a recipe as a form holds it, or None if the visitor does not have it."""
+    frame, path = keyed_path(text)
+    return {"frame": frame or 0, "file": file} if (file := find("mask", path)) else None
 
 
 def _assignments(values: Mapping[str, Any]) -> list[str]:
@@ -248,16 +237,11 @@ def _output_hash(path: Path) -> str:
 
 
 def _mask_fields(
-    settings: dict[str, Any],
-    find: Callable[[FileKind, object], str],
-    uploads: Uploads,
-    owner: str,
-    video: str,
+    settings: dict[str, Any], find: _Find, uploads: Uploads, owner: str, video: str
 ) -> tuple[dict[str, Any], bool]:
     """Return the fields of a form that say where to edit, and whether they hold the whole mask of the recipe.
 
     Args:
-        find: returns the id of the visitor's file for a kind and a name in the recipe, or an empty text.
         uploads: receives masks that are painted for shapes that a form cannot hold.
         video: id of the video; empty if the visitor does not have it.
     """
@@ -281,10 +265,8 @@ def _mask_fields(
             first, _ = part_bounds(reader, settings.get("start"), None)
         file = uploads.keep(owner, "mask", mask_png(drawn), _SHAPE_LABEL)
         return {"masks": [{"frame": first, "file": file}]}, True
-    named = [keyed_path(text) for text in mask.get("paths", ())]
-    found = [(frame or 0, find("mask", path)) for frame, path in named]
-    masks = [{"frame": frame, "file": file} for frame, file in found if file]
-    return {"masks": masks}, len(masks) == len(named)
+    masks = [_painted(text, find) for text in mask.get("paths", ())]
+    return {"masks": list(filter(None, masks))}, all(masks)
 
 
 def _shares_of(kind: ShapeKind, text: str, size: tuple[int, int] | None) -> list[float] | None:
@@ -298,13 +280,8 @@ def _shares_of(kind: ShapeKind, text: str, size: tuple[int, int] | None) -> list
     if max(map(abs, numbers)) > 1 or "." not in text:
         if size is None:
             return None
-        height, width = size
+        pairs, frame = np.reshape(numbers, (2, 2)), size[::-1]
         if kind == "box":  # crop it to the frame
-            left, top, box_width, box_height = numbers
-            right = min(left + box_width, width)
-            bottom = min(top + box_height, height)
-            left = max(left, 0.0)
-            top = max(top, 0.0)
-            numbers = [left, top, right - left, bottom - top]
-        numbers = [n / side for n, side in zip(numbers, (width, height) * 2, strict=True)]
+            pairs = np.diff(pairs.cumsum(0).clip(0, frame), axis=0, prepend=0)
+        numbers = (pairs / frame).ravel().tolist()
     return numbers if max(map(abs, numbers)) <= 1 else None

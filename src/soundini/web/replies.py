@@ -18,6 +18,7 @@ from starlette.datastructures import Headers
 from starlette.types import Scope, Send
 
 from soundini.errors import Message, SoundiniError
+from soundini.web.limits import field_of
 from soundini.web.translation import Translator, translator_for
 from soundini.web.uploads import film_with
 
@@ -84,6 +85,11 @@ def problem_reply(
     if field:
         content["field"] = field
     return JSONResponse(content, status, headers)
+
+
+def problem_line(scope: Scope, error: SoundiniError) -> bytes:
+    """Return an error as a line of JSON, for a stream whose status was sent."""
+    return bytes(problem_reply(scope, error.message, 400, field_of(error)).body) + b"\n"
 
 
 def session(request: Request) -> str:

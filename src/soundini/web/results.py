@@ -8,7 +8,7 @@ import numpy as np
 from soundini.errors import SoundiniError
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
-from soundini.web.file_pictures import FilePictures, shrunk
+from soundini.web.file_pictures import FilePictures
 from soundini.web.jobs import OUTPUT, SOURCE, JobQueue
 from soundini.web.limits import MissingError
 from soundini.web.views import Restored, Result
@@ -24,6 +24,7 @@ class JobResults(FilePictures):
         self, owner: str, job_id: str, height: int | None = None, index: int | None = None
     ) -> np.ndarray:
         """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size."""
+        from soundini.base.resize import shrink
         from soundini.media.video import Video
 
         with Video(self.result(owner, job_id).video) as reader:
@@ -32,7 +33,7 @@ class JobResults(FilePictures):
         if height is None:
             return frame.rgb
         full_height, full_width, _ = frame.rgb.shape
-        return shrunk(frame.rgb, height, max(1, round(height * full_width / full_height)))
+        return shrink(frame.rgb, (max(1, round(height * full_width / full_height)), height))
 
     def result(self, owner: str, job_id: str) -> Result:
         """Return the files of a job that is done."""

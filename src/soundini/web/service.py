@@ -30,19 +30,14 @@ from soundini.request import mattes
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
 from soundini.web.downloads import SharedModel, refuse_while_installing
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
+from soundini.web.file_pictures import PARSED_SIDE
 from soundini.web.form import EXAMPLE, READY, EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
 from soundini.web.results import JobResults
 from soundini.web.uploads import ID, StoredFile, Uploads, clean_label, owner_folder
-from soundini.web.views import (
-    Following,
-    Heard,
-    Marks,
-    Price,
-    VideoFacts,
-)
+from soundini.web.views import Following, Heard, Marks, MatteChoice, Price, VideoFacts
 
 if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
@@ -291,6 +286,14 @@ class EditService(JobResults):
                 matte = self._trace(owner, form).matte(form.at)
         return np.rint(255.0 * matte).astype(np.uint8)
 
+    def named_parts(self, owner: str, form: EditForm) -> np.ndarray:
+        """Return the parts of frame ``form.at`` by the mattes that a download takes for a part that is named."""
+        is_fine = mattes.chosen_mattes(self._read(owner, form)[2].mattes, True, []) == "fine"
+        picture = self.small_frame(owner, form.video, form.at, PARSED_SIDE)
+        with in_labels(self._labels(owner, form)):
+            player = self._fine_player if is_fine else self._player
+            return player.parts(*self._part(owner, form), form.at, picture)
+
     def pick(self, owner: str, form: EditForm) -> str | None:
         """Turn the last click of ``form.object`` into a mark of the object there, or return None if there is none."""
         with in_labels(self._labels(owner, form)), about("object"):
@@ -337,11 +340,12 @@ class EditService(JobResults):
             drop_old(folder.parent)
             yield from (self._fine_player if fine else self._player).play(folder, played, fineness)
 
-    def lacks_fine_mattes(self, owner: str, form: EditForm) -> bool:
+    def choose_mattes(self, owner: str, form: EditForm) -> MatteChoice:
         playing = self._playing(owner, form, draft=True, is_shown=False)
         with suppress(SoundiniError), playing as played:  # the player reports what is wrong
-            return not mattes.has_large_parser() and self._player.wants_fine_mattes(played)
-        return False
+            if self._player.wants_fine_mattes(played):
+                return "fine" if mattes.has_large_parser() else "missing"
+        return "quick"
 
     def _film(self, owner: str, name: str) -> tuple[Path, int] | None:
         """Return the file that the ``film`` of a form names, and the number in the video of its first frame."""
@@ -380,7 +384,7 @@ class EditService(JobResults):
         self._check_masks(owner, form)
         materials = self._materials(owner, form, of_all=is_shown)
         waiting = [n for n, one in enumerate(form.each) if draft and self._unfollowed(owner, one)]
-        form = form.without_repairs(waiting)
+        form = form.without_repairs([0, *waiting] if waiting else ())
         is_draft = draft and form.has_fixed_masks and self._is_slow_to_read(owner, form)
         with (
             tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place,
@@ -390,8 +394,8 @@ class EditService(JobResults):
             is_draft = is_draft and not self._player.is_read(self._part(owner, form)[1])
             whole = form.model_copy(update={"end": request.end})
             traces = [
-                self._trace(owner, one) if one.object and not (one.add or one.keep) else None
-                for one in whole.each
+                self._trace(owner, one) if is_traced else None
+                for one, is_traced in zip(whole.each, form.traced, strict=True)
             ]
             for trace in filter(None, () if draft else traces):
                 deque(self._player.follow(trace), 0)
@@ -550,19 +554,13 @@ class EditService(JobResults):
             with closing(run_job(request, form, job.folder, self._models, materials)) as events:
                 for event in events:
                     frames += isinstance(event, FrameDone)
-                    if isinstance(event, FileDone) and is_timed and job.is_unbroken:
-                        spent = time.monotonic() - began
-                        facts = self.uploads.facts(job.owner, form.video)
-                        pixels = facts.width * facts.height
-                        self._pace.learn(request.recipe, frames, pixels, spent, form)
-                    if (
-                        isinstance(event, FileDone)
-                        and promised
-                        and job.is_unbroken
-                        and job.shown.losses
-                    ):
-                        learn(promised, time.monotonic() - asked)
                     if isinstance(event, FileDone):
+                        if is_timed and job.is_unbroken:
+                            spent = time.monotonic() - began
+                            height, width = self.uploads.facts(job.owner, form.video).size
+                            self._pace.learn(request.recipe, frames, height * width, spent, form)
+                        if promised and job.is_unbroken and job.shown.losses:
+                            learn(promised, time.monotonic() - asked)
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)
                     yield event

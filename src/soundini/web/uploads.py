@@ -30,6 +30,7 @@ from soundini.web.views import FileKind, FileView, VideoFacts
 
 if TYPE_CHECKING:
     from soundini.media.video import Video
+    from soundini.media.video_info import VideoInfo
 
 _BOX = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
 """Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""
@@ -109,9 +110,7 @@ def owner_folder(root: Path, owner: str) -> Path:
 def folder_bytes(folder: Path) -> int:
     """Return the size of all files in a folder and its subfolders, in bytes."""
     total = 0
-    for place, folders, files in os.walk(
-        folder
-    ):  # unlike rglob, it skips what is deleted meanwhile
+    for place, folders, files in os.walk(folder):  # rglob fails at what is deleted meanwhile
         for name in (*folders, *files):
             with suppress(OSError):
                 total += Path(place, name).lstat().st_size
@@ -376,15 +375,7 @@ def _video(path: Path, limits: Limits) -> VideoFacts:
         if max(video.times(), default=0) >= seconds:  # files of uneven frames may state too little
             seconds = max(seconds, video.end)
     _check_seconds(path, seconds, limits.video_seconds, "video")
-    return VideoFacts(
-        width=info.width,
-        height=info.height,
-        frames=frames,
-        frame_rate=float(info.frame_rate),
-        seconds=float(seconds),
-        has_sound=info.has_audio,
-        has_recipe=recipe_inside(path) is not None,
-    )
+    return _facts_of(info, frames, seconds)
 
 
 def _video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
@@ -395,14 +386,19 @@ def _video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
     info = Photograph(path).info
     _check_picture(path, info.width, info.height, limits)
     frames = math.ceil(min(limits.video_seconds, _PHOTOGRAPH_SECONDS) * info.frame_rate)
+    return _facts_of(info, frames, frames / info.frame_rate)
+
+
+def _facts_of(info: VideoInfo, frames: int, seconds: Fraction) -> VideoFacts:
     return VideoFacts(
         width=info.width,
         height=info.height,
         frames=frames,
         frame_rate=float(info.frame_rate),
-        seconds=float(frames / info.frame_rate),
-        has_sound=False,
-        is_photograph=True,
+        seconds=float(seconds),
+        has_sound=info.has_audio,
+        has_recipe=not info.is_photograph and recipe_inside(info.path) is not None,
+        is_photograph=info.is_photograph,
     )
 
 

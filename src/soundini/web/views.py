@@ -53,6 +53,9 @@ Words = TypeVar("Words")
 """The type of sentences in a record: messages, or text in one language."""
 
 
+MatteChoice = Literal["quick", "fine", "missing"]
+
+
 class JsonRecord(BaseModel):
     """A record that JSON can hold."""
 

@@ -96,7 +96,7 @@ def bubbles(seconds: float, seed: int = 0) -> Sound:
     rng = np.random.default_rng(seed)
     count = round(seconds * RATE)
     samples = 0.05 * band_noise(rng, count, RATE, 40, 300)
-    time = np.arange(round(0.2 * RATE)) / RATE
+    time = sample_times(0.2)
     for start in rng.uniform(0, seconds, rng.poisson(_BUBBLES_PER_SECOND * seconds)):
         pitch = np.exp(rng.uniform(np.log(_MIN_BUBBLE_HZ), np.log(_MAX_BUBBLE_HZ)))
         phase = 2 * np.pi * pitch * (time + rng.uniform(1, 5) * time**2 / 2)

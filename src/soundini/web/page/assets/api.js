@@ -20,6 +20,8 @@ export const orElse = (value) => (error) => {
 const detail = (answer) => (typeof answer?.detail === "string" ? answer.detail : text("wrong.lost"));
 const lost = (error) => Promise.reject(error.name === "AbortError" ? error : new Problem(text("wrong.lost"), 0));
 
+const late = (problem) => new Problem(problem.detail, 400, problem.field); // at the end of a stream
+
 const open = async (method, path, body, signal) => {
   const answer = await fetch(API + path, {
     method,
@@ -65,6 +67,7 @@ export const url = {
 
 const bitmapOf = async (answer) => createImageBitmap(await answer.blob().catch(lost));
 export const outline = (form, fine = false) => open("POST", `/outlines?fine=${fine}`, form).then(bitmapOf);
+export const namedParts = (form) => open("POST", "/parts", form).then(bitmapOf);
 export const roughOutline = (file, index, [x, y]) =>
   open("GET", `/files/${file}/frames/${index}/thing.png?x=${x}&y=${y}`).then(bitmapOf);
 // Let the server work on a form. `take` is called with the latest line of JSON that tells how far it is.
@@ -75,15 +78,16 @@ export const streamLines = async (path, form, take, signal) => {
     const lines = (rest + new TextDecoder().decode(part.value)).split("\n");
     rest = lines.pop();
     const latest = lines.length ? JSON.parse(lines.at(-1)) : null;
-    if (latest?.detail) throw new Problem(latest.detail, 400);
+    if (latest?.detail) throw late(latest);
     if (latest !== null) take(latest);
   }
 };
 // Receive the frames of an edit while the server draws them. `take` is called with each frame's number in the video and its picture.
 const HEAD = 8; // bytes before each picture: its number and its size
+const NO_FRAME = 2 ** 32 - 1; // the number of a problem
 export const streamFrames = async (form, { side, step, job = "", fine = false }, draft, take, signal) => {
   const reader = (
-    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job, fine })}`, form, signal)
+    await open("POST", `/plays?${new URLSearchParams({ side, step, draft, job, fine, problems: true })}`, form, signal)
   ).body.getReader();
   let rest = new Uint8Array(0);
   for (;;) {
@@ -97,7 +101,9 @@ export const streamFrames = async (form, { side, step, job = "", fine = false },
     while (bytes.length - start >= HEAD) {
       const end = start + HEAD + numbers.getUint32(start + 4);
       if (end > bytes.length) break;
-      take(numbers.getUint32(start), new Blob([bytes.subarray(start + HEAD, end)], { type: "image/jpeg" }));
+      const [number, content] = [numbers.getUint32(start), bytes.subarray(start + HEAD, end)];
+      if (number === NO_FRAME) throw late(JSON.parse(new TextDecoder().decode(content)));
+      take(number, new Blob([content], { type: "image/jpeg" }));
       start = end;
     }
     rest = bytes.subarray(start);

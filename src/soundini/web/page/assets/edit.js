@@ -1,6 +1,6 @@
 // Receive the drawn frames of the edit. Playing never waits for them: if they come too slowly, they are drawn smaller, and then
 // fewer. After a change, the old frames stay, marked as such, until new ones replace them.
-import { orElse, Problem, streamFrames } from "./api.js";
+import { Problem, streamFrames } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
@@ -8,7 +8,7 @@ import * as following from "./following.js";
 import { generatedFilm } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
-import { complain } from "./problems.js";
+import { complain, showRefusal } from "./problems.js";
 import { share, watchReading } from "./reading.js";
 
 // From fine to coarse: the most pixels of a side, every how many frames one is drawn, and roughly what that costs.
@@ -53,8 +53,9 @@ let latency = LEAST_LATENCY; // seconds until the first frame of a stream
 let retry = 0;
 let failures = 0;
 let refining = null; // aborts the drawing with fine mattes; it stays once that is over
-export let mattes = "quick"; // then "coming" and "fine"
+export let mattes = "quick"; // then "fine", or "failed" if no fine frames came
 
+export const isRefined = () => partSeconds() <= LONG_PART; // whether the preview gets the fine mattes of its download
 const readyRows = () => soundRows().filter(isPlayed);
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
@@ -206,17 +207,14 @@ const showMattes = (state) => {
 // Draw a short edit once more with the fine mattes of its download, if it has any, and show all of these frames at once.
 const refine = debounce(async () => {
   const isBusy = isDrawing() || choosing || isDraft() || following.share() !== null;
-  if (refining || isBusy || !pictures.size || generatedFilm() || partSeconds() > LONG_PART) return;
+  if (refining || isBusy || !pictures.size || generatedFilm() || !isRefined()) return;
   const { signal } = (refining = new AbortController());
   const fine = new Map();
-  const take = (number, jpeg) => {
-    fine.set(number, { jpeg, level: SHARP, isOld: false });
-    if (mattes === "quick" && !signal.aborted) showMattes("coming");
-  };
+  const take = (number, jpeg) => fine.set(number, { jpeg, level: SHARP, isOld: false });
   const how = { ...LEVELS[SHARP], fine: true };
-  await streamFrames(await wholeForm("all"), how, true, take, signal).catch(orElse());
+  await streamFrames(await wholeForm("all"), how, true, take, signal).catch(showRefusal("heard"));
   if (signal.aborted) return;
-  if (fine.size < frameCount()) return showMattes("quick");
+  if (fine.size < frameCount()) return showMattes("failed");
   stop();
   for (const [number, picture] of fine) pictures.set(number, picture);
   showMattes("fine");

@@ -33,10 +33,10 @@ const unfinished = () =>
 // Return the share of the following that is done, or null if there is nothing to do.
 export const share = () => (unfinished().length ? (known.get(requestOf(unfinished()[0]))?.share ?? 0) : null);
 // Return a function that tells of a frame whether it is known by now where all objects are in it. Repairs show once
-// all of their bar is followed.
+// all of them are followed.
 export const knownNow = () => {
   const isOpen = (row) => objectsOf(row).some((object) => unfinished().includes(object));
-  if (rows().some((row) => row.repairs.length && isOpen(row))) return () => false;
+  if (rows().some((row) => row.repairs.length) && rows().some(isOpen)) return () => false;
   const each = unfinished().map((object) => [
     ...marksOf({ object }).flatMap(({ text, frame }) => (text.endsWith(`@${frame}`) ? [[frame, frame + 1]] : [])),
     ...(known.get(requestOf(object))?.followed ?? []),

@@ -19,13 +19,14 @@ export const element = make(
   foot,
   corner,
 );
-export const hint = make("span", { class: "hint", hidden: true });
+export const hint = make("span", { class: "hint", hidden: true }, text("object.hint"));
+export const tip = make("p", { class: "stage-hint stage-tip", hidden: true }); // on the paused picture
 
 const between = (value, least, most) => Math.min(most, Math.max(least, value));
 const draw = () => {
   element.hidden = !shown || shown.frame !== draft.frame;
-  hint.textContent = text(isMovable ? "spot.hint" : "object.hint");
-  hint.hidden = !draft.sound;
+  tip.textContent = text(isMovable ? "spot.hint" : "object.tip");
+  hint.hidden = tip.hidden = !draft.sound;
   if (element.hidden) return;
   const [left, top] = shown.box.slice(0, 2).map((edge) => between(edge, 0, 1 - INSIDE));
   const [right, bottom] = [left, top].map((edge, i) => between(shown.box[2 + i], edge + INSIDE, 1));

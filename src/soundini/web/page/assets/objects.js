@@ -19,7 +19,7 @@ import { isStarting, mattes, redraw as drawAgain, watchEdit } from "./edit.js";
 import { chooseEffect } from "./effect-panel.js";
 import * as following from "./following.js";
 import { addPart, dropPart, isPlayed, isWanted, namesIn, wholeForm } from "./layers.js";
-import { partsOf, SURFACES } from "./parts.js";
+import { SURFACES, surfacesOf } from "./parts.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import { goTo } from "./playback.js";
 import { complain } from "./problems.js";
@@ -66,21 +66,25 @@ export const regionAt = async (at) => {
 export const guess = (point) => roughOutline(draft.video.id, draft.frame, point).then(read, orElse(null));
 
 const clickAt = (numbers) => `${numbers.map((share) => share.toFixed(4))}@${draft.frame}`;
+// Return the name and the picture of the surface at a point of a frame, or null.
+const surfaceAt = async (numbers, at) => {
+  if (numbers.length !== 2) return null;
+  const { video, start, end, preset, settings } = formOf("all");
+  const parts = await surfacesOf({ video, start, end, preset, settings, at });
+  const mark = parts.at(...numbers);
+  return SURFACES.includes(mark) ? { mark, picture: parts.picture(mark) } : null;
+};
 // Find the object or the surface at a point or in a box of the current frame, and return whether there is any. If the bar has an
-// effect, the visitor is asked for its fate. A surface needs no question if it is `chosen` for an effect that places itself.
-export const pick = async (numbers, isChosen) => {
+// effect, the visitor is asked for its fate.
+export const pick = async (numbers) => {
   picked = null;
   const { frame, row } = draft;
   if (!draft.sound || isRepaired || (draft.object && !marksOf(draft).length)) return take(numbers);
   const { video, start, end } = formOf("all");
-  const asked = post("/picks", { video, start, end, object: clickAt(numbers) });
-  const [{ mark }, parts] = await Promise.all([asked, partsOf(video, frame)]);
-  const name = numbers.length === 2 && parts?.at(...numbers);
-  if (!mark && !SURFACES.includes(name)) return false;
-  if (!mark && isChosen && !draft.object && draft.description === null) return take(numbers);
-  const picture = mark ? await outlineOf(mark, frame) : parts.picture(name);
-  if (choosing && draft.frame === frame && draft.row === row) picked = { numbers, mark: mark ?? name, frame, picture };
-  return true;
+  const { mark } = await post("/picks", { video, start, end, object: clickAt(numbers) });
+  const found = mark ? { mark, picture: await outlineOf(mark, frame) } : await surfaceAt(numbers, frame);
+  if (found && choosing && draft.frame === frame && draft.row === row) picked = { ...found, numbers, frame };
+  return Boolean(found);
 };
 // Make it the region of the bar, or correct the bar's object in this frame. Unless the bar has an object, a surface will do.
 const take = async (numbers) => {
@@ -94,12 +98,12 @@ const take = async (numbers) => {
   const object = withMark(click)
     .slice(0, withMark(click).indexOf(click) + 1)
     .join(";");
-  const [{ mark }, parts] = await Promise.all([post("/picks", { video, start, end, object }), partsOf(video, frame)]);
+  const { mark } = await post("/picks", { video, start, end, object });
+  const name = mark || draft.object ? null : (await surfaceAt(numbers, frame))?.mark;
   if (draft.video?.id !== video || draft.row !== row) return true;
   if (!mark) {
-    const name = numbers.length === 2 && !draft.object ? parts?.at(...numbers) : null;
-    if (SURFACES.includes(name)) (namesIn(draft.layers[0]).includes(name) ? dropPart : addPart)(frame, name);
-    return SURFACES.includes(name);
+    if (name) (namesIn(draft.layers[0]).includes(name) ? dropPart : addPart)(frame, name);
+    return Boolean(name);
   }
   change({ object: withMark(mark).join(";"), layers: [], track: false, place: "" });
   if (isRepaired) choose(false);
@@ -141,6 +145,7 @@ const alone = ({ numbers, mark, frame }) =>
 export const repairs = group(fate("stays", mend("keep")), adding, fate("alone", alone));
 const sam = askingFor("sam", () => {
   finer.hidden = true;
+  askedFor = "";
   outlines.clear();
   following.again();
   drawAgain();
@@ -158,17 +163,25 @@ export const finer = make(
   text("mattes.missing"),
 );
 let askedFor = "";
-const askIfRough = debounce(async () => {
+export let takesFine = false; // whether the download takes fine mattes
+const listeners = [];
+export const watchMattes = (work) => listeners.push(work);
+const askForMattes = async (isEarly = false) => {
   const edit = madeFrom(soundRows());
-  if (edit === askedFor || isStarting()) return;
+  if (edit === askedFor || (isStarting() && !isEarly)) return;
   askedFor = edit;
   const counts = (row) => isPlayed(row) || (row.generate && isWanted(row));
   const asked = draft.video && soundRows().some(counts) && wholeForm("all", {}, counts);
-  const isRough = asked && (await asked.then((form) => post("/rough", form)).catch(orElse(false)));
-  if (edit === askedFor) finer.hidden = !isRough;
-}, SETTLE);
-watchEdit(askIfRough);
-watch(null, askIfRough);
+  const taken = asked && (await asked.then((form) => post("/mattes", form)).catch(orElse()));
+  if (edit !== askedFor) return;
+  [finer.hidden, takesFine] = [taken !== "missing", taken === "fine"];
+  listeners.forEach((work) => work());
+};
+const askSoon = debounce(askForMattes, SETTLE);
+watchEdit((frame) => (frame === null ? askSoon() : askForMattes()));
+watch(null, () => askSoon());
+// A new effect has its answer with its first frame, unless the server would follow a mask before it draws that.
+watch(["sound", "heardAs", "description"], () => askForMattes(!soundRows().some(({ track }) => track)));
 // The server loads its network while the visitor aims.
 watch(["frame", "row", "video"], () => (picked = null));
 watchChoosing(() => {

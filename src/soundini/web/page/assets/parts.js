@@ -1,5 +1,5 @@
 // The parts of a frame, as the server finds them: the sky, the ground and so on.
-import { url } from "./api.js";
+import { namedParts, url } from "./api.js";
 
 // Names by their numbers in the server's picture. Higher numbers have no name.
 export const NAMES = ["sky", "ground", "water", "plants", "building", "mountain", "person", "animal", "vehicle"];
@@ -10,7 +10,7 @@ const frames = new Map();
 
 const canvasOf = (width, height) => Object.assign(document.createElement("canvas"), { width, height });
 const read = (image) => {
-  const { naturalWidth: width, naturalHeight: height } = image;
+  const { width, height } = image;
   const pen = canvasOf(width, height).getContext("2d", { willReadFrequently: true });
   pen.drawImage(image, 0, 0);
   const { data } = pen.getImageData(0, 0, width, height);
@@ -47,6 +47,8 @@ const read = (image) => {
   return { at, picture, share };
 };
 
+// Return the parts of a form's frame as its download finds them. That can take some seconds.
+export const surfacesOf = (form) => namedParts(form).then(read);
 // Return the parts of a frame, or null if the server has no such picture. The latest ones are kept.
 export const partsOf = (video, index) => {
   const address = url.parts(video, index);

@@ -1,4 +1,5 @@
 // Show each problem next to its field until the field is changed.
+import { orElse, Problem } from "./api.js";
 import { watch } from "./draft.js";
 import { icon, ICONS, make, sentence, text } from "./dom.js";
 
@@ -35,4 +36,9 @@ export const complain = (field, words) => {
   place.line.hidden = !words;
   if (words) place.line.scrollIntoView({ block: "nearest" });
   return true;
+};
+// Show what the server refused beside its field, or else in another place. Other errors are handled as by `orElse`.
+export const showRefusal = (place) => (error) => {
+  if (error instanceof Problem && error.status) complain(error.field, error.message) || complain(place, error.message);
+  orElse()(error);
 };

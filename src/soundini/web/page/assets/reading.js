@@ -3,6 +3,7 @@ import { orElse, streamFrames, streamLines } from "./api.js";
 import { draft, facts, formOf, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import { effects } from "./effects.js";
+import { showRefusal } from "./problems.js";
 
 const SETTLE = 100; // milliseconds after a change of the part, in which another may follow
 const SMALLEST = { side: 64, step: 1 };
@@ -31,7 +32,7 @@ const read = debounce(async (mine) => {
     share = isRead ? null : done;
     listeners.forEach((work) => work(hadDrafts));
   };
-  await streamLines("/readings", { video, start, end }, take, mine.signal).catch(orElse()); // playing reports what is wrong
+  await streamLines("/readings?problems=true", { video, start, end }, take, mine.signal).catch(showRefusal("timeline"));
   take(1);
 }, SETTLE);
 let part = "";

@@ -4,6 +4,7 @@ import { change, draft, facts, marksOf, watch } from "./draft.js";
 import { debounce, icon, ICONS, make, sentence, text } from "./dom.js";
 import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as suited from "./chosen.js";
+import { mattes } from "./edit.js";
 import * as following from "./following.js";
 import { isReady } from "./generated.js";
 import { watchJobs } from "./jobs.js";
@@ -143,7 +144,8 @@ const look = async () => {
   const mine = ++looks;
   redraw();
   const isAutomatic = !draft.object && !draft.layers.length;
-  const isAsked = isWanted(draft) && (draft.repairs.length || (isAutomatic && choosing));
+  const isFine = onlyParts() && mattes === "fine"; // the parts that the page knows are the quick ones
+  const isAsked = isWanted(draft) && (draft.repairs.length || (choosing && (isAutomatic || isFine)));
   const picture = isShaded() && (await (isAsked ? objects.regionAt : objects.pictureAt)(draft.frame));
   if (mine !== looks) return;
   found = picture ? { picture, items: [] } : null;
@@ -189,7 +191,7 @@ const say = (words) => {
   screen.classList.toggle("is-looking", words === text("object.looking"));
   showTools();
 };
-const click = async (first, last, isChosen = true) => {
+const click = async (first, last) => {
   const [from, to] = [first, last].map(([x, y]) => [x / mask.width, y / mask.height]);
   const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
   const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
@@ -201,7 +203,7 @@ const click = async (first, last, isChosen = true) => {
   };
   if (!isBox) objects.guess(from).then(show);
   try {
-    say((await objects.pick(isBox ? box : from, isChosen)) ? "" : text(draft.object ? "object.none" : "part.none"));
+    say((await objects.pick(isBox ? box : from)) ? "" : text(draft.object ? "object.none" : "part.none"));
   } catch (error) {
     say(sentence(error.message));
   }
@@ -250,7 +252,7 @@ screen.addEventListener("click", (event) => {
   if (plays || !draft.sound) return void toggle();
   const place = at(event);
   choose(true);
-  click(place, place, false);
+  click(place, place);
 });
 // Two fingers scroll and zoom, and do not paint.
 above.addEventListener("pointercancel", () => {

@@ -4,7 +4,7 @@ import { barOf, draft, facts, timeOf, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
 import { isDrawing, pictureOf, watchEdit } from "./edit.js";
 import { generatedFilm } from "./generated.js";
-import { element as spot } from "./handle.js";
+import { element as spot, tip } from "./handle.js";
 import { load } from "./playable.js";
 import { wipeOf } from "./wipe.js";
 import { zoomable, zoomTo } from "./zoom.js";
@@ -111,7 +111,7 @@ export const ask = (asked, ...answers) => {
   question.replaceChildren(asked, ...answers);
   question.hidden = !asked;
 };
-const room = make("div", { class: "stage-place" }, screen, status, question);
+const room = make("div", { class: "stage-place" }, screen, status, tip, question);
 export const element = make("section", { class: "canvas", "aria-label": text("step_picture") }, room);
 zoomable(room, screen);
 watch(["video"], showVideo);

@@ -3,10 +3,11 @@ import { orElse, post } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
-import { isDrawing, isDrawn, mattes, watchEdit } from "./edit.js";
+import { isDrawing, isDrawn, isRefined, mattes, watchEdit } from "./edit.js";
 import * as following from "./following.js";
 import { generatedFilm, generatedJob, isReady, jobOf } from "./generated.js";
 import { BUSY, watchJobs } from "./jobs.js";
+import { takesFine, watchMattes } from "./objects.js";
 import { isConverting } from "./playable.js";
 import { frameNow, plays, watchPlaying } from "./playback.js";
 import * as reading from "./reading.js";
@@ -21,8 +22,10 @@ const difference = () => {
   if (unmade) return text(unmade.generate ? "time.ungenerated" : "time.unmade");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every(({ description }) => description === null)) return text("time.sampled");
+  if (takesFine && mattes !== "fine" && !choosing)
+    return text(isRefined() && mattes === "quick" ? "mattes.coming" : "mattes.later");
   if (draft.preset === "quality") return text("time.finer");
-  return mattes === "quick" ? "" : text(`mattes.${mattes}`);
+  return mattes === "fine" ? text("mattes.fine") : "";
 };
 const lacking = () => {
   const percent = (done) => ({ percent: Math.floor(100 * done) });
@@ -50,6 +53,7 @@ for (const watchOther of [
   following.watchFollowing,
   reading.watchReading,
   watchEdit,
+  watchMattes,
   watchPlaying,
   watchJobs,
   watchChoosing,

@@ -397,7 +397,7 @@ class RegionConfig(Section):
     explicit_feather: bool = False
     """Feather also what has an outline of its own, such as an object. Giving ``feather`` turns this on."""
     tight: bool = False
-    """Parts of the scene that are given by name keep their own outline, without a feather."""
+    """Parts of the scene that are given by name keep their own outline, unless a feather is given."""
     fill: Literal["auto"] | bool = False
     """With ``window.chained``: whether the region is filled with a tile that is sampled apart from the frame. ``auto`` does so
     for water, a sky and other surfaces, if the prior needs it."""

@@ -129,6 +129,7 @@ class JobRecord(BaseModel):
         return with_old_recipe.absolute() == self.request.absolute() and all(
             any(value == setting(preset, name) for preset in presets)
             for name, value in differing(request.recipe, self.request.recipe).items()
+            if name != "region.explicit_feather"
         )
 
 

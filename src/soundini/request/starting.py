@@ -109,6 +109,7 @@ def carried_over(
         with_sampling: whether changes to the settings of sampling are kept. The text always is.
     """
     name, changes = nearest_preset(recipe, old)
+    changes["region.explicit_feather"] = recipe.region.explicit_feather
     if recipe.region.explicit_feather:  # it may equal that of the old preset
         changes["region.feather"] = recipe.region.feather
     has_quality = new in LAPTOP_PACKS or new not in PACKS

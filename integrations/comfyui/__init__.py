@@ -45,7 +45,7 @@ _KEEP = (
 _ADD = "What joins the region, named in the same way."
 _MATTES = (
     ["auto", "quick", "fine"],
-    {"tooltip": "Fine mattes are slower, and need soundini's extra 'objects' and its networks."},
+    {"tooltip": "Fine mattes are slower, and need: soundini weights fetch recommended"},
 )
 _MODELS = "Or materials, paper-small, paper-cpu, or a folder."
 _KEEP_LOADED = "Keep soundini's models in memory for the next run."

@@ -217,7 +217,7 @@ def _compare(
             )
         edited_frames = (f.rgb for f in after.frames())
         source_frames = (f.rgb for f in before.frames(edit.frames[0], edit.frames[-1] + 1))
-        masks = zip(*(iter(spool) for spool in edit.spools), strict=True)
+        masks = zip(*(iter(one.region.masks) for one in edit.passes), strict=True)
         frames = zip(source_frames, edited_frames, masks, strict=False)
         previous: list[tuple[np.ndarray, np.ndarray, tuple[np.ndarray, ...]]] = []
         done = 0

@@ -26,6 +26,7 @@ from soundini.kit.testing import (
     sample_scene,
 )
 from soundini.media.sound import Sound
+from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
 
@@ -55,7 +56,9 @@ def drawn(name, sound, **settings):
     recipe = Recipe().replace(sound__attack=0, sound__release=0.05, **settings)
     times = (np.arange(FRAMES) + 0.5) / RATE
     driver = PlacedSound(sound, recipe.sound, -1.0).along(times, (0, FRAMES / RATE))
-    cues = write_cues(street(), Classes((name,), np.ones((FRAMES, 1))), driver, recipe)
+    cues = write_cues(
+        Placements(street(), recipe), Classes((name,), np.ones((FRAMES, 1))), driver, recipe
+    )
     own = effect_settings(cues.effects.values(), recipe.effect.settings)
     drawing = Drawing(recipe, own, TINY, TINY)
     frame = frame_of(PICTURE, parts=PARTS)

@@ -12,6 +12,7 @@ from soundini.kit.music import Music
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound, Stretch, resample
 from soundini.media.synthetic.music import TEMPO, music
+from soundini.placement.placement import Placements
 from soundini.soundtrack.align import PlacedSound
 from soundini.soundtrack.hearing import Classes
 
@@ -36,7 +37,12 @@ def cues_along(sound, count, name="music", first=0, **settings):
     times = (first + np.arange(count) + 0.5) / RATE
     span = first / RATE, (first + count) / RATE
     driver = PlacedSound.alone(sound, recipe.sound).along(times, span)
-    return write_cues(footage(count, first), Classes((name,), np.ones((count, 1))), driver, recipe)
+    return write_cues(
+        Placements(footage(count, first), recipe),
+        Classes((name,), np.ones((count, 1))),
+        driver,
+        recipe,
+    )
 
 
 def moments(cues):

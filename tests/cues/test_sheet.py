@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import RATE, cues_of, steady
+from cue_factory import RATE, cues_of, footage, layouts_of, steady
 from soundini.config.recipe import Recipe
-from soundini.cues import sheet
 from soundini.effects.registry import builtin_effects
 from soundini.media.sound import Sound
+from soundini.placement.placement import Placement
 
 
 def claps(*moments, rate=8000):
@@ -58,8 +58,8 @@ def test_no_shot_is_looked_at_until_one_of_its_frames_is_drawn(monkeypatch):
 
     asked = []
     plain = replace(builtin_effects()["rain"], needs=frozenset())
-    assert sheet.shot_layouts(None, [plain]) == ()
-    monkeypatch.setattr(sheet, "shot_layouts", lambda *_: Counted(range(9)))
+    assert layouts_of(footage(1), [plain]) == ()
+    monkeypatch.setattr(Placement, "lay_out", lambda *_: Counted(range(9)))
     few = steady("fire", 9)[2:8][[1, 4]]
     assert asked == []
     assert few.layouts[1] == 6

@@ -1,25 +1,20 @@
 """Every way of editing, tried on what ordinary footage has. A parser that goes by colours sees the scene."""
 
-from functools import cache
-
 import cv2
 import numpy as np
 import pytest
 
-import media_factory as make
 import paper_factory
+from lawn import WIDTH, parse_by_colour, view, with_person
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.request.edit import preset_for
 from soundini.scene.parser import SceneParser
-from soundini.scene.parts import PARTS
 
 pytestmark = pytest.mark.long
 
-HEIGHT, WIDTH = 72, 128
 RATE = 12
 NOISE = Sound(np.random.default_rng(0).normal(0, 0.2, (1, 32_000)).astype(np.float32), 16_000)
-SKY, LAWN, COAT = (90, 140, 210), (90, 170, 70), (200, 70, 60)
 STILL = {"sound__envelope": "off", "sampling__drift__speed": 0}
 DRAWN, PAINTED = (
     load_preset("fast").replace(**STILL),
@@ -32,15 +27,6 @@ WAYS = {
     "ground": ("materials", {"recipe": PAINTED, "text": "sand", "region": "ground"}),
     "sampled": ("paper-small", {"recipe": SAMPLED, "heard_as": "dog", "region": "ground"}),
 }
-
-
-def parse_by_colour(_parser, picture):
-    """See a person in red, ground in green and sky in blue. Grey and glare are a building."""
-    colors = cv2.resize(picture, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
-    parts = np.array([PARTS.index(name) for name in ("person", "ground", "sky", "building")])
-    is_seen = (np.ptp(colors, axis=2) > 4) & (colors.min(2) < 200)
-    kinds = np.where(is_seen, colors.argmax(2), 3)
-    return np.eye(len(PARTS), dtype=np.float32)[:, parts[kinds]]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -75,26 +61,6 @@ def home(installed, monkeypatch):
 def plain(edit):
     """The edit of a shot in which nothing happens."""
     return edit([view()] * 16)
-
-
-def cloth(height, width, color, seed):
-    return np.uint8(color + (make.texture(height, width, seed)[..., :1] - 128.0) / 3)
-
-
-@cache
-def view(up=0, horizon=26, seed=0, column=20):
-    """Return a person on a lawn, seen by a camera that has turned up by some rows."""
-    world = cloth(2 * HEIGHT, WIDTH, SKY, seed)
-    world[HEIGHT + horizon :] = cloth(HEIGHT - horizon, WIDTH, LAWN, seed + 1)
-    world[HEIGHT + 12 : HEIGHT + 52, column : column + 16] = cloth(40, 16, COAT, seed + 2)
-    return world[HEIGHT - up : 2 * HEIGHT - up]
-
-
-def with_person(frame, left, wide, rows=np.s_[:]):
-    frame = frame.copy()
-    columns = np.arange(max(left, 0), min(left + wide, WIDTH))
-    frame[rows, columns] = cloth(HEIGHT, wide, COAT, 7)[rows, columns - left]
-    return frame
 
 
 def dimmed(frame, factor):

@@ -4,19 +4,17 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import RATE, footage, turned
+from cue_factory import RATE, footage, layouts_of, turned
 from soundini import Recipe, SoundEditor, SoundiniError, edit_file, load_preset
 from soundini.base.generators import finish
 from soundini.batch.file import read_batch
-from soundini.cues.layouts import shot_layouts
-from soundini.drawing.draw import _in_frame
 from soundini.editing.files import preparing_edit
 from soundini.editing.inputs import Reading
 from soundini.editing.marks import handle_of, markers_of
 from soundini.effects.registry import builtin_effects
 from soundini.events import FrameDone
-from soundini.kit.layout import Spot
 from soundini.kit.music import Music
+from soundini.placement.sites import point_in_frame
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.request.record import read_request
 from soundini.scene.camera import CameraPath
@@ -123,12 +121,11 @@ def test_a_point_is_found_again_between_bars_and_on_a_rolling_camera():
     scene = make.texture(HEIGHT, WIDTH, 3)
     bars = ((20, 20), (0, 0), (0, 0))
     film = footage(12, pictures=[np.pad(turned(scene, n, 1.3), bars) for n in range(12)])
-    row, column, _ = shot_layouts(film, [builtin_effects()["fire"]], "0.7,0.3@10")[10].pointed
+    row, column, _ = layouts_of(film, [builtin_effects()["fire"]], "0.7,0.3@10")[10].pointed
     shot = film.camera.shots[0].level
     assert shot.stage(10).roll
     assert shot.edges[1]
-    point, _ = _in_frame(shot.stage(10), Spot(row, column, 0, 0), shot.aspect)
-    assert point == pytest.approx((0.7, 0.3))
+    assert point_in_frame(shot, 10, row, column) == pytest.approx((0.7, 0.3))
 
 
 def test_another_place_or_time_follows_no_camera_and_parses_no_shot(prepare, monkeypatch):

@@ -62,25 +62,16 @@ def test_a_wall_that_may_be_sky_gets_no_clouds(sure, is_sky):
     assert Canvas(replace(scene, layers=Layers(shares, scene.picture))).sky.any() == is_sky
 
 
-def test_an_explosion_goes_behind_a_far_runner_unless_it_is_put_in_front():
-    box = np.s_[70:110, 100:290]
+@pytest.mark.parametrize(("foot", "is_in_front"), [(100, False), (200, True)])
+def test_an_explosion_hides_whoever_is_clearly_beyond_it(foot, is_in_front):
+    box = np.s_[foot - 60 : foot, 100:290]
     scene = replace(with_person("lake", box), moment=Moment(1.0, age=0.5))
     pointed = replace(scene, shot_layout=replace(scene.layout, pointed=(0.8, 0.9, 1.0)))
-    before = scene.picture.mean(-1)[box].ravel()
-    unasked, asked = (
-        np.corrcoef(drawn("explosion", each)[box].ravel(), before)[0, 1]
-        for each in (scene, pointed)
-    )
-    assert unasked > 0.85 > asked
-
-
-def test_an_explosion_behind_a_crowd_does_not_show_at_its_feet(monkeypatch):
-    scene = replace(with_person("lake", np.s_[60:125, :]), moment=Moment(1.0, age=0.5))
-    whole = drawn("explosion", scene)
-    monkeypatch.setattr("soundini.effects.explosion._beyond_crowd", lambda _, behind: behind)
-    cut_in_two = drawn("explosion", scene)
-    assert np.abs(whole - cut_in_two)[130:].max() > 0.2
-    assert np.abs(whole - cut_in_two)[:50].mean() < 0.02
+    for each in (scene, pointed):
+        likeness = np.corrcoef(
+            drawn("explosion", each)[box].ravel(), scene.picture.mean(-1)[box].ravel()
+        )
+        assert (likeness[0, 1] > 0.85) == is_in_front
 
 
 @pytest.mark.parametrize("time", [0.0, 1.1, 2.2])
@@ -142,13 +133,6 @@ def test_fog_leaves_a_face_clear():
     scene = with_person("lake", np.s_[20:, 130:250])
     face = np.s_[60:140, 150:230]
     assert drawn("smoke", scene)[face].std() > 0.7 * scene.picture.mean(-1)[face].std()
-
-
-def test_a_wide_head_is_no_crowd_that_hides_an_explosion(monkeypatch):
-    scene = replace(with_person("room", np.s_[20:100, 50:340]), moment=Moment(1.0, age=0.5))
-    whole = drawn("explosion", scene)
-    monkeypatch.setattr("soundini.effects.explosion._beyond_crowd", lambda _, behind: behind)
-    assert np.array_equal(whole, drawn("explosion", scene))
 
 
 def test_wet_ground_spares_a_dog_that_the_parser_only_suspects():

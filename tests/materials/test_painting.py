@@ -11,11 +11,11 @@ import media_factory as make
 from soundini import SoundEditor
 from soundini.materials.course import turns_of
 from soundini.materials.looks import LOOKS
-from soundini.materials.plane import FLOOR, VEIL
 from soundini.materials.ready import load_material
 from soundini.media.sound import Sound
 from soundini.media.video import Video
 from soundini.models.ready import ready_materials
+from soundini.placement.plane import CEILING, FLOOR
 from soundini.request.edit import preset_for
 
 RECIPE = preset_for("materials", "fast").replace(sampling__drift__speed=0, region__feather=0)
@@ -138,11 +138,13 @@ def test_a_tile_moves_by_itself():
 
 def test_clouds_are_not_laid_on_the_ground(monkeypatch):
     def edited(name, facing):
-        monkeypatch.setattr("soundini.materials.painting.survey", lambda *_: facing)
+        monkeypatch.setattr("soundini.placement.placement.find_facing", lambda *_: facing)
         return edit(name, still(1))
 
-    np.testing.assert_array_equal(edited("clouds", FLOOR), edited("clouds", VEIL))
-    assert difference(edited("water", FLOOR), edited("water", VEIL)).mean() > 1
+    def shows_through(picture):
+        return np.corrcoef(picture[0, INSIDE].ravel(), still(1)[0, INSIDE].ravel())[0, 1]
+
+    assert shows_through(edited("clouds", FLOOR)) > 0.6 > shows_through(edited("clouds", CEILING))
 
 
 def course_of(monkeypatch, sound, count, **settings):

@@ -7,7 +7,8 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from soundini.scene.tracking import dis_flow, move_mask, track_masks
+from soundini.scene.flow import estimate_flow
+from soundini.scene.tracking import move_mask, track_masks
 
 STEP = 2
 
@@ -28,7 +29,7 @@ def known_flow(here, there):
 
 @pytest.fixture
 def with_known_flow(monkeypatch):
-    monkeypatch.setattr("soundini.scene.tracking.dis_flow", known_flow)
+    monkeypatch.setattr("soundini.scene.tracking.estimate_flow", known_flow)
 
 
 def numbered(count, size=(40, 120)):
@@ -43,10 +44,10 @@ def bar(at, size=(40, 120)):
 
 def test_dis_measures_a_known_motion():
     frames = make.moving_frames(2, (96, 128), motion=(1, 3))
-    flow = dis_flow(*frames)
+    flow = estimate_flow(*frames)
     middle = flow[20:-20, 20:-20]
     assert np.abs(np.median(middle, (0, 1)) - (3, 1)).max() < 0.2
-    assert np.array_equal(dis_flow(*frames), flow)
+    assert np.array_equal(estimate_flow(*frames), flow)
 
 
 @pytest.mark.parametrize("keys", [(0,), (9,), (4,), (0, 9), (0, 4, 9), (3, 7)])
@@ -95,26 +96,9 @@ def test_a_zoom_carries_the_mask_with_it():
 
 
 def test_a_still_scene_keeps_its_mask():
-    frames, strayed = [make.texture(64, 96)] * 10, []
-    masks = list(track_masks([0], lambda _: make.disc_mask(), frames, strayed=strayed.append))
+    frames = [make.texture(64, 96)] * 10
+    masks = list(track_masks([0], lambda _: make.disc_mask(), frames))
     assert overlap(masks[-1], make.disc_mask()) > 0.97
-    assert not strayed
-
-
-def test_a_mask_that_loses_its_object_says_where():
-    ground = make.texture(64, 96)
-    red = ground.copy()
-    red[make.disc_mask() > 0] = (200, 30, 30)
-    frames, strayed = [red] * 4 + [ground] * 4, []
-    list(track_masks([0], lambda _: make.disc_mask(), frames, strayed=strayed.append))
-    assert strayed == [4]
-
-
-def test_an_empty_last_mask_has_nothing_to_lose():
-    keys, strayed = {0: make.disc_mask(), 3: 0 * make.disc_mask()}, []
-    frames = [make.texture(64, 96)] * 6
-    list(track_masks(keys, keys.__getitem__, frames, strayed=strayed.append))
-    assert not strayed
 
 
 @pytest.mark.usefixtures("with_known_flow")

@@ -11,11 +11,12 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.cues.wind import with_wind
 from soundini.editing.files import prepare_edit
-from soundini.editing.passes import Region, plan_pass
+from soundini.editing.passes import plan_pass
 from soundini.errors import ConfigError
 from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
 from soundini.media.sound import Sound
 from soundini.models.pack import embedded_pack
+from soundini.placement.region import Region
 from soundini.request.edit import EditRequest, preset_for
 from soundini.scene.parts import PARTS
 from soundini.soundtrack.align import PlacedSound

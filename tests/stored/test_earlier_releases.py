@@ -88,7 +88,7 @@ def test_row_of_the_fast_that_sampled_goes_on_sampling_at_its_places(tmp_path, m
     record = job / "job.json"
     record.write_text(record.read_text().replace("@ROOT@", tmp_path.as_posix()))
     _, places = read_sealed(job / "windows/places-0.safetensors")
-    monkeypatch.delattr("soundini.cues.layouts._surveyed")  # nothing is chosen again
+    monkeypatch.delattr("soundini.placement.survey._follow_layout")  # nothing is chosen again
     batch = LocalBatch(read_batch(tmp_path / "batch/jobs.yaml"))
     frames = []
     for _, event in batch.run(list(batch.check())):

@@ -10,6 +10,7 @@ import numpy as np
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.cues.sheet import write_cues
 from soundini.drawing.stream import Frame
+from soundini.placement.placement import Placements
 from soundini.scene.camera import CameraPath
 from soundini.scene.footage import Footage, Seen
 from soundini.scene.mattes import Mattes, ParsedMattes
@@ -57,6 +58,10 @@ def footage(count, first=0, pictures=None, parser=None):
     )
 
 
+def layouts_of(film, effects, place=""):
+    return Placements(film, Recipe().replace(effect__place=place)).layouts(effects)
+
+
 def frame_of(picture, mask=None, parts=None):
     """Return a frame of the first pass."""
     mask = np.ones(picture.shape[:2], np.float32) if mask is None else mask
@@ -75,7 +80,7 @@ def cues_of(names, shares, *, first=0, strength=None, sound=None, pictures=None,
         loudness = sound, strength
 
     driver = Given(sound, recipe.sound, (np.arange(count) + 0.5) / RATE, count / RATE)
-    return write_cues(footage(count, first, pictures), classes, driver, recipe)
+    return write_cues(Placements(footage(count, first, pictures), recipe), classes, driver, recipe)
 
 
 def steady(name, count=4, **options):

@@ -112,15 +112,16 @@ def waves(side, seed):
 
 
 def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
-    """Paint waves on a tile, and elsewhere whatever sampling starts from. Return the list of the windows that are asked for."""
+    """Paint waves on a tile and without a draft, and elsewhere the draft. Return the list of the windows that are asked for."""
     windows = []
 
     def paint(_pack, inputs, _recipe, _state):
         windows.append(inputs)
-        x, side = inputs.base.clone(), inputs.source.shape[-1]
+        x, (height, width) = inputs.base.clone(), inputs.source.shape[-2:]
         for picture, mask, index in zip(x, inputs.mask, inputs.indices, strict=True):
-            if mask.min() == 1:
-                picture[:] = torch.from_numpy(0.4 * waves(side, index))
+            if mask.min() == 1 or inputs.drafts is None:
+                painted = torch.from_numpy(0.4 * waves(max(height, width), index))
+                picture.lerp_(painted[:height, :width], mask)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
     def orange(_looks, embeds):

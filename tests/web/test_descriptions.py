@@ -203,6 +203,17 @@ def test_nothing_loads_torch_while_it_is_installed(service, form, tmp_path, monk
     assert (service.clip.view().state, service.sam.view().state) == ("missing",) * 2
 
 
+def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service, form, home):
+    paper_factory.import_tiny_clip(home)
+    asked = dict(form) | {"description": "", "generate": True, "place": "0.8,0.9"}
+    fire, sea = (EditForm.model_validate(asked | {"heard_as": name}) for name in ("fire", "sea"))
+    handle = service.marks(ME, fire).handle
+    assert (handle.x, handle.y) == pytest.approx((0.8, 0.9), abs=0.01)
+    assert service.regions(ME, fire) == ()
+    assert service.marks(ME, sea).handle is None
+    assert all(service.regions(ME, sea))
+
+
 def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):
     paper_factory.import_tiny_clip(home)
     tiny = (*BRIEF, "region.size=32", "region.fill=false", "sampling.coarse=0", "window.stride=2")

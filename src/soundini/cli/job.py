@@ -321,7 +321,8 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     elif look := one.look:
         row = track.table.get(look)
         ends += f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {look}"
-    if region := one.region.chosen:
+    stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
+    if (region := one.region.chosen) and not stands:
         ends += f"; the region that suits it is {region} (choose another with --region)"
     if track.sound is None and not one.is_driven:
         return f"there is no sound{ends}"

@@ -348,9 +348,9 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=2, ge=1, le=4)
+    look: int = Field(default=2, ge=1, le=5)
     """Version of the look. Recipes and jobs of releases up to 0.4 have 1, which draws logs, stones and a beach. ``paper-small``
-    has 4, which samples fires in the frame; it had 3 in 0.11 and 0.12, and 2 before."""
+    has 5, which follows the hits of drawn effects; it had 4 in 0.13, 3 in 0.11 and 0.12, and 2 before."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 

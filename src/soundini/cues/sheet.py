@@ -7,19 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, fields, replace
-from typing import Generic, Protocol, TypeVar
 
 import numpy as np
 
+from soundini.base.indexed import Indexed, Picked
 from soundini.config.recipe import DriftConfig, Recipe
-from soundini.cues.layouts import needs_layout, shot_layouts
 from soundini.cues.music import music_along
 from soundini.cues.strikes import earlier_strikes, strikes_along
 from soundini.effects.registry import all_effects
 from soundini.errors import Message
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
-from soundini.scene.footage import Footage, Slate
+from soundini.placement.placement import Placements
+from soundini.scene.footage import Slate
 from soundini.scene.picture import TONES
 from soundini.scene.shot import ShotFootage
 from soundini.scene.stage import Stage
@@ -36,8 +36,6 @@ MARK_STEP = 2**20
 """More than the frames of a video."""
 LONG_FRAME = 0.24
 """Seconds from which an effect is seen to stand still in a frame."""
-
-Item_co = TypeVar("Item_co", covariant=True)
 
 
 @dataclass(frozen=True, eq=False)
@@ -149,48 +147,34 @@ BY_FRAME = tuple(f.name for f in fields(Cues) if f.name not in ("names", "veloci
 """Arrays of :class:`Cues` with a row for each frame."""
 
 
-class Indexed(Protocol[Item_co]):
-    """Something for each frame, which may be computed or read only when it is asked for."""
-
-    def __len__(self) -> int: ...
-
-    def __getitem__(self, row: int, /) -> Item_co: ...
-
-
-@dataclass(frozen=True)
-class Picked(Generic[Item_co]):
-    """Some rows of an :class:`Indexed`."""
-
-    whole: Indexed[Item_co]
-    rows: list[int]
-
-    def __len__(self) -> int:
-        return len(self.rows)
-
-    def __getitem__(self, row: int, /) -> Item_co:
-        return self.whole[self.rows[row]]
-
-
-def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe: Recipe) -> Cues:
+def write_cues(
+    placements: Placements,
+    classes: Classes,
+    driver: AlignedSound,
+    recipe: Recipe,
+    imitated: Sequence[Effect] = (),
+) -> Cues:
     """Write the cue sheet of one sound.
 
     Args:
         classes: what the sound is at each frame.
         driver: the sound that says how strong effects are, and when they strike.
+        imitated: effects that are sampled in place of being drawn. The sheet has their hits.
     """
+    footage = placements.footage
     names, shares = shown_classes(classes, recipe.sound.typical)
     effects = [all_effects()[name] for name in names if name in all_effects()]
     edges = np.array(footage.times, float)
     times = edges[:-1]
     lingers = [all_effects()[name].lingers if name in all_effects() else 0 for name in names]
     strength, onsets, struck = strikes_along(
-        driver, times, effects, recipe, shares @ np.array(lingers)
+        driver, times, [*effects, *imitated], recipe, shares @ np.array(lingers)
     )
     velocities, positions = _motion(names, times, recipe.sampling.drift)
     frames = np.array(footage.frames)
+    layouts = placements.layouts(effects)
     # Only what lies in the scene turns with the camera.
-    is_level = needs_layout(effects, recipe.effect.place)
-    shots = [shot.level if is_level else shot for shot in footage.camera.shots]
+    shots = [shot.level if layouts else shot for shot in footage.camera.shots]
     moved = np.concatenate([shot.moved for shot in shots])
     begins = np.concatenate([np.full(len(shot), shot.first) for shot in shots])
     marks = np.concatenate([shot.marks for shot in shots])
@@ -211,8 +195,8 @@ def write_cues(footage: Footage, classes: Classes, driver: AlignedSound, recipe:
         music=music_along(driver, times, effects, recipe),
         camera=moved,
         camera_since_onset=moved - moved[np.maximum(begins, onsets)],
-        earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins),
-        layouts=shot_layouts(footage, effects, recipe.effect.place),
+        earlier=earlier_strikes(onsets, numbers, times, struck, moved, begins, strength),
+        layouts=layouts,
         **_of_shots(shots, footage.camera.pixel_aspect),
     )
 

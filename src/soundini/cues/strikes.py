@@ -85,7 +85,20 @@ def strike_times(
     gaps = [max(effect.strike_gap, FLASH_GAP) for effect in effects if effect.strikes]
     if not gaps:
         return np.zeros(0)
-    gap = max(gaps) * recipe.effect.limit_flashes
+    return find_hits(driver, times, max(gaps) * recipe.effect.limit_flashes)
+
+
+def hit_ages(driver: AlignedSound, times: np.ndarray) -> np.ndarray:
+    """Return the seconds from the last hit to each frame, for what shows hits without being an effect."""
+    starts = times - times[0]
+    hits = find_hits(driver, starts, FLASH_GAP)
+    if driver.given_times is None and not driver.follows_beat:
+        hits = hits[hits > FULL_AFTER]  # a sound that goes on when the part begins is no hit
+    return starts - np.array([-NOT_YET, *hits])[np.searchsorted(hits, starts, "right")]
+
+
+def find_hits(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
+    """Return the seconds of the hits that every way follows, at least a gap apart: the user's, the beats, or the onsets."""
     if (given := driver.given_times) is None:
         return _onsets(driver, times, gap)
     given = given[(given > -SAME_TIME) & (given < driver.duration)]
@@ -120,10 +133,11 @@ def earlier_strikes(
     struck: np.ndarray,
     moved: np.ndarray,
     begins: np.ndarray,
+    strength: np.ndarray,
 ) -> np.ndarray:
-    """Return the number, the age and the camera's shift of the strikes before the last: ``[T, EARLIER_STRIKES, 4]``.
+    """Describe the strikes before the last: ``[T, EARLIER_STRIKES, 6]``.
 
-    The number is -1 where there is none.
+    Each has its number, which is -1 where there is none, its age, the camera's shift since, its highest strength and its last.
 
     Args:
         numbers: of a strike in each frame.
@@ -131,13 +145,18 @@ def earlier_strikes(
         moved: the camera's shift since ``begins``, the first frame of each frame's shot.
     """
     starts, shown, latest = np.unique(onsets, return_index=True, return_inverse=True)
+    strengths = np.column_stack(
+        [np.maximum.reduceat(strength, shown), strength[np.roll(shown, -1) - 1]]
+    )
     strikes = []
     for back in range(EARLIER_STRIKES, 0, -1):
         earlier = np.maximum(latest - back, 0)
         rows = starts[earlier]
         number = np.where(latest >= back, numbers[rows], -1)
         shift = moved - moved[np.maximum(begins, rows)]
-        strikes.append(np.column_stack([number, times - struck[shown[earlier]], shift]))
+        strikes.append(
+            np.column_stack([number, times - struck[shown[earlier]], shift, strengths[earlier]])
+        )
     return np.stack(strikes, 1)
 
 

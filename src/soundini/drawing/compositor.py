@@ -31,8 +31,10 @@ LIGHT_SIDE = 128
 """Longer side in pixels at which the light of an edit is measured."""
 LIGHT_REACH = 0.12
 """Deviation of the blur of that light, as a fraction of that side."""
-GAINS = (0.1, 3.0)
-"""Least and largest factor by which it changes what stands in front."""
+GAINS = (0.1, 1.1)
+"""Least and largest factor by which it changes the brightness of what stands in front. More would burn a face out."""
+CAST = 0.08
+"""Most by which the logarithm of one channel's factor differs from that. What is kept keeps its colours."""
 SURVIVING = (0.6, 0.9)
 """Fraction of a place's structure that must outlast an edit for the place to count as lit, and not covered."""
 ENOUGH_LIT = (0.02, 0.15)
@@ -220,7 +222,9 @@ def _light(source: np.ndarray, edited: np.ndarray, measured: np.ndarray) -> np.n
     # Far from all such places, their mean counts.
     mean, reach = change.sum((0, 1)) / (weight.sum() + 1e-6), LIGHT_REACH * max(weight.shape)
     local = scale(blur(change, reach) + np.float32(1e-3) * mean, 1 / (blur(weight, reach) + 1e-3))
-    return np.exp(sureness * local).clip(*GAINS)
+    brightness = grey(local)[..., None]
+    cast = CAST * np.tanh((local - brightness) / CAST)
+    return np.exp(sureness * (brightness.clip(*np.log(GAINS, dtype=np.float32)) + cast))
 
 
 def _without_moved_detail(frame: np.ndarray, before: np.ndarray, after: np.ndarray) -> np.ndarray:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import cmath
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -14,6 +13,7 @@ from itertools import count
 import numpy as np
 
 from soundini.base.boxes import Box, roi_box
+from soundini.base.resize import shrink
 from soundini.base.threads import one_thread, thread_count
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
@@ -21,15 +21,15 @@ from soundini.cues.sheet import Cues
 from soundini.drawing.compositor import Compositor, EditLayer, Staged
 from soundini.drawing.flash_guard import FlashGuard
 from soundini.drawing.stream import Drawn, Frame, Stream, take
-from soundini.kit.compose import Composition, Take
+from soundini.kit.compose import Composition, Take, covered_part
 from soundini.kit.effect import Effect
-from soundini.kit.layout import ShotLayout, Spot
+from soundini.kit.layout import ShotLayout
 from soundini.kit.music import Music
 from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.scene import Moment
 from soundini.kit.thing import Thing
+from soundini.placement.placement import Placements
 from soundini.scene.footage import Seen
-from soundini.scene.picture import Edges
 from soundini.scene.stage import FAINTEST, Stage
 
 SMALLEST_AMOUNT = 0.02
@@ -48,8 +48,6 @@ THREAD_PIXELS = 60_000
 """Drawing gets one thread for every so many pixels of a frame. On small frames, more would only wait for the GIL."""
 PIXEL_BYTES = 150
 """Bytes that a pixel takes while it is drawn."""
-SMALL_HOLE = 0.2
-"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
 STRIDE = 0.2
 """Deviation of the time over which the velocity of a thing is measured, seconds. Swinging limbs average out."""
 
@@ -65,10 +63,11 @@ class Drawing:
         settings: of each effect, by its name.
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
-        is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them. See :func:`only_leaves_out`.
+        is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them.
         is_object: whether the mask is the matte of one thing.
         velocities: of that thing, see :func:`velocities_of`.
         fades: how much of the drawing is shown, by the number of each frame in which that is less than all.
+        placements: without them, each frame alone decides which figures stand in front of a region.
     """
 
     recipe: Recipe
@@ -79,6 +78,7 @@ class Drawing:
     is_object: bool = False
     velocities: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     fades: Mapping[int, float] = field(default_factory=dict)
+    placements: Placements | None = None
 
     @property
     def size(self) -> tuple[int, int]:
@@ -154,7 +154,10 @@ class Drawing:
         if not self._is_visible(frame, cues, row):
             return pool.submit(replace, frame)
         layout = cues.layouts[row] if cues.layouts else None
-        return pool.submit(self._draw, frame, cues[[row]], layout)
+        placement = self.placements and self.placements.of_frame(int(cues.frames[row]))
+        is_given = placement and placement.region.is_given(self.recipe.region)
+        occluders = placement.occluders if placement and is_given else None
+        return pool.submit(self._draw, frame, cues[[row]], layout, occluders)
 
     @staticmethod
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
@@ -163,29 +166,9 @@ class Drawing:
     def _staged(self, picture: np.ndarray, stage: Stage) -> Staged:
         return Staged.of(picture, stage, self._sizes(stage)[0])
 
-    def spot(self, seen: Seen, cue: Cues) -> tuple[str, tuple[float, float], Edges] | None:
-        """Find the strongest effect with a spot in one frame, at its full amount and without a mask.
-
-        Returns:
-            Its name, its point and its box, see :func:`_in_frame`.
-        """
-        columns = [column for column, effect in cue.effects.items() if effect.spot]
-        strongest = max(columns, key=lambda column: cue.shares[0, column])
-        effect = cue.effects[strongest]
-        stage = cue.stage(0)
-        assert seen.mattes is not None
-        seen = Seen(self._staged(seen.picture, stage).picture, seen.mattes.levelled(stage))
-        moment = replace(self._moments(cue, strongest, effect.strikes)[0], decay=1.0)
-        take = Take(effect, self.settings[effect.name], 1.0, [moment])
-        layout = cue.layouts[0] if cue.layouts else None
-        whole = np.ones(seen.picture.shape[:2], np.float32)
-        seed = self.recipe.seed
-        spot = Composition(seen, whole, [take], seed=seed, spread=False, layout=layout).spot()
-        if spot is None:
-            return None
-        return effect.name, *_in_frame(stage, spot, seen.picture.shape[1] / len(seen.picture))
-
-    def _draw(self, frame: Frame, cue: Cues, layout: ShotLayout | None) -> Frame:
+    def _draw(
+        self, frame: Frame, cue: Cues, layout: ShotLayout | None, occluders: tuple[str, ...] | None
+    ) -> Frame:
         strength = float(cue.strength[0])
         takes = [
             Take(
@@ -199,7 +182,7 @@ class Drawing:
         ]
         if not takes:
             return frame
-        begin = partial(_Pass, self, replace(frame, history=None), cue, takes, layout)
+        begin = partial(_Pass, self, replace(frame, history=None), cue, takes, layout, occluders)
         own = begin()
         before = frame.history or Drawn(frame.source, (), 0, frame.source)
         if before.top <= own.layer:
@@ -247,7 +230,8 @@ class Drawing:
                 moment,
                 strike=int(strike[0]),
                 age=float(strike[1]) + delay,
-                camera_since_onset=_pair(height * strike[2:]),
+                camera_since_onset=_pair(height * strike[2:4]),
+                amounts=_pair(strike[4:]) if len(strike) > 4 else None,  # older jobs lack them
             )
             for strike in cue.earlier[0]
             if strike[0] >= 0
@@ -265,8 +249,10 @@ class _Pass:
         cue: Cues,
         takes: Sequence[Take],
         layout: ShotLayout | None,
+        occluders: tuple[str, ...] | None,
     ) -> None:
-        seen, mask = frame.seen, frame.mask
+        covered = (covered_part(each.effect) for each in takes)
+        seen, mask = frame.correct(next(filter(None, covered), "other")), frame.mask
         assert seen.mattes is not None
         recipe = drawing.recipe
         stage = cue.stage(0)
@@ -278,6 +264,9 @@ class _Pass:
         self._moves = any(each.effect.moves_picture for each in takes)
         mask = stage.fitted(mask, self._staged.fitted.shape[:2])
         mask = mask if mask.min() >= 1 else stage.levelled(mask)
+        added = (
+            None if frame.added is None else stage.levelled(shrink(frame.added, mask.shape[::-1]))
+        )
         velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
         self._effects = Composition(
             Seen(self._staged.picture, seen.mattes.levelled(stage)),
@@ -288,6 +277,8 @@ class _Pass:
             layout=layout,
             is_cut_out=drawing.is_cut_out,
             thing=Thing(mask, velocity) if drawing.is_object else None,
+            occluders=occluders,
+            added=added,
             holds_still=frame.front is not None,
         )
 
@@ -305,11 +296,6 @@ class _Pass:
             below = self._drawing._staged(frame, self._compositor.stage)
         drawn = self._effects.draw(below.picture, until)
         return self._compositor.composite(EditLayer(below, drawn, self._opacity, moves=self._moves))
-
-
-def only_leaves_out(mask: np.ndarray, config: RegionConfig) -> bool:
-    """Return whether a mask spares something small, such as a logo or a subtitle."""
-    return not config.spread and float(mask.mean()) > 1 - SMALL_HOLE
 
 
 def region_size(
@@ -357,19 +343,3 @@ def opacity(strength: float, mask: np.ndarray, recipe: Recipe) -> np.ndarray:
 def _pair(values: np.ndarray) -> tuple[float, float]:
     right, down = values.tolist()
     return right, down
-
-
-def _in_frame(stage: Stage, spot: Spot, aspect: float) -> tuple[tuple[float, float], Edges]:
-    """Return the point (x, y) and the box of a spot on the stage, in fractions of the frame's sides.
-
-    Args:
-        aspect: width of the stage divided by its height.
-    """
-    point = complex(spot.column - aspect / 2, spot.row - 0.5) * cmath.rect(stage.room, stage.roll)
-    left, top, right, bottom = stage.edges
-    x = left + (right - left) * (0.5 + point.real / aspect)
-    y = top + (bottom - top) * (0.5 + point.imag)
-    aside = float(spot.width) / 2 * stage.room * (right - left) / aspect
-    height = float(spot.height) * stage.room * (bottom - top)
-    below = 0.0 if spot.is_foot else height / 2
-    return (x, y), (x - aside, y + below - height, x + aside, y + below)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from soundini.config.section import Section, settings_from, suggest
+from soundini.config.section import Section, suggest
 from soundini.effects.registry import all_effects
 from soundini.errors import ConfigError
 from soundini.kit.effect import Effect
@@ -19,11 +19,4 @@ def effect_settings(effects: Iterable[Effect], given: Mapping[str, object]) -> d
         raise ConfigError(
             "no effect has a setting {name!r}; {suggest}", name=name, suggest=suggest(name, known)
         )
-    chosen = {}
-    for effect in effects:
-        own = {name: given[name] for name in given.keys() & effect.settings.model_fields.keys()}
-        try:
-            chosen[effect.name] = settings_from(own, effect.settings)
-        except ConfigError as error:
-            raise ConfigError("effect.settings.{why}", why=error) from None
-    return chosen
+    return {effect.name: effect.read_settings(given) for effect in effects}

@@ -1,13 +1,15 @@
 """The stream of frames that passes through an edit, with the events of earlier stages between them."""
 
-from collections.abc import Callable, Generator, Iterator
-from dataclasses import dataclass, field
+from collections.abc import Callable, Generator, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import reduce
 
 import numpy as np
 
 from soundini.events import EditEvent
 from soundini.kit.order import Work
 from soundini.scene.footage import Seen
+from soundini.scene.mattes import Mattes
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
@@ -37,6 +39,8 @@ class Frame:
         source: what the pass was given, which is the result of the one before.
         seen: the frame as it was filmed. Whatever is measured is measured in this one.
         front: alpha of what stands in front of the whole edit, if anything does.
+        waders: the alpha of each kept thing that stands in water, between the bars. ``front`` lacks their feet.
+        added: the matte of what the user has added to the region, between the bars.
 
     Shape:
         ``source``, ``edited``: ``uint8 [H, W, 3]``; ``mask``, ``front``: ``float32 [H, W]`` in [0, 1].
@@ -47,12 +51,22 @@ class Frame:
     edited: np.ndarray
     seen: Seen
     front: np.ndarray | None = field(default=None, kw_only=True)
+    waders: Sequence[np.ndarray] = field(default=(), kw_only=True)
+    added: np.ndarray | None = field(default=None, kw_only=True)
     history: Drawn | None = field(default=None, kw_only=True)
 
-    def passed_on(self, mask: np.ndarray, front: np.ndarray | None = None) -> "Frame":
+    def passed_on(self, mask: np.ndarray) -> "Frame":
         """Return the frame that the next pass begins with. What was sampled since cannot be drawn again."""
         history = self.history if self.history and self.history.result is self.edited else None
-        return Frame(self.edited, mask, self.edited, self.seen, front=front, history=history)
+        return Frame(self.edited, mask, self.edited, self.seen, history=history)
+
+    def correct(self, part: str) -> Seen:
+        """Return ``seen`` with mattes in which what is added is some part of the scene, and each wader a figure."""
+        assert self.seen.mattes is not None
+        mattes = (
+            self.seen.mattes if self.added is None else self.seen.mattes.relabel(self.added, part)
+        )
+        return replace(self.seen, mattes=reduce(Mattes.with_figure, self.waders, mattes))
 
 
 Stream = Iterator[Frame | EditEvent]

@@ -22,6 +22,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
 from soundini.editing.models import load_with_objects
 from soundini.editing.source import open_source
+from soundini.editing.warnings import unused_options
 from soundini.editing.way import choose_ways, with_names_resolved
 from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
@@ -277,7 +278,7 @@ class SoundEditor:
             request, clip, [(placed, None)], span, lambda: pack, notes, self.terms, array
         )
         _, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
-        for note in notes:
+        for note in (*notes, *unused_options(planned, asked)):
             warnings.warn(str(note), EditWarning, stacklevel=2)
         warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
         for event in run_passes([planned], frames):

@@ -65,7 +65,7 @@ def markers_of(edit: FileEdit, sound: int = 0) -> Markers | None:
         sound: its number in the edit, from 0.
     """
     one = edit.passes[sound]
-    effects = list(one.cues.effects.values())
+    effects = one.effects
 
     def found(driver: AlignedSound) -> tuple[float, ...]:
         hits = hits_along(driver, one.cues.times, effects, one.recipe)
@@ -101,18 +101,22 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
             first=frames[0],
             last=frames[-1],
         )
-    if one.drawing is None or not one.has_place or one.has_region:
+    if not one.has_place or one.has_region:
         return None
     row = frames.index(frame)
     few = edit.cut([row], neighbours=False)
     with closing(few.sources()) as sources:
         (seen,) = few.passes[0].seen([next(sources).rgb], np.ones(1, bool))
-    found = one.drawing.spot(seen, one.cues[[row]])
-    if found is None:
+    cue, placement = one.cues[[row]], one.placements.of_frame(frame)
+    shares = dict(zip(cue.names, cue.shares[0].tolist(), strict=True))
+    effect = max(
+        (each for each in one.effects if each.spot), key=lambda each: shares.get(each.name, 0)
+    )
+    if not (
+        sites := placement.find_sites(effect, seen, frame, int(cue.strikes[0]), int(cue.onsets[0]))
+    ):
         return None
-    name, (x, y), box = found
-    rows = np.flatnonzero(one.cues.shots == one.cues.shots[row])
-    shot = frames[rows[0] : rows[-1] + 1]
+    shot = placement.frames
     edges = [edit.began + time for time in edit.times]
 
     def is_elsewhere(text: str) -> bool:
@@ -121,5 +125,7 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
         return point.moment is None or frames[nearest] not in shot
 
     others = filter(is_elsewhere, filter(str.strip, one.recipe.effect.place.split(";")))
-    size = getattr(one.drawing.settings[name], "size", None)
-    return Handle(name, x, y, box, size, frame, shot, ";".join(others))
+    size = getattr(effect.read_settings(one.recipe.effect.settings), "size", None)
+    return Handle(
+        effect.name, sites[0].x, sites[0].y, sites[0].box, size, frame, shot, ";".join(others)
+    )

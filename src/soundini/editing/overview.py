@@ -10,7 +10,7 @@ import numpy as np
 
 from soundini.config.pointing import parse_place
 from soundini.cues.strikes import least_strength, scaled_strength
-from soundini.editing.regions import suited_regions
+from soundini.editing.regions import name_sampled_effect, suited_regions
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
 from soundini.request.edit import EditRequest
@@ -72,6 +72,13 @@ class Overview:
             bounds = part_bounds(reader, request.start, request.end)
             source = footage_reader(reader.info, *bounds, request.models)
         return suited_regions(pack, request.recipe, sound, span, source).by_frame
+
+    def name_effect(self, pack: Pack) -> str:
+        """Name the effect at whose site the first sound is sampled, if any."""
+        request, (_, span) = self.request, moments_of(self.edges)
+        with open_source(request) as reader:
+            sound, _ = load_sounds(request, reader, span[0], span)
+        return name_sampled_effect(pack, request.recipe, sound, span)
 
     def strengths(self) -> list[np.ndarray]:
         """Return the strength of each sound at each frame. This needs no models."""

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import count, islice
+from functools import cached_property
+from itertools import count
 from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
-from soundini.base.boxes import Box
-from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.config.section import Section
 from soundini.cues.hits import fades_along
-from soundini.cues.layouts import spot_finder
-from soundini.cues.sheet import Cues, Indexed, Picked, write_cues
+from soundini.cues.sheet import Cues, write_cues
 from soundini.cues.strikes import has_hits
 from soundini.cues.wind import with_wind
 from soundini.drawing.compositor import composited
-from soundini.drawing.draw import Drawing, only_leaves_out, region_size, velocities_of
+from soundini.drawing.draw import Drawing, region_size, velocities_of
 from soundini.drawing.settings import effect_settings
 from soundini.drawing.stream import Frame, Stream
 from soundini.editing.method import PassMethod, choose_method
@@ -28,16 +25,19 @@ from soundini.effects.registry import all_effects, find_effect
 from soundini.errors import ConfigError, Option
 from soundini.events import EditEvent
 from soundini.hearing.listener import NO_EFFECT
-from soundini.masks.parts import BACKGROUND
-from soundini.masks.spool import MaskSpool
-from soundini.materials.painting import PaintedRegion, Painting
+from soundini.kit.compose import covered_part
+from soundini.kit.effect import Effect
+from soundini.materials.looks import is_water
+from soundini.materials.painting import Painting
 from soundini.materials.ready import plan_ready
 from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.plan import within_shots
 from soundini.paper.sampling.store import Progress
+from soundini.placement.placement import Placements
+from soundini.placement.region import Region
+from soundini.placement.wading import bare_feet, find_waders
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
-from soundini.scene.parts import PARTS
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, SoundTrack, listen
 from soundini.soundtrack.names import described_kind
@@ -53,56 +53,6 @@ SHORTER_BY = 0.5
 """Seconds by which a sound must be too short for a warning."""
 DRAWN_WINDOW = 8
 """Frames of a pass without sampling that count as one window. The windows of stored jobs are numbered so."""
-ZONES = (("sky",), ("ground", "water"))
-"""Parts of the scene in which some sounds cannot be."""
-GLIMPSES = 3
-"""Frames in which the parser looks at a region."""
-MOSTLY = 0.75
-"""Fraction of a region that must lie in one of them for it to have a say."""
-
-
-@dataclass(frozen=True, eq=False)
-class Region:
-    """Where a sound acts.
-
-    Args:
-        masks: feathered, one for each frame, ``float32 [H, W]`` in [0, 1].
-        bounds: what each covers, None where it is empty.
-        frame_size: their height and width.
-        chosen: the parts of the scene that were chosen for the sound, if the user named no region.
-        is_object: whether the masks are the matte of one thing.
-        named: the parts of the scene that the masks show, as the user wrote them.
-        kept: the alpha of what stays in front in each frame, if anything does.
-        added: the matte of what was added to the region, if anything was. The masks include it.
-    """
-
-    masks: Indexed[np.ndarray]
-    bounds: Sequence[Box | None]
-    frame_size: tuple[int, int]
-    chosen: str = ""
-    is_object: bool = False
-    named: str = ""
-    kept: Indexed[np.ndarray] | None = None
-    added: Indexed[np.ndarray] | None = None
-
-    @property
-    def spools(self) -> list[MaskSpool]:
-        mattes = self.masks, self.kept, self.added
-        return [each for each in mattes if isinstance(each, MaskSpool)]
-
-    def picked(self, frames: list[int]) -> Region:
-        kept = None if self.kept is None else Picked(self.kept, frames)
-        added = None if self.added is None else Picked(self.added, frames)
-        bounds = [self.bounds[row] for row in frames]
-        return replace(
-            self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept, added=added
-        )
-
-    def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
-        """Return the mask of a frame, and what is kept in it."""
-        height, width = self.frame_size
-        kept = None if self.kept is None else shrink(self.kept[row], (width, height))
-        return self.masks[row], kept
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -111,7 +61,7 @@ class Pass:
 
     Args:
         painting: with ready materials, or with those that the sampler makes.
-        footage: all that was read, even if the pass is over a few of its frames.
+        placements: in all that was read, even if the pass is over a few of its frames.
         driver: the sound that sets its strength and its hits, along all frames that were read.
         is_driven: whether that is another sound.
         replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
@@ -119,7 +69,7 @@ class Pass:
 
     method: PassMethod
     recipe: Recipe
-    footage: Footage
+    placements: Placements
     track: SoundTrack
     cues: Cues
     region: Region
@@ -129,6 +79,15 @@ class Pass:
     driver: AlignedSound
     is_driven: bool = False
     replaces_material: bool = False
+
+    @property
+    def footage(self) -> Footage:
+        return self.placements.footage
+
+    @property
+    def effects(self) -> list[Effect]:
+        """The effects that are drawn, or else those whose sites and hits a sampler takes."""
+        return [*self.cues.effects.values()] or (self.sampler.imitated if self.sampler else [])
 
     @property
     def steps(self) -> int:
@@ -163,19 +122,32 @@ class Pass:
 
     @property
     def has_place(self) -> bool:
-        """Whether an effect is drawn that can be put at a place."""
-        return self.drawing is not None and any(each.spot for each in self.cues.effects.values())
+        """Whether it shows an effect that can be put at a place."""
+        is_placed = self.drawing or (self.sampler and self.sampler.imitated)
+        return bool(is_placed) and any(each.spot for each in self.effects)
 
     @property
     def has_region(self) -> bool:
-        """Whether effects are drawn for a part of the picture, which then is their place."""
-        is_cut_out = self.drawing is not None and self.drawing.is_cut_out
-        return not is_cut_out and float(self.region.masks[0].min()) < 1
+        """Whether the user has chosen a part of the picture as its place."""
+        return self.placements.region.is_given(self.recipe.region)
+
+    @property
+    def takes_added(self) -> bool:
+        """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
+        chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
+        return bool(chooses) or self.placements.region.has_edge
+
+    @cached_property
+    def shows_water(self) -> bool:
+        if self.painting:
+            return is_water(self.painting.look) and not self.painting.is_shaded
+        is_drawn = self.drawing and any("water" in each.needs for each in self.effects)
+        return bool(is_drawn or (self.sampler and self.sampler.shows_water))
 
     @property
     def follows_times(self) -> bool:
         """Whether it follows hits or beats, which ``sound.times`` replaces."""
-        return self.driver.follows_beat or any(map(has_hits, self.cues.effects.values()))
+        return self.driver.follows_beat or any(map(has_hits, self.effects))
 
     @property
     def shows_hits(self) -> bool:
@@ -206,15 +178,23 @@ class Pass:
 
     def frames(self, stream: Iterator[Seen | Frame | EditEvent]) -> Stream:
         """Give its masks to the frames of the source, or to the results of the pass before."""
-        masks = map(self.region.of_frame, count())
+        rows = count()
         for item in stream:
             if isinstance(item, Seen):
-                mask, kept = next(masks)
-                yield Frame(item.picture, mask, item.picture, item, front=kept)
-            elif isinstance(item, Frame):
-                yield item.passed_on(*next(masks))
-            else:
-                yield item
+                item = Frame(item.picture, np.empty(0), item.picture, item)
+            yield self._add_mattes(item, next(rows)) if isinstance(item, Frame) else item
+
+    def _add_mattes(self, frame: Frame, row: int) -> Frame:
+        mask, kept = self.region.of_frame(row)
+        stage, mattes = frame.seen.stage, frame.seen.mattes
+        added = None if self.region.added is None else stage.inside(self.region.added[row])
+        waders = []
+        if kept is not None and mattes is not None and self.shows_water:
+            still = stage.inside(self.placements.of_frame(int(self.cues.frames[row])).still_kept)
+            waders = find_waders(stage.inside(kept), still, mattes)
+            kept = stage.framed(bare_feet(stage.inside(kept), waders), kept)
+        added = added if added is not None and self.takes_added and added.any() else None
+        return replace(frame.passed_on(mask), front=kept, waders=waders, added=added)
 
     def run(
         self, stream: Iterator[Seen | Frame | EditEvent], progress: Progress, first_window: int
@@ -247,8 +227,7 @@ class Pass:
 
     def with_ready_material(self) -> Pass:
         """Return the same pass with the ready material that its text names, in place of one that it would sample."""
-        place = _place_of(self.region, self.footage, self.recipe)
-        painting = plan_ready(self.recipe, self.track, self.cues, self.driver, place)
+        painting = plan_ready(self.recipe, self.track, self.cues, self.driver, self.placements)
         return replace(self, method="painted", sampler=None, painting=painting)
 
     def planned(self, recipe: Recipe) -> Pass:
@@ -298,45 +277,47 @@ def plan_pass(
         SoundiniError: the sound is silent, or the models cannot do what the recipe asks for.
     """
     moments = moments_of(footage.times)
-    parts = () if recipe.effect.name else _zone_of(region, footage)
+    placements = Placements(footage, recipe, region)
+    parts = () if recipe.effect.name else placements.first.zone
     track = with_wind(track_of(pack, recipe, sound.along(*moments), parts), footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments)
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
     is_drawn = method in ("drawn", "refined")
+    classes, is_heard = track.meant, _followed(track)
     if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
-        nothing = Classes((), track.meant.shares[:, :0])
-        cues = write_cues(footage, nothing, driving, recipe)
+        classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
-            cues = replace(cues, strength=cues.strength * _beside_speech(track))
-    else:
-        cues = write_cues(footage, track.meant, driving, recipe)
-    cues = replace(cues, strength=cues.strength * _followed(track))
+            is_heard = is_heard * _beside_speech(track)
+
+    def write(imitated: Sequence[Effect] = ()) -> Cues:
+        cues = write_cues(placements, classes, driving, recipe, imitated)
+        return replace(cues, strength=cues.strength * is_heard)
+
     sampler = drawing = painting = None
-    place = _place_of(region, footage, recipe)
-    if method == "painted":
-        painting = plan_ready(recipe, track, cues, driving, place)
-    elif method != "drawn":
+    if method not in ("drawn", "painted"):
         from soundini.paper.sampling.choice import plan_sampling
 
         sampler, painting = plan_sampling(
-            with_prior(pack),
-            recipe,
-            track,
-            cues,
-            region.bounds,
-            region.frame_size,
-            place=place,
-            driver=driving,
-            terms=terms,
+            with_prior(pack), recipe, track, write, placements, driver=driving, terms=terms
         )
+    cues = sampler.cues if sampler else write()
+    if method == "painted":
+        painting = plan_ready(recipe, track, cues, driving, placements)
     if is_drawn:
         size = region_size(region.bounds, region.frame_size, recipe.region)
-        is_cut_out = only_leaves_out(region.masks[0], recipe.region)
+        is_cut_out = region.only_leaves_out(recipe.region)
         settings = _settings(cues, recipe)
         shown = fades_along(driving, cues.times, list(cues.effects.values()), recipe)
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}
         drawing = Drawing(
-            recipe, settings, region.frame_size, size, is_cut_out, region.is_object, fades=fades
+            recipe,
+            settings,
+            region.frame_size,
+            size,
+            is_cut_out,
+            region.is_object,
+            fades=fades,
+            placements=placements,
         )
         if region.is_object:
             drawing = replace(
@@ -345,7 +326,7 @@ def plan_pass(
     return Pass(
         method=method,
         recipe=recipe,
-        footage=footage,
+        placements=placements,
         track=replace(track, strength=cues.strength),
         cues=cues,
         region=region,
@@ -360,46 +341,6 @@ def plan_pass(
 
 def _asks_for_material(pack: Pack, recipe: Recipe) -> bool:
     return pack.samples_materials and recipe.method != "drawn" and not recipe.effect.name
-
-
-def _place_of(region: Region, footage: Footage, recipe: Recipe) -> PaintedRegion:
-    spills = bool(region.chosen) or region.is_object or recipe.region.spread
-    return PaintedRegion(
-        region.is_object,
-        spills,
-        lambda shot: islice(_glimpses(region, footage, shot), GLIMPSES),
-        spot=spot_finder(footage) if region.chosen and not region.is_object else None,
-        names_figures=bool(region.named) and BACKGROUND not in region.named.lower(),
-        is_inverted=recipe.region.invert,
-    )
-
-
-def _glimpses(
-    region: Region, footage: Footage, only: int | None = None
-) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-    """Yield the parts and the mask between the bars of some frames, the earliest first. They may be of only one shot."""
-    shots = footage.camera.shots
-    for shot in shots if only is None else shots[only : only + 1]:
-        for frame in sorted(shot.copies):
-            if region.bounds[shot.first + frame] is not None:
-                mask = shot.stage(frame).inside(region.masks[shot.first + frame])
-                yield footage.mattes.parts(shot.picture(frame)), mask
-
-
-def _zone_of(region: Region, footage: Footage) -> tuple[str, ...]:
-    """Return the one of :data:`ZONES` in which a region lies. A thing can be made of anything, and so can the whole picture."""
-    if region.named:  # the parser can see something else in a small copy of the frame
-        words = set(re.findall("[a-z]+", region.named.lower())) - {"and"}
-        return next((zone for zone in ZONES if words <= set(zone)), ())
-    if region.is_object or region.masks[0].min() > 0:
-        return ()
-    if (glimpse := next(_glimpses(region, footage), None)) is None:
-        return ()
-    parts, mask = glimpse
-    mask = shrink(mask, (parts.shape[2], parts.shape[1]))
-    areas = (parts * mask).sum((1, 2))
-    least = MOSTLY * mask.sum()
-    return next((zone for zone in ZONES if areas[np.isin(PARTS, zone)].sum() > least), ())
 
 
 def track_of(

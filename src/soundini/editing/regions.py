@@ -10,7 +10,7 @@ import numpy as np
 
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
-from soundini.editing.passes import Region, track_of
+from soundini.editing.passes import track_of
 from soundini.errors import Message, Option
 from soundini.events import MaskMade
 from soundini.hearing.table import SAMPLED
@@ -21,6 +21,7 @@ from soundini.masks.spool import MaskSpool
 from soundini.media.limits import SOUND_SECONDS
 from soundini.models.pack import Pack, ReadyPack
 from soundini.paper.packs import with_prior
+from soundini.placement.region import Region
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -93,9 +94,7 @@ def suited_regions(
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
         return SuitedRegions()
-    span = span[0], min(span[1], span[0] + SOUND_SECONDS.value)
-    times = np.linspace(*span, 1 + math.ceil((span[1] - span[0]) * HEARD_PER_SECOND))
-    track = track_of(pack, recipe, sound.along(times, span))
+    track = _hear_coarsely(pack, recipe, sound, span)
     shots = reader.read(FLOW_SIDE).camera.shots
     ranks, regions = [], []
     for shot in shots:
@@ -114,6 +113,29 @@ def suited_regions(
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
+
+
+def name_sampled_effect(
+    pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
+) -> str:
+    """Name the effect at whose site ``paper-small`` samples a sound without a region; empty if it fills one."""
+    from soundini.paper.sampling.dynamics import name_effect, name_kinds
+    from soundini.paper.sampling.targets import embed_looks
+
+    track, words = _hear_coarsely(pack, recipe, sound, span), recipe.guidance.words
+    _, shown = embed_looks(track, with_prior(pack), words)
+    row = int(track.strength.argmax())
+    return name_effect(
+        name_kinds(shown, words)[row], [*shown.looks.values()][shown.shares[row].argmax()]
+    )
+
+
+def _hear_coarsely(
+    pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
+) -> SoundTrack:
+    span = span[0], min(span[1], span[0] + SOUND_SECONDS.value)
+    times = np.linspace(*span, 1 + math.ceil((span[1] - span[0]) * HEARD_PER_SECOND))
+    return track_of(pack, recipe, sound.along(times, span))
 
 
 def _free_shares(

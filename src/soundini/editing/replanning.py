@@ -12,10 +12,11 @@ from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.drawing.draw import region_size
 from soundini.editing.edit import FileEdit
-from soundini.editing.passes import Pass, Region, plan_pass
+from soundini.editing.passes import Pass, plan_pass
 from soundini.editing.sounds import load_sounds
 from soundini.media.photograph import open_again
 from soundini.models.pack import Pack
+from soundini.placement.region import Region
 from soundini.request.edit import EditRequest
 from soundini.soundtrack.align import PlacedSound
 

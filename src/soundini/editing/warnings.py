@@ -17,7 +17,7 @@ from soundini.media.loudness import onset_times
 from soundini.models.config import EMBEDDED
 from soundini.models.ready import READY_PACK
 from soundini.models.store import LAPTOP_PACKS, LIGHT_PACK, PACKS
-from soundini.request.edit import PRESET_PACKS, EditRequest, way_of
+from soundini.request.edit import PRESET_PACKS, EditRequest, MaskRequest, way_of
 from soundini.request.starting import nearest_preset
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import is_drawn
@@ -35,7 +35,7 @@ ON_TIME = 0.25
 def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]:
     """Say why the pass of one of a request's sounds may show something other than was asked for."""
     yield from overruled(request, number)
-    yield from _unused(one)
+    yield from unused_options(one, request.each[number].mask)
     if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
         yield Message(
             "the footage is monochrome, so the effect takes its tones; {option} keeps the effect's colours",
@@ -128,17 +128,28 @@ def _undrawn(one: Pass, remedy: Option) -> Iterator[Message]:
         )
 
 
-def _unused(one: Pass) -> Iterator[Message]:
-    """Say why the settings, the place or the times that the user gave change nothing, or may be misread."""
+def unused_options(one: Pass, mask: MaskRequest) -> Iterator[Message]:
+    """Say why settings, a place, times or options of the region change nothing, or may be misread."""
+    yield from _unused_by_region(one, mask)
     drawn = one.drawing.settings.values() if one.drawing else ()
+    has_size = (
+        one.has_place and not one.drawing
+    )  # what is sampled takes only the size of its effect
     for name in one.recipe.effect.settings:
-        if not any(name in type(settings).model_fields for settings in drawn):
+        if not (has_size and name == "size") and not any(
+            name in type(x).model_fields for x in drawn
+        ):
             yield Message(
                 "{setting} changes nothing: no effect that is drawn has this setting",
                 {"setting": f"effect.settings.{name}"},
             )
     place = {"option": Option("effect.place")}
-    if one.recipe.effect.place and not one.has_place:
+    if one.recipe.effect.place and not (one.has_place or one.drawing):
+        yield Message(
+            "{option} changes nothing: this edit fills its region; choose that with {region}",
+            {**place, "region": Option("region")},
+        )
+    elif one.recipe.effect.place and not one.has_place:
         names = ", ".join(name for name, effect in all_effects().items() if effect.spot)
         yield Message(
             "{option} changes nothing: this effect has no place; these have one: {names}",
@@ -149,6 +160,8 @@ def _unused(one: Pass) -> Iterator[Message]:
             "{option} changes nothing: the effect goes into the chosen region; give one of the two",
             place,
         )
+    elif one.has_place and any(each.is_hidden(one.effects) for each in one.placements.shots):
+        yield Message("what is kept hides the effect; move it with {option}", place)
     if typed := doubtful_comma(one.recipe.sound.times):
         yield Message(
             "{option}: {typed} is read as two times; for one, write {time}",
@@ -159,6 +172,41 @@ def _unused(one: Pass) -> Iterator[Message]:
         yield Message(
             "{option} changes nothing: this effect has no hits; {beat} lets it pulse at those times",
             {"option": Option("sound.times"), "beat": Option("sound.envelope", "beat")},
+        )
+
+
+def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
+    """Say which options of the region have nothing to act on."""
+    config, region = one.recipe.region, one.placements.region
+    has_files = any(each.paths for each in (mask, *mask.corrections))
+    is_found = region.chosen or mask.region or mask.object
+    # A sampled fire stands in its region, but is not cut off at its edge.
+    stands = (
+        one.has_place and not one.drawing and "thunderstorm" not in (x.name for x in one.effects)
+    )
+    has_edge = region.has_edge and not (stands and not one.has_region)
+    unused = {
+        "label": config.label and not has_files,
+        "track": config.track and not (has_files or (region.has_edge and not is_found)),
+        "dilate": config.dilate and not has_edge,
+        "feather": config.explicit_feather and config.feather and not has_edge,
+        "spread": config.spread and (region.chosen or not region.has_edge),
+    }
+    for name in filter(unused.get, unused):
+        yield Message(
+            "{option} changes nothing: there is no mask that it could act on; give one with {mask}",
+            {"option": Option(f"region.{name}"), "mask": Option("mask")},
+        )
+    stays = one.drawing and not (region.is_object or any(each.spreads for each in one.effects))
+    if config.spread and stays and region.has_edge and not is_found:
+        yield Message(
+            "{option} changes little: this effect stays in its region",
+            {"option": Option("region.spread")},
+        )
+    if mask.add and not one.takes_added:
+        yield Message(
+            "{option} changes nothing: the edit already takes the whole frame; to confine it, use {region}",
+            {"option": Option("add"), "region": Option("region")},
         )
 
 
@@ -212,7 +260,7 @@ def misses(one: Pass) -> Iterator[Message]:
             "the recording has one hit, which is not heard at each of the times; {option} plays it there",
             {"option": Option("sound.loudest_at", AT_TIMES)},
         )
-    used = hits_along(one.driver, cues.times, list(cues.effects.values()), one.recipe)
+    used = hits_along(one.driver, cues.times, one.effects, one.recipe)
     if used is not None and len(used) < inside and one.recipe.effect.limit_flashes:
         yield Message(
             "{option}: times that follow another too soon are left out, because fast flashes can cause seizures; "

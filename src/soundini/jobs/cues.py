@@ -1,12 +1,17 @@
 """Store the cue sheets of a job, so that a resumed edit goes on as it began."""
 
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
+from typing import Any
+
+import numpy as np
 
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.cues.layouts import pack_layouts, unpack_layouts
 from soundini.cues.sheet import BY_FRAME, Cues
+from soundini.kit.layout import SceneMap, ShotLayout
 
 _ARRAYS = ("velocities", *BY_FRAME)
 
@@ -32,3 +37,74 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
     arrays |= {name: getattr(cues, name) for name in _ARRAYS}
     write_sealed(path, arrays, {**facts, "names": cues.names, "has_layouts": bool(cues.layouts)})
     return cues
+
+
+def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
+    """Turn layouts into arrays and JSON values."""
+    numbers: dict[SceneMap, int] = {}  # the frames of a shot share their maps
+    frames = [
+        {
+            **vars(layout),
+            "open": numbers.setdefault(layout.open, len(numbers)),
+            "low": numbers.setdefault(layout.low, len(numbers)),
+            "walls": layout.walls and numbers.setdefault(layout.walls, len(numbers)),
+            "waters": layout.waters and numbers.setdefault(layout.waters, len(numbers)),
+        }
+        for layout in layouts
+    ]
+    arrays = {}
+    for scene_map, number in numbers.items():
+        arrays[f"values{number}"] = scene_map.values
+        arrays[f"first{number}"] = scene_map.first
+    return arrays, {"frames": frames}
+
+
+def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> list[ShotLayout]:
+    """Read what :func:`pack_layouts` returned, or what jobs stored up to release 0.4.0.
+
+    Raises:
+        LookupError, TypeError, ValueError: it is something else.
+    """
+
+    @cache
+    def scene_map(number: int) -> SceneMap:
+        values = np.asarray(arrays[f"values{number}"], np.float32)
+        first = np.asarray(arrays[f"first{number}"], int)
+        if values.ndim != 2 or not values.size or first.shape != (2,):
+            raise ValueError("a map has the wrong shape")
+        return SceneMap(values, first)
+
+    def optional(value: float | None) -> float | None:
+        return None if value is None else float(value)
+
+    def pair(values: Sequence[float]) -> tuple[float, float]:
+        right, forwards = values
+        return float(right), float(forwards)
+
+    def point(values: Sequence[float]) -> tuple[float, float, float]:
+        row, column, scale = values
+        return float(row), float(column), float(scale)
+
+    return [
+        ShotLayout(
+            **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
+            open=scene_map(frame["open"]),
+            low=scene_map(frame["low"]),
+            walls=None if frame.get("walls") is None else scene_map(frame["walls"]),
+            waters=None if frame.get("waters") is None else scene_map(frame["waters"]),
+            close_up=optional(frame.get("close_up")),
+            sure_sky=optional(frame.get("sure_sky")),
+            **{key: float(frame[key]) for key in ("rise", "zoom", "tilt", "reach") if key in frame},
+            pointed=point(frame["pointed"]) if frame.get("pointed") else None,
+            drift=pair(frame["drift"]),
+            travel=pair(frame["travel"]),
+            sites={**frame["sites"]} if "sites" in frame else {"fire": _old_fire_sites(frame)},
+        )
+        for frame in facts["frames"]
+    ]
+
+
+def _old_fire_sites(frame: Mapping[str, Any]) -> dict[str, Any]:
+    names = ("row", "left", "right", "height", "bare")
+    ground = [{name: site[name] for name in names} for site in frame["hearths"]]
+    return {"vehicle": frame["vehicle"], "ground": ground}

@@ -20,6 +20,8 @@ SCENERY = 0.15  # weight of movement in what is no figure
 
 def loudest(scene: Scene) -> float:
     """Return the largest amount since the last onset. A knock is over long before what it sets off."""
+    if scene.moment.amounts:
+        return scene.moment.amounts[0]
     return min(1.0, scene.amount / max(scene.moment.decay, 0.01))
 
 

@@ -12,7 +12,7 @@ from soundini.base.pixels import blend
 from soundini.base.seeds import stable_seed
 from soundini.config.section import Section
 from soundini.kit.effect import Effect, Exposure
-from soundini.kit.layout import ShotLayout, Spot
+from soundini.kit.layout import ShotLayout
 from soundini.kit.order import HIGHEST, in_order
 from soundini.kit.region import with_ground, with_thing
 from soundini.kit.scene import Moment, Scene, matte_of
@@ -39,6 +39,11 @@ class Take:
     moments: Sequence[Moment]
 
 
+def covered_part(effect: Effect) -> str:
+    """Return the part of a scene that an effect replaces, or an empty name."""
+    return next((part for part in ("ground", "sky") if part in effect.needs), "")
+
+
 class Composition:
     """The effects of one sound in one picture, ``uint8 [H, W, 3]``: a :class:`~soundini.kit.order.Work`.
 
@@ -49,6 +54,8 @@ class Composition:
         layout: None chooses one from this frame alone.
         is_cut_out: whether effects are drawn all over the picture, because the caller cuts out what the mask spares.
         thing: the object whose matte the mask is.
+        occluders: see :class:`~soundini.kit.Scene`.
+        added: the matte of what the user has added. An effect that chooses one spot is drawn there too.
         holds_still: whether the camera must not shake, because the caller puts some of the source back.
     """
 
@@ -63,6 +70,8 @@ class Composition:
         layout: ShotLayout | None,
         is_cut_out: bool = False,
         thing: Thing | None = None,
+        occluders: tuple[str, ...] | None = None,
+        added: np.ndarray | None = None,
         holds_still: bool = False,
     ) -> None:
         is_masked = FULL_MASK * mask.min() < 1
@@ -90,10 +99,23 @@ class Composition:
                 shot_layout=layout,
                 settings=take.settings,
                 thing=thing,
+                occluders=occluders,
             )
-            exposures = [Exposure(effect, replace(scene, moment=each)) for each in take.moments]
             unbounded = (spread and effect.spreads and not thing) or (whole and region is matte)
-            self._works.append(_Averaged(exposures, None if unbounded else region))
+            self._add_work(take, scene, None if unbounded else region)
+            if (
+                added is not None
+                and whole
+                and not thing
+                and effect.spot
+                and not covered_part(effect)
+            ):
+                more = matte_of(np.minimum(1, FULL_MASK * added), seed, layers)
+                self._add_work(take, replace(scene, matte=more), None if effect.spreads else more)
+
+    def _add_work(self, take: Take, scene: Scene, bounds: np.ndarray | None) -> None:
+        exposures = [Exposure(take.effect, replace(scene, moment=each)) for each in take.moments]
+        self._works.append(_Averaged(exposures, bounds))
 
     @property
     def layer(self) -> int:
@@ -103,10 +125,10 @@ class Composition:
     def top(self) -> int:
         return max(work.top for work in self._works)
 
-    def spot(self) -> Spot | None:
-        """Return where the first effect stands, or None if it has no one place here."""
-        first = self._works[0].exposures[0]
-        return first.effect.spot_in(first.scene)
+    @property
+    def scene(self) -> Scene:
+        """That of the first effect."""
+        return self._works[0].exposures[0].scene
 
     def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:
         drawn = self._filmed if picture is self._seen else np.multiply(picture, np.float32(1 / 255))

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from soundini.config.section import Section
+from soundini.config.section import Section, settings_from
 from soundini.errors import ConfigError, SoundiniError
 from soundini.kit.canvas import Canvas
 from soundini.kit.layout import Shot, Spot
@@ -66,6 +66,18 @@ class Effect:
     def __call__(self, scene: Scene) -> np.ndarray:
         """Return the scene's picture with the effect. Values can be slightly outside [0, 1]."""
         return Exposure(self, scene).draw(scene.picture, HIGHEST)
+
+    def read_settings(self, given: Mapping[str, object]) -> Section:
+        """Return its settings, with those of the user's that it declares.
+
+        Raises:
+            ConfigError: a value is wrong.
+        """
+        own = {name: given[name] for name in given.keys() & self.settings.model_fields.keys()}
+        try:
+            return settings_from(own, self.settings)
+        except ConfigError as error:
+            raise ConfigError("effect.settings.{why}", why=error) from None
 
     def spot_in(self, scene: Scene) -> Spot | None:
         """Return where the effect stands in a scene, or None if it has no one place there."""

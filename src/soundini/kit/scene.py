@@ -30,6 +30,9 @@ SURE_PART = 0.8  # probability from which a cell certainly shows a part
 OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it, and that a cut must leave out
 SPECK = 0.08  # side of what a region can miss of such a part without cutting it, relative to the picture's shorter side
 RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
+CLEARLY = (
+    0.04  # picture heights by which the feet of a figure must be beyond a burst for that to hide it
+)
 USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
 
 SettingsT = TypeVar("SettingsT")
@@ -77,7 +80,8 @@ class Moment:
         decay: how loud the sound is, as a fraction of its loudest since the strike.
         music: its beat and mood, for effects that need ``music``.
         earlier: this moment as seen from up to seven strikes before the current one, the oldest first. Each has its own
-            ``strike``, ``age`` and ``camera_since_onset``.
+            ``strike``, ``age``, ``camera_since_onset`` and ``amounts``.
+        amounts: of an earlier strike, the highest amount that it reached, and its last before the next strike.
     """
 
     time: float = 0.0
@@ -90,6 +94,7 @@ class Moment:
     decay: float = 1.0
     music: Music = field(default_factory=Music)
     earlier: tuple[Moment, ...] = ()
+    amounts: tuple[float, float] | None = None
 
 
 @dataclass(frozen=True)
@@ -108,6 +113,7 @@ class Scene(Generic[SettingsT]):
         variety: of sizes and numbers, see :class:`Draws`.
         effect: the effect that is being drawn.
         thing: the object that the user has chosen, if any. Among the parts it counts as an animal.
+        occluders: the :attr:`bystanders` of a region in all of its shot. None judges them by this frame alone.
     """
 
     picture: np.ndarray
@@ -121,6 +127,7 @@ class Scene(Generic[SettingsT]):
     variety: float = 0.4
     effect: Declared | None = None
     thing: Thing | None = None
+    occluders: tuple[str, ...] | None = None
     _behind: dict[float, np.ndarray] = field(default_factory=dict, init=False, repr=False)
     _coarse_parts: dict[str, np.ndarray] = field(default_factory=dict, init=False, repr=False)
 
@@ -277,6 +284,8 @@ class Scene(Generic[SettingsT]):
     @cached_property
     def bystanders(self) -> tuple[str, ...]:
         """The kinds of figure that can stand in front of the effect, because it is not meant for them."""
+        if self.has_region and self.occluders is not None:
+            return self.occluders
         return bystanders(self.layers.shares, self.matte if self.has_region else None)
 
     def behind(self, row: float) -> np.ndarray:
@@ -284,6 +293,15 @@ class Scene(Generic[SettingsT]):
         if row not in self._behind:
             self._behind[row] = 1 - self.layers.hiding(row, self.bystanders)
         return self._behind[row]
+
+    def depth_of(self, row: float) -> float:
+        """Return the row for :meth:`behind` of something large that stands on a row. It hides only who is clearly beyond it.
+
+        In a close-up feet say little, so it hides nobody there unless the user has put it there.
+        """
+        is_put = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
+        depth = min(row, self.size[0]) - CLEARLY * self.size[0]
+        return depth if is_put and row < self.size[0] else depth * (1 - self.close_up)
 
     @property
     def subject(self) -> np.ndarray:

@@ -17,10 +17,9 @@ from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
 from soundini.hearing.table import Look
 from soundini.kit.layout import Spot
+from soundini.materials.surface import ALIKE, DIMMEST, FADE
 from soundini.paper.compositing import elements
-from soundini.paper.compositing.backdrop import Backdrop
 from soundini.paper.compositing.elements import LICKING, Eddies, key_black, lay_over, overexpose
-from soundini.paper.compositing.surface import ALIKE, DIMMEST, FADE
 from soundini.paper.geometry import pooled
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.blending import (
@@ -107,7 +106,7 @@ class _PlateChain(CanvasChain):
     def _begin(self, sampled: Tensor) -> None:
         super()._begin(sampled)
         if self._is_plate:
-            self._compositor = _PlateCopies(self._sampler.place, bursts=self._bursts)
+            self._compositor = _PlateCopies(bursts=self._bursts)
 
     def _draft(self, window: Window) -> Tensor:
         if not self._bursts:
@@ -120,7 +119,7 @@ class _PlateChain(CanvasChain):
 
 
 class _PlateCopies(elements.PlateCompositor):
-    def _layer(self, at: Backdrop, site: elements.PlateSite) -> np.ndarray:
+    def _layer(self, at: elements.PlateFrame, site: elements.PlateSite) -> np.ndarray:
         layer, spot = np.zeros((*at.scene.size, 4), np.float32), site.spot_at(at)
         if self._bursts:
             return elements.draw_cloud(layer, at, site, spot, elements.cloud_size(at, site, spot))

@@ -40,15 +40,15 @@ def parts_of(frame: np.ndarray, mattes: MatteSource) -> np.ndarray:
 
 def has_alpha(names: str) -> bool:
     """Return whether a region ends at the outlines of figures, so that its mask is their alpha."""
-    return _OUTLINED.issuperset(_names_in(names))
+    return _OUTLINED.issuperset(names_in(names))
 
 
 def other_parts(names: str, without: str) -> str:
     """Return those of some parts that are not among others, joined by commas."""
-    return ",".join(name for name in _names_in(names) if name not in _names_in(without))
+    return ",".join(name for name in names_in(names) if name not in names_in(without))
 
 
-def _names_in(text: str) -> list[str]:
+def names_in(text: str) -> list[str]:
     words = [word for word in _BETWEEN.split(text.strip().lower()) if word]
     return [_SINGULAR.get(word.removesuffix("s"), word) for word in words]
 
@@ -114,7 +114,7 @@ def named_masks(
     names: str, frames: Iterable[Seen], *, tight: bool = True, by_frame: Sequence[str] = ()
 ) -> Iterator[np.ndarray]:
     """Yield the mask of some parts in frames that have their mattes. For the arguments, see :func:`masks_of_parts`."""
-    wanted = _names_in(names)
+    wanted = names_in(names)
     unknown = [name for name in wanted if name not in (*_NAMEABLE, BACKGROUND)]
     if unknown or not wanted:
         raise MaskError(
@@ -126,7 +126,7 @@ def named_masks(
     found = np.zeros(len(PARTS))
     done = 0
     for seen in frames:
-        own = _names_in(by_frame[done] or names) if by_frame else wanted
+        own = names_in(by_frame[done] or names) if by_frame else wanted
         layers = seen.layers()
         mask = _mask_of(layers, own, tight=tight)
         shown = shown or bool((mask > 0.5).any())

@@ -40,23 +40,6 @@ Spooling = Generator[MaskMade, None, MaskSpool]
 
 
 @dataclass(frozen=True, eq=False)
-class FrameMasks:
-    """The masks of one frame, ``float32 [H, W]`` in [0, 1].
-
-    Args:
-        region: where the sound acts. It may overlap what is kept.
-        kept: alpha of what stays in front; None if nothing is to be kept.
-    """
-
-    region: np.ndarray
-    kept: np.ndarray | None = None
-
-    @property
-    def edited(self) -> np.ndarray:
-        return self.region if self.kept is None else self.region * (1 - self.kept)
-
-
-@dataclass(frozen=True, eq=False)
 class ClipMasks:
     """The masks of all frames of a sound.
 
@@ -73,7 +56,7 @@ class ClipMasks:
     def edited(self) -> Iterator[np.ndarray]:
         if self.kept is None:
             return self.region
-        return (FrameMasks(*pair).edited for pair in zip(self.region, self.kept, strict=True))
+        return (mask * (1 - kept) for mask, kept in zip(self.region, self.kept, strict=True))
 
 
 @dataclass(frozen=True)

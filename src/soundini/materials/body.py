@@ -12,9 +12,9 @@ from soundini.base.boxes import Box
 from soundini.base.pixels import blur, box_above, grey, scale, smoothstep
 from soundini.base.resize import shrink
 from soundini.materials.patterns import interpolated
+from soundini.scene.flow import estimate_flow
 from soundini.scene.footage import Seen
 from soundini.scene.parts import FOREGROUND, PARTS
-from soundini.scene.tracking import dis_flow
 
 GRID = 192
 """Side in pixels of the square around a thing, in which it is followed and its smooth fields are computed."""
@@ -166,7 +166,7 @@ class Follower:
         if self._before is not None:
             before, earlier_figure, _ = self._before
             core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
-            flow = _within(dis_flow(figure, earlier_figure, rough=True), core, 0.012 * unit)
+            flow = _within(estimate_flow(figure, earlier_figure, "rough"), core, 0.012 * unit)
             back = _indices(GRID) + flow
             skin += _relaxed(_moved(before.skin, back) - skin, inside, unit)
             form += MEMORY * (_moved(before.form, back) - form)
@@ -201,7 +201,7 @@ class Follower:
             behind = _mirrored(behind, hidden > 0.01)
         else:
             before, _, earlier_scene = self._before
-            motion = _scene_motion(dis_flow(scene, earlier_scene, rough=True), inside)
+            motion = _scene_motion(estimate_flow(scene, earlier_scene, "rough"), inside)
             known = _warped(before.behind, motion, (PLATE, PLATE), cubic=True)
             behind = cv2.blendLinear(known.astype(np.float32), behind, hidden, 1 - hidden)
         return cv2.convertScaleAbs(behind.clip(0))

@@ -1,4 +1,4 @@
-"""Lay a texture as tiles on a plane, inside a region of a frame."""
+"""Look up the colours of a texture that is laid as tiles on a plane."""
 
 from __future__ import annotations
 
@@ -11,10 +11,8 @@ import cv2
 import numpy as np
 
 from soundini.base.pixels import blend, lerp, patches, read, scale
-from soundini.base.resize import shrink
 from soundini.materials.looks import Flowing
 from soundini.materials.patterns import sigmoid
-from soundini.materials.plane import TiledPlane
 from soundini.materials.texture import averaged, doubled
 
 COARSE_SIDE = 96
@@ -32,12 +30,6 @@ RIPPLES = ((1.0, 1.3, 3.1, 1.0), (0.3, -4.3, 6.7, 1.7), (1.0, 2.3, -1.9, 0.8), (
 """Waves that stir a moving material: amplitude, two frequencies in tiles, and one in time. Half of them act on each axis."""
 SOFTNESS = 0.6
 """Fraction of the strength's range over which one texel goes from bare to covered."""
-SPILL = 0.22
-"""Distance over which light spills from a region, as a fraction of the frame's longer side."""
-RADIANCE = 0.73
-"""How much the light of a material changes its surroundings, 0 to 1."""
-LIGHT_RANGE = (0.4, 1.5)
-"""Least and largest factor by which a material changes the light around it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -71,79 +63,32 @@ class Tile:
         return Tile(**{name: lerp(ours[name], theirs[name], share) for name in ours})
 
 
-def tiled(
-    source: np.ndarray,
-    mask: np.ndarray,
-    tile: Tile,
-    plane: TiledPlane,
-    flowing: Flowing,
-    strength: float,
-    *,
-    spills: bool,
-    exposure: float,
-) -> np.ndarray:
-    """Return a frame with a tile inside a mask.
-
-    Args:
-        strength: 0 to 1. A weaker material covers less of the region, beginning with its bright texels.
-        spills: whether its light falls outside the mask.
-        exposure: factor on its colours, by the light of the scene.
-    """
-    height, width = mask.shape
-    facing = plane.orientation
-    step, grid = _coarse_grid(mask)
-    weights = shrink(mask, (grid[1], grid[0]))
-    brightness = _brightness(source, mask, step)
-    levels = np.arange(766, dtype=np.float32) / 765 + 0.06
-    shades = 255 * exposure * np.minimum((levels / brightness) ** facing.shading, 1.6)
-    if spills:
-        tint = (exposure * tile.light / brightness).clip(*LIGHT_RANGE) - 1
-        spill = lerp(_spill(weights), 1, facing.ambient)
-        gain = cv2.resize(1 + strength * RADIANCE * tint * spill[..., None], (width, height))
-        painted = cv2.multiply(source, gain, dtype=cv2.CV_8U)
-    else:
-        painted = source.copy()
-    for box, colours, order in laid(tile, plane.homography, flowing, mask):
-        alpha = facing.cover * revealed(order, strength * mask[box])
-        shade = shades.take(_summed(source[box]))
-        mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
-        cv2.convertScaleAbs(mixed, painted[box])
-    return painted
-
-
-def laid(
+def lay_tiles(
     tile: Tile, homography: np.ndarray, flowing: Flowing, mask: np.ndarray
 ) -> Iterator[tuple[tuple[slice, slice], np.ndarray, np.ndarray]]:
-    """Yield boxes that cover a mask, each with the colours of the tiles there and the order in which they cover it."""
+    """Yield boxes that cover a mask, each with the colours of the tiles there and the order in which they cover it.
+
+    Args:
+        homography: from fractions of the frame to tiles.
+    """
     height, width = mask.shape
-    step, grid = _coarse_grid(mask)
+    step, grid = coarse_grid(mask)
     down, across = _enlarging(grid[0], height), _enlarging(grid[1], width)
     fields = _fields(homography, (height, width), grid, step, flowing) @ across.T
     for rows, columns in patches(mask, 0):
         yield (rows, columns), *_texels(tile, *down[rows] @ fields[..., columns])
 
 
-def revealed(order: np.ndarray, strength: np.ndarray | float) -> np.ndarray:
+def reveal(order: np.ndarray, strength: np.ndarray | float) -> np.ndarray:
     """Return the alpha of texels at a strength from 0 to 1. Those whose order is 1 come first."""
     return ((order + strength * (1 + SOFTNESS) - 1) / SOFTNESS).clip(0, 1)
 
 
-def _coarse_grid(mask: np.ndarray) -> tuple[int, tuple[int, int]]:
+def coarse_grid(mask: np.ndarray) -> tuple[int, tuple[int, int]]:
     """Return the pixels of a cell, and the rows and columns of cells."""
     height, width = mask.shape
     step = max(1, max(height, width) // COARSE_SIDE)
     return step, (max(2, height // step), max(2, width // step))
-
-
-def _summed(picture: np.ndarray) -> np.ndarray:
-    return cv2.transform(picture.astype(np.uint16), np.ones((1, 3)))
-
-
-def _brightness(source: np.ndarray, mask: np.ndarray, step: int) -> float:
-    """Return the geometric mean of a region's brightness. Its shadows and shapes show through a tile relative to that."""
-    few = np.s_[:: 1 + step // 3, :: 1 + step // 3]
-    levels = np.log(_summed(source[few]) / np.float32(765) + 0.06)
-    return math.exp(np.average(levels, weights=mask[few] + 1e-9))
 
 
 @lru_cache(maxsize=4)
@@ -193,7 +138,7 @@ def _fields(
 ) -> np.ndarray:
     """Return, on a grid from the first pixel to the last, the position in tiles, the patch, and the tiles that a pixel spans."""
     rows, columns = (
-        np.linspace(0.5, length - 0.5, count) / size[0]
+        np.linspace(0.5, length - 0.5, count) / length
         for length, count in zip(size, grid, strict=True)
     )
     x, y = np.meshgrid(columns, rows)
@@ -216,11 +161,3 @@ def _wave(
     uv: np.ndarray, amplitude: float, along: float, across: float, phase: float
 ) -> np.ndarray:
     return amplitude * np.sin(math.tau * (along * uv[0] + across * uv[1] + phase))
-
-
-def _spill(mask: np.ndarray) -> np.ndarray:
-    """Spread a small mask smoothly over its surroundings, at most 1."""
-    side = 1 + 2 * max(1, round(SPILL * max(mask.shape) / 2))
-    for _ in range(3):
-        mask = cv2.blur(mask, (side, side), borderType=cv2.BORDER_REPLICATE)
-    return 1 - np.exp(-4 * mask)

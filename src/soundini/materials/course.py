@@ -9,9 +9,8 @@ from typing import NamedTuple
 import numpy as np
 
 from soundini.config.written import parse_envelope
-from soundini.cues.ripples import ripple_ages
 from soundini.cues.sheet import Cues
-from soundini.cues.strikes import lingering
+from soundini.cues.strikes import hit_ages, lingering
 from soundini.materials.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.timeline import presence
@@ -78,7 +77,7 @@ class MaterialCourse:
             speed * cues.times,
             strength,
             cover,
-            ripple_ages(driver, cues.times),
+            hit_ages(driver, cues.times),
         )
 
     def __getitem__(self, rows: slice | list[int]) -> MaterialCourse:

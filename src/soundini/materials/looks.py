@@ -56,6 +56,14 @@ STEADIED = 1.5
 """Seconds over which the sound is averaged for a material."""
 
 
+def is_water(look: Look) -> bool:
+    return "water" in look.parts
+
+
+def is_sky(look: Look) -> bool:
+    return look.parts[:1] == SKY
+
+
 @dataclass(frozen=True)
 class Flowing:
     """The motion of a material in one frame.

@@ -12,10 +12,11 @@ from soundini.materials.body import covers_figures
 from soundini.materials.course import MaterialCourse
 from soundini.materials.finishes import FINISHES
 from soundini.materials.looks import LOOKS, ShownLooks, class_shares
-from soundini.materials.painting import PaintedRegion, Painting
+from soundini.materials.painting import Painting
 from soundini.materials.shader import Material
 from soundini.materials.texture import Texture
 from soundini.models.ready import ready_material
+from soundini.placement.placement import Placements
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -27,7 +28,7 @@ def load_material(name: str) -> Material:
 
 
 def plan_ready(
-    recipe: Recipe, track: SoundTrack, cues: Cues, driver: AlignedSound, place: PaintedRegion
+    recipe: Recipe, track: SoundTrack, cues: Cues, driver: AlignedSound, placements: Placements
 ) -> Painting:
     """Plan to paint the material that the recipe's text names, or else those of the sound.
 
@@ -45,8 +46,8 @@ def plan_ready(
         materials={name: load_material(name) for name in course.names},
         name=main,
         look=shown.looks[main],
-        is_shaded=not ready_material(main).look or place.is_a(covers_figures),
-        place=place,
+        is_thing=covers_figures if ready_material(main).look else lambda *_: True,
+        placements=placements,
     )
 
 

@@ -21,13 +21,13 @@ from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.scene.camera import CameraPath
 from soundini.scene.figures import FigureTracker
+from soundini.scene.flow import inverse_flow
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import Mattes, MatteSource, matte_source
 from soundini.scene.outlines import FittedOutlines, SteadyOutlines
 from soundini.scene.shot import ShotFootage, pack_shots, unpack_shots
 from soundini.scene.stage import AS_FILMED, Stage
 from soundini.scene.store import StoredClip
-from soundini.scene.tracking import inverse_flow
 
 
 @dataclass(frozen=True, eq=False)

@@ -216,6 +216,15 @@ def agreement(off: np.ndarray, reach: float) -> np.ndarray:
     return 1 / (1 + np.square((np.real(off) ** 2 + np.imag(off) ** 2) / reach**2))
 
 
+def median_move(moves: np.ndarray, weights: np.ndarray) -> complex:
+    def of(values: np.ndarray) -> float:
+        order = values.argsort()
+        total = weights[order].cumsum()
+        return float(values[order[total.searchsorted(total[-1] / 2)]])
+
+    return complex(of(np.real(moves)), of(np.imag(moves)))
+
+
 def _likeness(weights: np.ndarray, found: np.ndarray) -> float:
     return float(weights @ found / (weights.sum() + 1e-3))
 

@@ -21,14 +21,14 @@ from soundini.base.resize import shrink
 from soundini.base.threads import one_thread, thread_count
 from soundini.models.config import EMBEDDED
 from soundini.scene.figures import Figure, FigureTracker, lowest_row
+from soundini.scene.flow import estimate_flow, inverse_flow
 from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
-from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.parts import FOREGROUND, PARTS, total_share
 from soundini.scene.propagation import Carried, Guesses, carry, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
-from soundini.scene.tracking import inverse_flow
 
 KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
@@ -83,6 +83,31 @@ class Mattes:
     def layers(self, picture: np.ndarray) -> Layers:
         """Enlarge them to their picture, which is in [0, 1] and of any size."""
         return Layers(self.parts, picture, self.figures, self.outlines)
+
+    def relabel(self, matte: np.ndarray, part: str) -> Mattes:
+        """Take all that a matte covers for one part, whatever the parser saw there."""
+
+        def inside(field: np.ndarray) -> np.ndarray:
+            return shrink(matte, field.shape[::-1])
+
+        def outlines(names: tuple[str, ...]) -> np.ndarray | None:
+            old = self.outlines and self.outlines(names)
+            if old is None:
+                return matte if part in names else None
+            return lerp(old, float(part in names), inside(old))
+
+        parts = self.parts * (1 - inside(self.parts[0]))
+        parts[PARTS.index(part)] += inside(parts[0])
+        figures = self.figures and tuple(
+            replace(each, alpha=each.alpha * (1 - inside(each.alpha))) for each in self.figures
+        )
+        return Mattes(parts, figures, self.outlines and outlines, self.flow)
+
+    def with_figure(self, alpha: np.ndarray) -> Mattes:
+        """Make an exact figure of a matte. It counts as an animal."""
+        mattes = self.relabel(alpha, "animal")
+        figure = Figure(0, alpha, lowest_row(alpha), exact_part="animal")
+        return replace(mattes, figures=(*(mattes.figures or ()), figure))
 
     def levelled(self, stage: Stage) -> Mattes:
         """Turn them as the picture is turned for drawing."""
@@ -277,11 +302,10 @@ def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
     window = box and roi_box(box, figures.shape, pad=0.15, min_size=32).within(figures.shape)
     flows = np.zeros((len(lights) - 1, *lights[0].shape, 2), np.float32)
     for flow, (before, light) in zip(flows, pairwise(lights), strict=True):
-        for halvings, part in ((1, np.s_[:, :]), (0, window)):
-            if part and not np.array_equal(before, light):
-                engine = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
-                engine.setFinestScale(halvings)
-                flow[part] = engine.calc(light[part].copy(), before[part].copy(), None)  # pyright: ignore[reportCallIssue, reportArgumentType]
+        if not np.array_equal(before, light):
+            flow[:] = estimate_flow(light, before, "coarse")
+            if window:
+                flow[window] = estimate_flow(light[window], before[window], "quick")
     return flows
 
 

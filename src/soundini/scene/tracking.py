@@ -12,9 +12,9 @@ import numpy as np
 
 from soundini.base.boxes import bounds
 from soundini.base.files import write_error
-from soundini.base.pixels import box_above, flow_ends, read
+from soundini.base.pixels import box_above, flow_ends
 from soundini.base.resize import size_within
-from soundini.base.threads import one_thread
+from soundini.scene.flow import estimate_flow, inverse_flow
 from soundini.scene.propagation import Carried, carry, propagate
 
 FLOW_SIDE = 640
@@ -28,31 +28,6 @@ _REACH = 0.25
 
 _MIN_REACH = 32
 """Its least width, in pixels."""
-
-_MIN_LIKENESS = 0.85
-"""Bhattacharyya's coefficient of two colour histograms from which a mask still covers the same object."""
-
-
-def dis_flow(here: np.ndarray, there: np.ndarray, *, rough: bool = False) -> np.ndarray:
-    """Compute where each pixel of ``here`` is in ``there``, by OpenCV's DIS.
-
-    Args:
-        rough: take half the time, for a flow that is blurred afterwards.
-    """
-    grey = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in (here, there)]
-    estimator = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
-    estimator.setFinestScale(0)  # the preset stops at half the size, which is too coarse for edges
-    if rough:
-        estimator.setPatchStride(4)
-        estimator.setGradientDescentIterations(8)
-        estimator.setVariationalRefinementIterations(3)
-    with one_thread():
-        return estimator.calc(grey[0], grey[1], np.zeros((*grey[0].shape, 2), np.float32))
-
-
-def inverse_flow(flow: np.ndarray) -> np.ndarray:
-    """Return the way back from where a flow ends, by a step of fixed-point iteration."""
-    return -read(flow, *flow_ends(-flow))
 
 
 def move_mask(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
@@ -87,7 +62,7 @@ def _motion_of(mask: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndar
     if core.sum() < 0.1 * area:
         core = solid
     spread = max(3.0, 0.08 * area**0.5)
-    found = dis_flow(here[near].copy(), there[near].copy())
+    found = estimate_flow(here[near].copy(), there[near].copy())
     weight = cv2.GaussianBlur(core, (0, 0), spread)
     smooth = cv2.GaussianBlur(found.astype(np.float32) * core[..., None], (0, 0), spread)
     motion[near] = smooth / np.maximum(weight, 1e-6)[..., None]
@@ -99,7 +74,6 @@ def track_masks(
     mask_at: Callable[[int], np.ndarray],
     frames: Iterable[np.ndarray],
     first: int = 0,
-    strayed: Callable[[int], None] | None = None,
 ) -> Iterator[np.ndarray]:
     """Make a mask for every frame of a shot from a few keyframes.
 
@@ -110,12 +84,10 @@ def track_masks(
     Args:
         keyframes: numbers of those of the frames that have a mask, at least one.
         frames: the frames from number ``first`` on.
-        strayed: called with the first frame in which the last keyframe's mask no longer covers the same colours.
     """
     last = max(keyframes)
     mask: np.ndarray | None = None
     previous: np.ndarray | None = None
-    held = np.zeros(0)
     with tempfile.TemporaryFile() as file:
         stretch = Reel(file)
         for number, frame in enumerate(map(_shrunk, frames), first):
@@ -127,29 +99,11 @@ def track_masks(
                 stretch = Reel(file)
                 stretch.append(frame)
                 mask = after
-                if strayed and number == last:
-                    held = _colours(mask, frame)
                 yield mask
             elif number > last and mask is not None and previous is not None:
                 mask = move_mask(mask, previous, frame)
-                if (
-                    strayed
-                    and np.sqrt(held * _colours(mask, frame)).sum() < _MIN_LIKENESS * held.sum()
-                ):
-                    strayed(number)
-                    strayed = None
                 yield mask
             previous = frame
-
-
-def _colours(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
-    """Return the histogram of the colours inside a mask. It is 0 if the mask is empty."""
-    inside = cv2.resize(mask, frame.shape[1::-1], interpolation=cv2.INTER_AREA) > 0.5
-    lab = cv2.cvtColor(frame, cv2.COLOR_RGB2LAB)
-    counts = cv2.calcHist(
-        [lab], [0, 1, 2], inside.astype(np.uint8), [6, 16, 16], [0, 256, 0, 256, 0, 256]
-    )
-    return counts / max(float(counts.sum()), 1.0)
 
 
 def _shrunk(frame: np.ndarray) -> np.ndarray:

@@ -350,7 +350,10 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
 
     @router.post("/regions", tags=["looking first"])
     def regions(owner: Owner, form: EditForm) -> tuple[str, ...]:
-        """Name the region that is chosen for a ``description`` in each frame of the part, if none is marked."""
+        """Name the region that is chosen for a ``description`` in each frame of the part, if none is marked.
+
+        A fire or an explosion that is generated has none, but a handle in ``POST /api/v1/marks``.
+        """
         return service.regions(owner, form)
 
     @router.post("/overlays", tags=["looking first"])

@@ -10,10 +10,11 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import fit_within
-from soundini.cues.layouts import shot_layouts
+from soundini.config.recipe import Recipe
 from soundini.effects.registry import all_effects
 from soundini.media.video import Video, VideoFrame
 from soundini.media.video_info import VideoInfo
+from soundini.placement.placement import Placements
 from soundini.request.part import FootageKey
 from soundini.scene.camera import JPEG, VIEW_SIDE, VIEW_STEP, CameraPath
 from soundini.scene.figures import FigureTracker
@@ -55,7 +56,7 @@ def reading(
         if done % _REPORTED_FRAMES == 0:
             yield _DECODED_SHARE * min(1, done / total)
     footage = reader.read(FLOW_SIDE)
-    layouts = shot_layouts(footage, list(all_effects().values()))
+    layouts = Placements(footage, Recipe()).layouts(list(all_effects().values()))
     for shot in footage.camera.shots:
         yield _DECODED_SHARE + (1 - _DECODED_SHARE) * shot.first / len(footage.frames)
         _ = layouts[shot.first]

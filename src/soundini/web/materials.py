@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
@@ -13,8 +14,10 @@ import numpy as np
 from soundini.base.files import write_whole
 from soundini.editing.edit import FileEdit
 from soundini.errors import ConfigError
-from soundini.models.ready import FOLDER
+from soundini.models.ready import FOLDER, ready_material
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
+from soundini.web.form import READY, EditForm
+from soundini.web.limits import MissingError
 
 if TYPE_CHECKING:
     from soundini.paper.sampling.textures import TextureSampler
@@ -64,3 +67,25 @@ def with_materials(edit: FileEdit, materials: Materials) -> FileEdit:
         kept = cast("TextureSampler", one.sampler).made_of(latents[0])
         passes[number] = replace(one, sampler=None, painting=replace(one.painting, materials=kept))
     return replace(edit, passes=tuple(passes))
+
+
+def find_material(
+    form: EditForm, folder_of: Callable[[str], Path], *, is_needed: bool
+) -> Path | None:
+    """Return the file of the material that the form of one sound names, given the folder of each job.
+
+    Raises:
+        SoundiniError: it names one that is gone, or has a description without one that ``is_needed``.
+    """
+    if form.description is None or not (form.material or is_needed):
+        return None
+    with suppress(MissingError):
+        is_ready = form.material == READY
+        path = (
+            ready_material(form.description).file
+            if is_ready
+            else folder_of(form.material) / MATERIAL
+        )
+        if path.is_file() and not form.generate:
+            return path
+    raise no_material()

@@ -24,14 +24,14 @@ from soundini.base.files import home_folder, take_lock, write_error
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
-from soundini.models.ready import find_ready, ready_material
+from soundini.models.ready import find_ready
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
 from soundini.request import mattes
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
 from soundini.web.downloads import SharedModel, refuse_while_installing
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
-from soundini.web.form import EXAMPLE, READY, EditForm, part_times, recipe_of, refuse_gaps
+from soundini.web.form import EXAMPLE, EditForm, part_times, recipe_of, refuse_gaps
 from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
 from soundini.web.pace import Pace
@@ -42,6 +42,7 @@ from soundini.web.views import Following, Heard, Marks, MatteChoice, Price, Vide
 if TYPE_CHECKING:
     from soundini.drawing.catalog import EffectEntry
     from soundini.editing.models import ModelCache
+    from soundini.editing.overview import Overview
     from soundini.hearing.listener import Listener
     from soundini.media.video_info import VideoInfo
     from soundini.models.pack import Pack
@@ -192,14 +193,19 @@ class EditService(JobResults):
                 )
 
     def regions(self, owner: str, form: EditForm) -> tuple[str, ...]:
-        """Name the region that is chosen for the description of a form in each frame of its part."""
+        """Name the region that is chosen for the description of a form in each frame of its part. A fire has a site instead."""
+        with self._overview(owner, form) as (overview, pack):
+            return () if form.generate and overview.name_effect(pack) else overview.regions(pack)
+
+    @contextmanager
+    def _overview(self, owner: str, form: EditForm) -> Iterator[tuple[Overview, Pack]]:
         from soundini.editing.overview import Overview
 
         refuse_gaps(form)
         self._materials(owner, form)
         with in_labels(self._labels(owner, form)):
             request = self.edit_request(owner, form.model_copy(update=_NOWHERE), self.folder)
-            return Overview.of(request).regions(self._open(request))
+            yield Overview.of(request), self._open(request)
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
@@ -369,6 +375,11 @@ class EditService(JobResults):
         """Return when the effect of a sound hits in an edit as it is played, and where it stands in frame ``form.at``."""
         if sound >= len(form.each):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
+        if (alone := form.each[sound]).generate:  # it will stand where the drawn effect does
+            with self._overview(owner, alone) as (overview, pack):
+                if not (name := overview.name_effect(pack)):
+                    return Marks()
+            form, sound = alone.model_copy(update=_UNDESCRIBED | {"effect": name}), 0
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
             return self._player.marks(played, sound, with_handle=handle)
         return Marks()
@@ -428,26 +439,17 @@ class EditService(JobResults):
         Args:
             of_all: whether every description needs one.
         """
-        from soundini.web.materials import MATERIAL, no_material
+        from soundini.web.materials import find_material
 
-        found: list[Path | None] = [None] * len(form.each)
+        def folder_of(job: str) -> Path:
+            return self.queue.find(owner, job).folder
+
         with about("description"):
             if form.needs_clip and self.clip.view().state != "ready":
                 raise ModelError(
                     "a description needs CLIP, which is not installed; download it first"
                 )
-            for number, alone in enumerate(form.each):
-                if alone.description is None or not (alone.material or of_all):
-                    continue
-                with suppress(MissingError):
-                    found[number] = (
-                        ready_material(alone.description).file
-                        if alone.material == READY
-                        else self.queue.find(owner, alone.material).folder / MATERIAL
-                    )
-                if (path := found[number]) is None or not path.is_file() or alone.generate:
-                    raise no_material()
-        return found
+            return [find_material(alone, folder_of, is_needed=of_all) for alone in form.each]
 
     def _files(self, owner: str, form: EditForm) -> dict[str, StoredFile]:
         return {name: self.uploads.find(owner, name) for name in form.files}

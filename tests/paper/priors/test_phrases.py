@@ -1,13 +1,13 @@
 """The prompt of a sound names what its region shows."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
 from soundini.config.recipe import SoundConfig
 from soundini.hearing.tagger import embedded_tagger
-from soundini.materials.painting import PaintedRegion
 from soundini.media.synthetic.sounds import crackle
 from soundini.paper.sampling.phrases import phrases_of
 from soundini.scene.parts import PARTS
@@ -38,7 +38,7 @@ def test_a_prompt_names_the_subject(heard, name, part, rows, wording):
     parts[PARTS.index(part), :rows] = parts[PARTS.index("ground"), rows:] = 1
     mask = np.zeros((40, 16), np.float32)
     mask[:20] = 1
-    place = PaintedRegion(False, False, lambda _: [(parts, mask)])
+    place = SimpleNamespace(samples=[(parts, mask)])
     frames = list(range(len(shares)))
     expected = wording.format(heard.table[name].phrases[0])
     assert phrases_of(track, frames, "", place)[0] == {expected: 1}

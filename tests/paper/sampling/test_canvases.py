@@ -8,7 +8,7 @@ import media_factory as make
 from paper_factory import paint_instead_of_sampling, waves
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
-from soundini.paper.compositing.surface import seamless
+from soundini.paper.compositing.tiles import remove_seam
 from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
 from soundini.scene.layers import Layers
@@ -188,7 +188,7 @@ def test_keyframes_from_noise_are_sampled_together_on_a_tile(pack):
 
 def test_a_tile_repeats_without_a_seam_or_a_mirror():
     picture = np.dstack([0.1 * waves(96, 0) + np.linspace(0.3, 0.7, 96, dtype=np.float32)] * 3)
-    tile = seamless(picture)[..., 0]
+    tile = remove_seam(picture)[..., 0]
     for lines in (tile, tile.T):
         steps = np.abs(np.diff(lines, axis=0, append=lines[:1])).mean(1)
         assert steps.max() < 2 * np.median(steps)

@@ -13,11 +13,12 @@ from soundini.base.boxes import Box, bounds
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.edit import run_passes
-from soundini.editing.passes import Region, plan_pass
+from soundini.editing.passes import plan_pass
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
 from soundini.media.sound import Sound
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.sampling.plan import Window
+from soundini.placement.region import Region
 from soundini.soundtrack.align import PlacedSound
 
 SIZE = (64, 96)

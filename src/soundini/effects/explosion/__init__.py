@@ -45,7 +45,7 @@ SHEEN = 0.085  # fraction of its light that even black ground throws back
 BLOOM = 0.65  # brightness of the halo around the fireball
 EXTENT = (1.4, 1.8)  # height and width of the cloud, relative to its size
 OVER = 20.0  # seconds after which nothing is left of it
-CROWD = 0.6  # fraction of the frame's width from which figures form a wall
+OUTLASTS = 0.8  # seconds in which a cloud thins out after the next burst
 PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
@@ -102,9 +102,7 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
         return
     canvas.amount = scene.amount**0.5
     burst = burst_of(scene)
-    row = burst.row if burst.row < scene.size[0] else 0
-    if not (scene.has_region or scene.thing or pointed(scene)):  # unasked, it covers nobody
-        row = min(row, scene.subject_foot)
+    row = scene.depth_of(burst.row)
     behind = scene.at_thing if scene.thing else scene.behind(row)
     burns = float(np.exp(-((age / BURNS) ** 1.5)))
     flash = float(np.exp(-age / FLASH))
@@ -117,9 +115,9 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     sheen = SHEEN * np.minimum(light, 4) * scene.coarse_parts("ground", "water")
     canvas.picture = _lit(scene, burst, light, color, scene.coarse(behind))
     canvas.light(sheen, color**1.6, amount=1)
-    visible = _beyond_crowd(scene, behind)
-    _draw_dust(scene, canvas, burst, visible, burns * color)
-    burning = _draw_cloud(canvas.picture, scene, burst, visible)
+    _draw_earlier(scene, canvas)
+    _draw_dust(scene, canvas, burst, behind, burns * color)
+    burning = _draw_cloud(canvas.picture, scene, burst, behind)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
     sparks = debris(scene, burst.row, burst.column, burst.size, count)
     canvas.light(sparks, recolor(SPARK, FIRE, settings.color), row=row, amount=1)
@@ -128,6 +126,19 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
     halo = lerp(np.square(LIGHT), np.array(GLARE), 0.1 + 0.9 * flash)
     canvas.light(glare, recolor(halo, FIRE, settings.color))
     canvas.shake(10 * settings.shake, fade=0.3)
+
+
+def _draw_earlier(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
+    """Let the cloud and the dust of the burst before go on rising, and thin out behind the new one."""
+    left = 1 - float(smoothstep(scene.moment.age, 0, OUTLASTS))
+    for moment in scene.moment.earlier[-1:]:
+        if left and moment.amounts and moment.amounts[1] and moment.age < OVER:
+            then = replace(scene, moment=moment, amount=moment.amounts[1])
+            burst = burst_of(then)
+            behind = scene.at_thing if scene.thing else scene.behind(scene.depth_of(burst.row))
+            visible = left * behind
+            _draw_dust(then, canvas, burst, visible, np.zeros(3))
+            _draw_cloud(canvas.picture, then, burst, visible)
 
 
 def _lit(
@@ -221,20 +232,6 @@ def _ground_near(scene: Scene, depth: float, moved: tuple[float, float]) -> tupl
     row += float((suits * (y - row)).sum()) / total
     column += float((suits * (x - column)).sum()) / total
     return row, column
-
-
-def _beyond_crowd(scene: Scene, behind: np.ndarray) -> np.ndarray:
-    """Hide the ground before a crowd too. The cloud would show below their feet."""
-    hidden = 1 - scene.coarse(behind)
-    across = np.ones((1, round(CROWD * hidden.shape[1]) | 1), np.uint8)
-    inner = cv2.erode(blur(hidden, 1), across, borderType=cv2.BORDER_CONSTANT, borderValue=(0,))
-    wall = cv2.dilate(inner, across) > 0.5
-    if not wall.any():
-        return behind
-    is_ground = scene.coarse_parts("ground", "water") > 0.2
-    below = (np.maximum.accumulate(wall, 0) & is_ground).astype(np.float32)
-    free = scene.enlarged(1 - smoothstep(blur(below, 1), 0.6, 1.0))
-    return behind * lerp(1, free, 1 - scene.close_up)  # one face can be as wide as a crowd
 
 
 def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.ndarray) -> np.ndarray:

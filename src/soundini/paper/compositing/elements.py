@@ -20,12 +20,15 @@ from soundini.base.pixels import (
     tint,
 )
 from soundini.base.seeds import Draws
+from soundini.drawing.backdrop import Backdrop
+from soundini.drawing.stream import Frame
+from soundini.effects.explosion import OUTLASTS, explosion
+from soundini.effects.fire import fire
+from soundini.effects.thunderstorm import thunderstorm
 from soundini.kit.exposure import bloom, lit_by
 from soundini.kit.layout import Spot
 from soundini.kit.scene import Scene, lattice, read_lattice
-from soundini.materials.painting import PaintedRegion
-from soundini.paper.compositing.backdrop import Backdrop
-from soundini.scene.parts import FOREGROUND, LIVING
+from soundini.placement.sites import Site
 
 GROWTH = 0.75
 """Exponent of the level in the height of flames."""
@@ -45,8 +48,6 @@ SMOKE = np.array([0.66, 0.62, 0.58], np.float32)
 """Factor on the grey of a plate. Smoke was sampled light, to be seen against black."""
 ELSEWHERE = 0.3
 """Leap of a fire's place, in frame heights, from which it is another fire."""
-OUTLASTS = 0.8
-"""Seconds in which a fire or a cloud fades once there is a new one."""
 SHINE = 9.0
 BLOOM = 0.5
 """Light on what is near, in multiples of its own, and the brightness of the halo."""
@@ -58,105 +59,122 @@ BOLT = 0.07
 FLASH = np.array([0.8, 0.85, 1.0], np.float32)
 
 
-@dataclass
-class PlateSite:
-    """A fire or a cloud, and where it is. Lengths are frame heights.
+@dataclass(frozen=True, eq=False)
+class PlateFrame(Backdrop):
+    """A backdrop with the state of the sound at its moment.
 
     Args:
-        camera: the shift of the scene when ``spot`` was found.
-        hidden_by: the kinds of figure that can stand in front of it.
-        size: relative to that of the spot.
+        seconds: for which what is shown has been moving.
+        level, held, peak, age: see :class:`~soundini.paper.sampling.dynamics.Dynamics`.
     """
 
-    spot: Spot
-    camera: np.ndarray
-    hidden_by: tuple[str, ...]
+    seconds: float
+    level: float
+    held: float
+    peak: float
+    age: float
+
+
+@dataclass(eq=False)
+class PlateSite:
+    """A fire or a cloud.
+
+    Args:
+        site: where it stands in ``frame``.
+        size: relative to that of the site.
+        number: tells it from others that show the same picture.
+    """
+
+    site: Site
+    frame: int
     picture: np.ndarray
     age: float
     size: float
     opacity: float = 1.0
+    number: int = 0
 
     def spot_at(self, at: Backdrop) -> Spot:
-        right, down = (at.cue.camera[0] - self.camera).tolist()
-        return replace(self.spot, row=self.spot.row + down, column=self.spot.column + right)
+        return at.spot_of(self.site)
 
 
 class PlateCompositor:
-    """Keeps flames or explosions in their places through successive frames.
+    """Keeps flames or explosions at their sites through successive frames.
 
     It arranges a plate as a :meth:`draft`, and shows what was sampled from that: premultiplied RGBA that fills :meth:`extent`.
     """
 
-    def __init__(self, place: PaintedRegion, *, bursts: bool) -> None:
-        self._place = place
+    def __init__(self, *, bursts: bool) -> None:
         self._bursts = bursts
-        self._sites: list[PlateSite] = []
+        self._burning: list[PlateSite] = []
+        self._fading: list[PlateSite] = []
+        self._count = 0
 
-    def shown(self, at: Backdrop, plate: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
-        """Return the scene of the next frame with a sampled picture in it, and where that may have changed it."""
+    def render(self, at: PlateFrame, plate: np.ndarray) -> Frame:
+        """Return the next frame with a sampled picture at each site."""
         scene = at.scene
         self.advance(at, plate)
         picture = scene.picture
-        for site in self._sites:
-            spot = site.spot_at(at)
-            layer = self._layer(at, site)
-            row = min(spot.row * scene.size[0], scene.subject_foot if self._bursts else math.inf)
-            hidden = scene.layers.hiding(row * (spot.row < 1), site.hidden_by)
-            picture = _with_layer(scene, picture, layer, hidden)
-        if self._place.spills:
-            return picture, None
-        return add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte), scene.matte
+        for each in (*self._fading, *self._burning[::-1]):
+            picture = _with_layer(scene, picture, self._layer(at, each), at.hiding(each.site))
+        if at.placement.spills:
+            return at.with_scene(picture, None)
+        picture = add_scaled(scale(picture, scene.matte), scene.picture, 1 - scene.matte)
+        return at.with_scene(picture, scene.matte)
 
-    def advance(self, at: Backdrop, plate: np.ndarray) -> PlateSite | None:
-        """Move on to the next frame, and return the newest site."""
+    def advance(self, at: PlateFrame, plate: np.ndarray) -> PlateSite | None:
+        """Move on to the next frame, and return the largest fire or the newest cloud."""
         seconds = float(at.cue.durations[0])
-        for site in self._sites:
-            site.age += seconds
-        for site in self._sites[:-1]:
-            site.opacity -= seconds / OUTLASTS
-        self._sites = [site for site in self._sites[:-1] if site.opacity > 0] + self._sites[-1:]
-        last = self._sites[-1] if self._sites else None
-        is_over = last is None or (self._bursts and at.age < last.age - 2 * seconds)
-        spot = self._spot(at) if is_over or not self._bursts else None
+        for each in (*self._fading, *self._burning):
+            each.age += seconds
+            if at.placement.spills:  # otherwise it has to stay in its mask, wherever that goes
+                each.site = at.placement.carry(each.site, each.frame, at.number)
+            each.frame = at.number
+        for each in self._fading:
+            each.opacity -= seconds / OUTLASTS
+        self._fading = [each for each in self._fading if each.opacity > 0]
         size = at.peak**0.5 if self._bursts else at.level**GROWTH
-        if spot and (is_over or not last or abs(spot.column - last.spot.column) > ELSEWHERE):
-            first = 0 if last and not self._bursts else size
-            hidden_by = self._hidden_by(at.scene, spot)
-            last = PlateSite(spot, at.cue.camera[0], hidden_by, plate, at.age, first)
-            self._sites.append(last)
-        elif spot and last:
-            old, new = (np.array(astuple(each)[:4]) for each in (last.spot, spot))
-            last.spot = Spot(*(old + (0.7, 0.7, 0.2, 0.2) * (new - old)).tolist())
-            last.camera = at.cue.camera[0]
-        if last:
-            last.picture = plate
-            last.size += (size - last.size) * -math.expm1(-seconds / KINDLING)
+        (self._follow_cloud if self._bursts else self._follow_fires)(at, plate, size)
+        for each in self._burning:
+            each.picture = plate
+            each.size += (size - each.size) * -math.expm1(-seconds / KINDLING)
             if self._bursts:
-                last.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
-        return last
+                each.opacity = float(smoothstep(at.held / max(at.peak, 1e-3), 0, 0.9))
+        return next(iter(self._burning), None)
 
-    def _spot(self, at: Backdrop) -> Spot | None:
-        """Return where the drawn effect would stand, or the bounds of the region if the user gave one."""
-        scene = at.scene
-        if self._place.spot:
-            whole = replace(scene, matte=np.ones_like(scene.matte))
-            name = "explosion" if self._bursts else "fire"
-            return self._place.spot(name, int(at.cue.frames[0]), whole)
-        if (box := box_above(scene.matte, 0.25 * float(scene.matte.max()))) is None:
-            return None
-        top, foot, left, right = np.ravel([(s.start, s.stop) for s in box]) / scene.size[0]
-        return Spot(foot, (left + right) / 2, 0.85 * (foot - top), right - left)
+    def _follow_fires(self, at: PlateFrame, plate: np.ndarray, size: float) -> None:
+        """Move each fire to the site that is nearest to it. A site without one kindles, and a fire without one fades."""
+        if not (sites := at.find_sites(fire)):
+            return
+        old, self._burning = self._burning, []
+        first = 0 if old else size
+        for site in sites:
+            nearest = min(old, key=lambda each: _distance(at, each.site, site), default=None)
+            if nearest and _distance(at, nearest.site, site) <= ELSEWHERE:
+                old.remove(nearest)
+                nearest.site = nearest.site.approach(site)
+                self._burning.append(nearest)
+            else:
+                self._kindle(at, site, plate, first)
+        self._fading += old
 
-    def _hidden_by(self, scene: Scene, spot: Spot) -> tuple[str, ...]:
-        """Name the figures that can stand in front. What burns does not."""
-        if not self._place.spot:
-            return scene.bystanders
-        rows, columns = (each / scene.size[0] for each in scene.coarse_grid)
-        near = np.hypot(rows - spot.row, columns - spot.column) < 0.05
-        burns = not self._bursts and (scene.coarse_parts("vehicle")[near] > 0.5).any()
-        return LIVING if burns else FOREGROUND
+    def _follow_cloud(self, at: PlateFrame, plate: np.ndarray, size: float) -> None:
+        """Burst at every hit, at one site after the other."""
+        cloud = next(iter(self._burning), None)
+        is_hit = cloud is None or at.age < cloud.age - 2 * float(at.cue.durations[0])
+        if (at.placement.spills and not is_hit) or not (sites := at.find_sites(explosion)):
+            return
+        if cloud and not is_hit:
+            nearest = min(sites, key=lambda site: _distance(at, cloud.site, site))
+            cloud.site = cloud.site.approach(nearest)
+        else:
+            self._fading, self._burning = self._fading + self._burning, []
+            self._kindle(at, sites[self._count % len(sites)], plate, size)
 
-    def extent(self, at: Backdrop, site: PlateSite) -> Spot:
+    def _kindle(self, at: PlateFrame, site: Site, plate: np.ndarray, size: float) -> None:
+        self._burning.append(PlateSite(site, at.number, plate, at.age, size, number=self._count))
+        self._count += 1
+
+    def extent(self, at: PlateFrame, site: PlateSite) -> Spot:
         """Return the rectangle around a site by the middle of its lower edge. It grows with the fire."""
         spot = site.spot_at(at)
         if self._bursts:
@@ -168,7 +186,7 @@ class PlateCompositor:
         width = 0.78 * spot.width * site.size**0.5 + min(0.45 * height, spot.width * site.size)
         return Spot(spot.row + 0.15 * height, spot.column, height, max(width, 0.4 * height))
 
-    def draft(self, at: Backdrop, site: PlateSite, rows: int) -> np.ndarray:
+    def draft(self, at: PlateFrame, site: PlateSite, rows: int) -> np.ndarray:
         """Arrange copies of a site's plate in its extent, as premultiplied RGBA of some height."""
         spot, extent = site.spot_at(at), self.extent(at, site)
         unit = max(extent.height, 1e-3)
@@ -179,21 +197,26 @@ class PlateCompositor:
             return draw_cloud(layer, at, site, inside, cloud_size(at, site, spot) / unit)
         return _draw_flames(layer, at, site, inside)
 
-    def _layer(self, at: Backdrop, site: PlateSite) -> np.ndarray:
+    def _layer(self, at: PlateFrame, site: PlateSite) -> np.ndarray:
         layer, extent = np.zeros((*at.scene.size, 4), np.float32), self.extent(at, site)
         if self._bursts:
             eddies = Eddies(at.seed, 0.5 * math.sqrt(site.age) + 0.1 * site.age, 0.05)
         else:
             layer[..., 3] = char_ground(at.scene, site.spot_at(at), site.size)
             aspect = max(1, float(extent.width / max(extent.height, 1e-3)))
-            eddies = Eddies(at.seed, LICKING * at.seconds, 0.17, 1.3 * aspect)
+            eddies = Eddies(at.seed + site.number, LICKING * at.seconds, 0.17, 1.3 * aspect)
+            extent = replace(extent, width=extent.width * (-1) ** site.number)
         exposure = 1.08 + self._bursts * math.exp(-site.age / 0.15)
         colours, alpha = site.picture[..., :3], site.picture[..., 3]
         lay_over(layer, np.dstack([overexpose(colours, exposure), alpha]), extent, eddies)
         return site.opacity * layer
 
 
-def _draw_flames(layer: np.ndarray, at: Backdrop, site: PlateSite, spot: Spot) -> np.ndarray:
+def _distance(at: Backdrop, one: Site, other: Site) -> float:
+    return abs(at.spot_of(one).column - at.spot_of(other).column)
+
+
+def _draw_flames(layer: np.ndarray, at: PlateFrame, site: PlateSite, spot: Spot) -> np.ndarray:
     """Draw a row of flames into premultiplied RGBA, and return that. Eddies rise through them."""
     plate = key_black(overexpose(site.picture, 1.15))
     count = 3 + 2 * min(round(1.2 * spot.width / spot.height), 6)
@@ -219,7 +242,7 @@ def char_ground(scene: Scene, spot: Spot, size: float) -> np.ndarray:
     return scene.enlarged(CHAR * smoothstep(mottled - away / max(size, 0.01), -0.5, 0.7))
 
 
-def cloud_size(at: Backdrop, site: PlateSite, spot: Spot) -> float:
+def cloud_size(at: PlateFrame, site: PlateSite, spot: Spot) -> float:
     """Return the height of an explosion, which bursts and then swells."""
     age = site.age + float(at.cue.durations[0]) / 2
     grown = -math.expm1(-age / BURSTING) * (0.7 + SWELLING * math.sqrt(age))
@@ -227,7 +250,7 @@ def cloud_size(at: Backdrop, site: PlateSite, spot: Spot) -> float:
 
 
 def draw_cloud(
-    layer: np.ndarray, at: Backdrop, site: PlateSite, spot: Spot, size: float
+    layer: np.ndarray, at: PlateFrame, site: PlateSite, spot: Spot, size: float
 ) -> np.ndarray:
     """Draw an explosion into premultiplied RGBA, and return that. Its head rises from its base."""
     age = site.age + float(at.cue.durations[0]) / 2
@@ -267,19 +290,28 @@ def overexpose(plate: np.ndarray, exposure: float) -> np.ndarray:
     return np.minimum(light + over * np.sqrt(plate), 1)
 
 
-def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: bool) -> np.ndarray:
-    """Let a bolt flash in the region of a picture just after a hit, each time in another place."""
+def add_bolt(at: PlateFrame, frame: Frame, plate: np.ndarray) -> Frame:
+    """Let a bolt flash in an edited frame just after a hit: where the drawn one would, or anywhere in the user's region."""
     scene = at.scene
     flash = float(smoothstep(at.peak, 0.2, 0.8)) * math.exp(-max(at.age - BOLT, 0) / BOLT)
     if flash < 0.03 or (box := box_above(scene.matte, 0.5)) is None:
-        return picture
+        return frame
     draws = Draws(at.seed, "bolt", round(10 * (float(at.cue.times[0]) - at.age)))
     room = np.cumsum(scene.matte[::4].sum(0) ** 2)
     column = float(room.searchsorted(room[-1] * draws.rng.uniform(0.2, 0.8))) / scene.size[0]
-    height = 1.25 * (box[0].stop - box[0].start) / scene.size[0]
-    width = height * draws.rng.choice((-0.8, 0.8))
+    top, foot, seen = box[0].start / scene.size[0], box[0].stop / scene.size[0], scene.matte
+    placement = at.placement
+    if not placement.region.is_given(placement.recipe.region):
+        site, *_ = at.find_sites(thunderstorm)
+        column = at.spot_of(site).column
+        if placement.point:
+            foot, seen = at.spot_of(site).row, 1 - at.hiding(site)
+    height = 1.25 * max(foot - top, 0.1)
+    size = thunderstorm.read_settings(placement.recipe.effect.settings).model_dump()["size"]
+    width = size * height * draws.rng.choice((-0.8, 0.8))
+    picture = np.multiply(at.stage.inside(frame.edited), np.float32(1 / 255))
     layer = np.zeros((*scene.size, 4), np.float32)
-    spot = Spot(box[0].stop / scene.size[0] + 0.05 * height, column, height, width)
+    spot = Spot(foot + 0.05 * height, column, height, width)
     lay_over(
         layer,
         key_black(tint(1.4 * grey(plate) ** 2, FLASH)),
@@ -289,11 +321,12 @@ def with_bolt(at: Backdrop, picture: np.ndarray, plate: np.ndarray, *, spills: b
     glow = scene.coarse(grey(layer[..., :3]))
     around = blur(glow, 0.2 * len(glow))
     lights = scene.enlarged(0.25 + 0.9 * around / (around.max() + 1e-6))
-    lights = flash * lights * (0.3 + 0.7 * scene.matte if spills else scene.matte)
+    lights = flash * lights * (0.3 + 0.7 * scene.matte if placement.spills else scene.matte)
     picture = picture + scale(picture * FLASH, lights) * (1 - picture)
     bolt = layer[..., :3] + tint(scene.enlarged(2 * bloom(glow)), FLASH)
-    screen(picture, scale(bolt, flash * scene.matte))
-    return picture
+    screen(picture, scale(bolt, flash * seen))
+    allowed = None if placement.spills else scene.matte
+    return replace(frame, edited=at.with_scene(picture, allowed).edited)
 
 
 @dataclass(frozen=True)

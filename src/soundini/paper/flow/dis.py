@@ -2,14 +2,13 @@
 
 import math
 
-import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from soundini.base.threads import one_thread
 from soundini.paper.flow.warp import resize_flow
+from soundini.scene.flow import estimate_flow
 
 _LUMA = (0.299, 0.587, 0.114)
 _MIN_SIDE = 64
@@ -33,14 +32,8 @@ class DISFlow:
         batch, _, height, width = frames_a.shape
         if batch == 0:
             return frames_a.new_zeros(0, 2, height, width)
-        greys_a = _greys(frames_a)
-        greys_b = _greys(frames_b)
-        with one_thread():
-            # a new engine for each pair, because engines have state and cannot be shared between threads
-            flows = [
-                cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM).calc(a, b, None)  # pyright: ignore[reportCallIssue, reportArgumentType]
-                for a, b in zip(greys_a, greys_b, strict=True)
-            ]
+        pairs = zip(_greys(frames_a), _greys(frames_b), strict=True)
+        flows = [estimate_flow(a, b, "medium") for a, b in pairs]
         flow = torch.from_numpy(np.stack(flows)).permute(0, 3, 1, 2).contiguous()
         return resize_flow(flow, (height, width)).to(frames_a)
 

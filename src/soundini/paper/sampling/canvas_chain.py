@@ -17,9 +17,12 @@ from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
-from soundini.paper.compositing.backdrop import Backdrop
-from soundini.paper.compositing.elements import PlateCompositor, with_bolt
-from soundini.paper.compositing.surface import TileCompositor
+from soundini.materials.canvas import Tile
+from soundini.materials.course import COVERED
+from soundini.materials.looks import is_sky, is_water
+from soundini.materials.surface import Tiling, render_surface
+from soundini.paper.compositing.elements import PlateCompositor, PlateFrame, add_bolt
+from soundini.paper.compositing.tiles import make_ripples, make_tile
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.sampling.blending import (
     BACKDROP_GUIDANCE,
@@ -27,6 +30,7 @@ from soundini.paper.sampling.blending import (
     surface_settings,
 )
 from soundini.paper.sampling.canvas_store import StoredCanvas
+from soundini.paper.sampling.chain import FULL_FROM
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
 from soundini.paper.sampling.paste import sharpened
 from soundini.paper.sampling.plan import Window
@@ -65,7 +69,7 @@ class CanvasChain:
 
     last: Tensor
     _origin: Tensor
-    _compositor: TileCompositor | PlateCompositor
+    _compositor: PlateCompositor
 
     def __init__(self, sampler: CanvasSampler, first: Window) -> None:
         self._sampler = sampler
@@ -75,6 +79,7 @@ class CanvasChain:
         self._bursts = sampler.bursts(first)
         self._second = sampler.second_phrase(first)
         self._bolt: np.ndarray | None = None
+        self._calm: Tile | None = None
         self._is_mended = "tint" in sampler.needs and not self._is_plate
         self._tint: Tensor | float = 0.0
         stride = sampler.pack.denoiser.stride
@@ -147,30 +152,40 @@ class CanvasChain:
             colour = self._sampler.palette.colours[self._first.stop - 1].to(sampled).view(3, 1, 1)
             self._tint = TINT * (colour - sampled[0].mean((1, 2), keepdim=True))
         if self._is_plate:
-            self._compositor = PlateCompositor(self._sampler.place, bursts=self._bursts)
-        else:
-            calm = second if self._second == CALM_WATER else None
-            self._compositor = TileCompositor(self._look, self._sampler.place, calm)
-            self._bolt = second if self._second == BOLT else None
+            self._compositor = PlateCompositor(bursts=self._bursts)
+        self._calm = make_ripples(second) if self._second == CALM_WATER else None
+        self._bolt = second if self._second == BOLT else None
 
-    def _backdrop(self, frame: Frame, row: int) -> Backdrop:
+    def _backdrop(self, frame: Frame, row: int) -> PlateFrame:
         sampler, now = self._sampler, self._sampler.dynamics[[row]]
         cue = sampler.cues[[row]]
         seconds = sampler.recipe.sampling.drift.speed * float(cue.times[0])
         figures = (float(each[0]) for each in (now.level, now.held, now.peak, now.age))
-        return Backdrop(frame, cue, sampler.recipe.seed, seconds, *figures, flowing=now.flowing[0])
+        return PlateFrame(
+            frame, cue, sampler.placements.of_frame(int(cue.frames[0])), seconds, *figures
+        )
 
-    def shown(self, frame: Frame, row: int, picture: Tensor) -> np.ndarray:
+    def render(self, frame: Frame, row: int, picture: Tensor) -> Frame:
         """Return a frame with a picture composited into it."""
-        sampler, at = self._sampler, self._backdrop(frame, row)
+        at = self._backdrop(frame, row)
         if not at.held:
-            return frame.source
+            return replace(frame, edited=frame.source)
+        if self._is_plate:
+            return self._compositor.render(at, to_array(picture))
         if self._is_mended:
             picture = sharpened(picture[0] + self._tint, torch.full_like(picture[0], -1))[None]
-        edited, allowed = self._compositor.shown(at, to_array(picture))
-        if self._bolt is not None:
-            edited = with_bolt(at, edited, self._bolt, spills=sampler.place.spills)
-        return at.framed(edited, allowed)
+        edited = render_surface(at, self._tiling(at, row, to_array(picture)))
+        return edited if self._bolt is None else add_bolt(at, edited, self._bolt)
+
+    def _tiling(self, at: PlateFrame, row: int, picture: np.ndarray) -> Tiling:
+        """Follow the loudness: quiet water is calm and a quiet sky light, while other surfaces cover less."""
+        look, flowing = self._look, self._sampler.dynamics.flowing[row]
+        is_fluid = is_water(look) or is_sky(look)
+        cover = at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED
+        if self._calm is None:
+            flowing = replace(flowing, ripple=flowing.ripple * (0.4 + 0.9 * at.level))
+        tile = make_tile(picture, is_surf=self._calm is not None)
+        return Tiling(tile, look, flowing, min(cover, 1), at.level, calm=self._calm)
 
     def _recipe(self, window: Window) -> Recipe:
         recipe = self._sampler.recipe_of(window)

@@ -19,14 +19,16 @@ from soundini.base.boxes import Box
 from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
+from soundini.effects.registry import builtin_effects
 from soundini.events import EditEvent
 from soundini.hearing.table import MOTIONS, Look
-from soundini.materials.painting import PaintedRegion
-from soundini.paper.compositing.surface import is_water
+from soundini.kit.effect import Effect
+from soundini.materials.looks import is_water
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.blending import blazes, stands
 from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER, CLOUDS, CanvasChain
 from soundini.paper.sampling.chain import ChainSampler
+from soundini.paper.sampling.dynamics import name_effect
 from soundini.paper.sampling.plan import Span, Window, at_hits, at_intervals
 from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
 from soundini.paper.sampling.stages import ANEW, CALM, MOVED
@@ -60,12 +62,11 @@ class CanvasSampler(ChainSampler):
 
     Args:
         steady: the target of each frame, whatever its loudness.
-        is_overlaid: see :func:`is_overlaid`.
+        is_overlaid: see :func:`is_overlaid`, for each frame.
     """
 
     steady: Tensor
-    place: PaintedRegion
-    is_overlaid: bool
+    is_overlaid: np.ndarray
 
     @staticmethod
     def needs_of(pack: ModelPack, recipe: Recipe, *, has_terms: bool) -> frozenset[str]:
@@ -92,7 +93,26 @@ class CanvasSampler(ChainSampler):
         return super().needs_mattes or any(map(self.canvas_of, self.windows))
 
     def picked(self, frames: list[int]) -> Self:
-        return replace(super().picked(frames), steady=self.steady[frames])
+        return replace(
+            super().picked(frames), steady=self.steady[frames], is_overlaid=self.is_overlaid[frames]
+        )
+
+    @property
+    def imitated(self) -> list[Effect]:
+        names = set()
+        for row, (kind, look) in enumerate(
+            zip(self.dynamics.kind, self.dynamics.look, strict=True)
+        ):
+            if (canvas := self._canvas_at(row)) == "plate":
+                names.add(name_effect(kind, look))
+            elif canvas and kind == "thunderstorm":
+                names.add("thunderstorm")
+        return [builtin_effects()[name] for name in sorted(names)]
+
+    @property
+    def shows_water(self) -> bool:
+        looks = enumerate(self.dynamics.look)
+        return any(is_water(look) and self._canvas_at(row) for row, look in looks)
 
     @property
     def shows_hits(self) -> bool:
@@ -101,7 +121,7 @@ class CanvasSampler(ChainSampler):
 
     def _is_keyed(self, row: int) -> bool:
         """Return whether a hit in a frame needs a keyframe."""
-        canvas = self._canvas_for(self.dynamics.look[row])
+        canvas = self._canvas_at(row)
         return not canvas or (canvas == "plate" and self.dynamics.kind[row] == "explosion")
 
     def _spans(self) -> Iterator[Span]:
@@ -115,7 +135,7 @@ class CanvasSampler(ChainSampler):
 
     @cached_property
     def _has_only_tiles(self) -> bool:
-        return self.is_warm and set(map(self._canvas_for, self.dynamics.look)) == {"tile"}
+        return self.is_warm and set(map(self._canvas_at, range(len(self.cues)))) == {"tile"}
 
     @property
     def _is_regular(self) -> bool:
@@ -126,14 +146,19 @@ class CanvasSampler(ChainSampler):
         return self.canvas_of(window) or "frame"
 
     def canvas_of(self, window: Window) -> Canvas | None:
-        return self._canvas_for(self.dynamics.look[window.stop - 1])
+        return self._canvas_at(window.stop - 1)
 
-    def _canvas_for(self, look: Look) -> Canvas | None:
+    def _canvas_at(self, row: int) -> Canvas | None:
+        look, is_overlaid, region = (
+            self.dynamics.look[row],
+            self.is_overlaid[row],
+            self.placements.region,
+        )
         if self.recipe.region.fill is True and "tile" in self.needs:
             return "tile"
         if blazes(look) and "plate" in self.needs:
-            return "plate" if self.place.spot or not self.is_overlaid else None
-        return "tile" if "tile" in self.needs and not (self.is_overlaid or stands(look)) else None
+            return "plate" if (region.chosen and not region.is_object) or not is_overlaid else None
+        return "tile" if "tile" in self.needs and not (is_overlaid or stands(look)) else None
 
     def second_phrase(self, window: Window) -> str:
         """Describe the picture that is sampled beside the first keyframe of a tile, if any."""
@@ -270,12 +295,12 @@ class CanvasSampler(ChainSampler):
             pictures = yield from chain.pictures(replace(batch, shared=shared), steps)
             frames = list(batch.frames)
             for i in range(shared, len(pictures)):
-                edited = chain.shown(frames[i], window.start + i, pictures[i])
+                new = chain.render(frames[i], window.start + i, pictures[i])
                 if fading:
-                    old = fading.shown(frames[i], window.start + i, fading.last)
+                    old = fading.render(frames[i], window.start + i, fading.last).edited
                     share = i / (len(frames) - 1)
-                    edited = cv2.addWeighted(edited, share, old, 1 - share, 0)
-                frames[i] = replace(frames[i], edited=edited)
+                    new = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
+                frames[i] = new
             return frames
 
         return edit

@@ -22,7 +22,6 @@ from soundini.events import EditEvent
 from soundini.hearing.table import Look
 from soundini.kit.compose import FULL_MASK
 from soundini.kit.scene import brightness_of
-from soundini.paper.compositing.surface import FULL_FROM
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs
 from soundini.paper.flow.paths import keyframe_pairs, path, region_motion
@@ -57,10 +56,12 @@ from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, Window
 from soundini.paper.sampling.stages import ANEW, LEAP
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
+from soundini.placement.placement import Placements
 from soundini.scene.parts import FOREGROUND, total_share
 
+FULL_FROM = 0.1
 OPAQUE_FROM = 0.3
-"""Level below which an edit fades out, if only guidance follows the loudness."""
+"""Level below which an edit fades out, and the same if only guidance follows the loudness."""
 LOUD = 0.85
 """Level from which a picture is shown as it was sampled."""
 LATENT_OVERLAY = 0.75
@@ -83,9 +84,6 @@ class ChainSampler(Sampler):
     Args:
         heard: the class of sound that is shown most; empty if words say what to show.
         needs: those of :attr:`~soundini.Prior.needs` that this edit meets.
-        is_outlined: whether the region ends where something in the scene does. Otherwise guidance fades towards its rim, and
-            the prior chooses an outline.
-        is_thing: whether the region is an object.
         bounds: of the mask in each frame, once it is planned.
     """
 
@@ -93,9 +91,17 @@ class ChainSampler(Sampler):
     heard: str
     palette: Palette
     needs: frozenset[str]
-    is_outlined: bool
-    is_thing: bool
+    placements: Placements
     bounds: Sequence[Box | None] = ()
+
+    @property
+    def is_thing(self) -> bool:
+        return self.placements.region.is_object
+
+    @property
+    def is_outlined(self) -> bool:
+        """Whether the region ends where something in the scene does. Otherwise guidance fades towards its rim."""
+        return self.placements.shots[0].spills or not self.recipe.region.feather
 
     @property
     def look(self) -> str:

@@ -1,19 +1,22 @@
 """Choose the sampler of a pass, by its models and its method."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from soundini.base.boxes import Box
+import numpy as np
+
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
+from soundini.effects.registry import builtin_effects
+from soundini.kit.effect import Effect
 from soundini.materials.course import last_heard
-from soundini.materials.painting import PaintedRegion, Painting
+from soundini.materials.painting import Painting
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.canvases import is_overlaid
 from soundini.paper.sampling.chain import ChainSampler
-from soundini.paper.sampling.dynamics import Dynamics
+from soundini.paper.sampling.dynamics import Dynamics, name_kinds
 from soundini.paper.sampling.fires import FireSampler
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.methods import refines
@@ -29,6 +32,7 @@ from soundini.paper.sampling.targets import (
 )
 from soundini.paper.sampling.textures import plan_textures
 from soundini.paper.sampling.window import OwnTerm
+from soundini.placement.placement import Placements
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -37,33 +41,32 @@ def plan_sampling(
     pack: ModelPack,
     recipe: Recipe,
     track: SoundTrack,
-    cues: Cues,
-    bounds: Sequence[Box | None],
-    frame_size: tuple[int, int],
+    write_cues: Callable[[Sequence[Effect]], Cues],
+    placements: Placements,
     *,
-    place: PaintedRegion,
     driver: AlignedSound,
     terms: tuple[OwnTerm, ...] = (),
 ) -> tuple[Sampler, Painting | None]:
     """Embed the sound and plan the windows. If only textures are sampled, also plan how they are painted.
 
     Args:
-        bounds: of the mask in each frame.
+        write_cues: returns the cue sheet, with the hits of some effects.
         driver: the sound that sets the strength and the hits.
 
     Raises:
         SoundiniError: the models cannot do what the recipe asks for.
     """
+    cues, bounds = write_cues(()), placements.region.bounds
     common = {
         "pack": pack,
         "recipe": recipe,
         "cues": cues,
-        "frame_size": frame_size,
+        "frame_size": placements.region.frame_size,
         "terms": terms,
     }
     check_settings(pack, recipe)
     words = recipe.guidance.words
-    named = place if pack.denoiser.is_latent else None
+    named = placements.first if pack.denoiser.is_latent else None
     common["phrases"] = phrases_of(track, cues.frames.tolist(), words, named)
     # In a chain, words take the place of the sound, so the encoder has to read them.
     is_chained = recipe.window.chained and (pack.reads_texts or not words)
@@ -75,18 +78,19 @@ def plan_sampling(
             return FinishingSampler(embeds=embeds, **common).planned(recipe, bounds), None
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
     if paints(pack) and recipe.method in ("auto", "soundini"):
-        sampler, painting = plan_textures(track, driver, place, **common)
+        sampler, painting = plan_textures(track, driver, placements, **common)
         return sampler.planned(recipe, bounds), painting
     if paints(pack):
         embeds = pack.looks.targets(embed_looks(track, pack, words)[0])
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
-    return _chain(track, place, driver, **common).planned(recipe, bounds), None
+    return _chain(track, placements, driver, write_cues, **common).planned(recipe, bounds), None
 
 
 def _chain(
     track: SoundTrack,
-    place: PaintedRegion,
+    placements: Placements,
     driver: AlignedSound,
+    write_cues: Callable[[Sequence[Effect]], Cues],
     *,
     pack: ModelPack,
     recipe: Recipe,
@@ -110,7 +114,16 @@ def _chain(
     if has_canvases:  # they outlast a pause, which is no other sound
         heard = last_heard(cues.strength)
         embeds, shown = embeds[heard], replace(shown, shares=shown.shares[heard])
-    dynamics = Dynamics.of(cues, driver, shown, recipe.sampling.drift.speed, words)
+    kinds = name_kinds(shown, words)
+    shots = placements.shots
+    striking = [name for name in ("explosion", "thunderstorm") if name in kinds]
+    # The windows of stored jobs were planned by other hits, and by the first shot.
+    if recipe.effect.look < 5:
+        striking, shots = [], [placements.first] * len(shots)
+    overlaid = [has_canvases and each.is_a(is_overlaid) for each in shots]
+    if striking:
+        cues = write_cues([builtin_effects()[name] for name in striking])
+    dynamics = Dynamics.of(cues, driver, shown, kinds, recipe.sampling.drift.speed, striking)
     steady = targets = embeds
     if pack.has_looks:
         steady = pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
@@ -128,9 +141,7 @@ def _chain(
         if pack.has_looks
         else Palette.plain(dynamics.look.tolist()),
         needs=needs,
-        place=place,
-        is_outlined=place.spills or not recipe.region.feather,
-        is_thing=place.is_thing,
-        is_overlaid=has_canvases and place.is_a(is_overlaid),
+        placements=placements,
+        is_overlaid=np.repeat(overlaid, [len(each.frames) for each in placements.shots]),
         **common,
     )

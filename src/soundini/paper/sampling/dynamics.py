@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass, fields
 
 import numpy as np
 
 from soundini.base.pixels import smoothstep
-from soundini.cues.ripples import ripple_ages
 from soundini.cues.sheet import Cues
-from soundini.cues.strikes import FULL_AFTER
-from soundini.hearing.table import SAMPLED, Look, SoundClass
+from soundini.cues.strikes import FULL_AFTER, NOT_YET, hit_ages
+from soundini.hearing.table import MOTIONS, SAMPLED, Look, SoundClass
 from soundini.materials.course import held_strength
 from soundini.materials.looks import ShownLooks
 from soundini.soundtrack.align import AlignedSound
@@ -21,7 +21,7 @@ FAINT = 0.05
 """Strength up to which a sound has not begun."""
 LEAST_RISE = 0.2
 RISE_TIME = 0.3
-"""An onset is a hit if the strength rises so much in so many seconds. The crackles of a steady fire are none."""
+"""Of a sound that does not strike, an onset counts if the strength rises so much in so many seconds. Crackles do not."""
 COOLING = (0.1, 1.1)
 """Seconds after a hit between which an explosion turns to smoke, while the sound is at about half of its peak."""
 _EVENTS = {"flames": "explosion", "clouds": "thunderstorm"}
@@ -60,17 +60,32 @@ class Dynamics:
 
     @classmethod
     def of(
-        cls, cues: Cues, driver: AlignedSound, shown: ShownLooks, speed: float, words: str = ""
+        cls,
+        cues: Cues,
+        driver: AlignedSound,
+        shown: ShownLooks,
+        kinds: np.ndarray,
+        speed: float,
+        striking: Sequence[str] = (),
     ) -> Dynamics:
+        """Follow a sound.
+
+        Args:
+            kinds: see :func:`name_kinds`.
+            striking: the kinds whose hits the cue sheet holds.
+        """
         starts = cues.times - cues.times[0]
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
         peaks = np.array([cues.strength[i:end].max() for i, end in enumerate(ends)])
-        is_hit = np.diff(ripple_ages(driver, cues.times), prepend=0) < 0
+        is_hit = np.diff(hit_ages(driver, cues.times), prepend=0) < 0
         if driver.given_times is None and not driver.follows_beat:
             is_hit &= peaks - np.interp(starts - RISE_TIME, starts, cues.strength) >= LEAST_RISE
         first = int(np.argmax(cues.strength > FAINT))
         is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
-        level = cues.strength.copy()
+        strikes = np.isin(kinds, striking)
+        is_hit = np.where(strikes, np.diff(cues.ages, prepend=0) < 0, is_hit)
+        waits = strikes & (cues.ages >= NOT_YET)
+        level = cues.strength * ~(waits & (kinds == "explosion"))
         for row in (0, *np.flatnonzero(is_hit)):
             attack = slice(row, ends[row])
             level[attack] = np.where(level[attack] > FAINT, peaks[attack], level[attack])
@@ -79,22 +94,21 @@ class Dynamics:
         travel = np.array([each.travel for each in flowing])
         most = shown.shares.argmax(1)
         looks = np.array(list(shown.looks.values()), object)
-        kinds = np.array([_kind_of(name, look, words) for name, look in shown.looks.items()])
-        begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT))
+        begins = is_hit | (np.diff(held > FAINT, prepend=False) & (held > FAINT) & ~strikes)
         runs = np.split(np.array([starts, level]), np.flatnonzero(begins[1:]) + 1, 1)
         age, peak, smoke = np.concatenate([_since_hit(*run) for run in runs], 1)
         return cls(
             level,
             held,
             is_hit,
-            age,
+            np.where(strikes, cues.ages, age),
             peak,
             smoke,
             flowing,
             travel,
             cues.camera,
             looks[most],
-            kinds[most],
+            kinds,
         )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
@@ -111,6 +125,19 @@ def _since_hit(times: np.ndarray, level: np.ndarray) -> np.ndarray:
     peak = np.maximum.accumulate(level)
     cooled = np.cumsum(np.diff(times, prepend=times[0]) * (1.6 - level / np.maximum(peak, 1e-3)))
     return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
+
+
+def name_kinds(shown: ShownLooks, words: str) -> np.ndarray:
+    """Return :attr:`Dynamics.kind` of each frame."""
+    kinds = np.array([_kind_of(name, look, words) for name, look in shown.looks.items()])
+    return kinds[shown.shares.argmax(1)]
+
+
+def name_effect(kind: str, look: Look) -> str:
+    """Name the effect at whose site a kind of sound is shown on a plate; empty if it fills a region."""
+    if look.motion is not MOTIONS["blaze"]:
+        return ""
+    return "explosion" if kind == "explosion" else "fire"
 
 
 def _kind_of(name: str, look: Look, words: str) -> str:

@@ -22,9 +22,7 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.events import EditEvent
 from soundini.kit.compose import FULL_MASK
-from soundini.kit.layout import Spot
-from soundini.paper.compositing.backdrop import Backdrop
-from soundini.paper.compositing.elements import PlateCompositor, PlateSite
+from soundini.paper.compositing.elements import PlateCompositor, PlateFrame, PlateSite
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.paths import keyframe_pairs
 from soundini.paper.flow.warp import warp
@@ -38,6 +36,7 @@ from soundini.paper.sampling.plan import Window, edit_size
 from soundini.paper.sampling.sampler import Steps, WindowFrames
 from soundini.paper.sampling.stages import ANEW, MOVED
 from soundini.paper.sampling.window import OwnTerm, WindowInputs
+from soundini.placement.sites import Site
 
 DRAFT_SIZE = 0.55
 DRAFT_STEPS = 0.64
@@ -123,7 +122,7 @@ class _FireChain(CanvasChain):
 
     def _begin(self, sampled: Tensor) -> None:
         super()._begin(sampled)
-        self._scout = PlateCompositor(self._sampler.place, bursts=self._bursts)
+        self._scout = PlateCompositor(bursts=self._bursts)
 
     def pictures(
         self, batch: WindowFrames, steps: Steps
@@ -162,7 +161,7 @@ class _FireChain(CanvasChain):
         """Return the targets of the plate. After a cut it may begin in smoke, but it also serves the next hit."""
         return self._sampler.variant(FIREBALL, rows) if self._bursts else super()._targets(rows)
 
-    def _find(self, batch: WindowFrames, rows: list[int]) -> tuple[Backdrop, PlateSite] | None:
+    def _find(self, batch: WindowFrames, rows: list[int]) -> tuple[PlateFrame, PlateSite] | None:
         """Follow the fire through a window, and return it as it is to be sampled in the keyframe."""
         found, start = None, batch.window.start
         smoke = float(self._sampler.dynamics.smoke[rows].sum()) * self._bursts
@@ -172,14 +171,12 @@ class _FireChain(CanvasChain):
             site = self._scout.advance(at, plate) if at.held and i >= batch.shared else None
             if start + i in rows:
                 # A fire that has no place in this frame may get one before the next keyframe.
-                site = site or PlateSite(
-                    Spot(0.9, 0.5, 0.5, 0.5), at.cue.camera[0], (), plate, 0, 1
-                )
+                site = site or PlateSite(Site(0.3, 0.9, 0.3, 0.5, 0.9), at.number, plate, 0, 1)
                 size, age = max(site.size, SMALLEST), max(site.age, YOUNGEST)
                 found = at, replace(site, size=size, age=age, opacity=1.0)
         return found
 
-    def _crop(self, at: Backdrop, site: PlateSite) -> tuple[Tensor, Tensor]:
+    def _crop(self, at: PlateFrame, site: PlateSite) -> tuple[Tensor, Tensor]:
         """Return the frame around a fire at the model's size, and the composite of the plate as a cut-out in [0, 1]."""
         sampler, picture = self._sampler, at.stage.inside(at.frame.source)
         extent = self._scout.extent(at, site)

@@ -2,10 +2,10 @@
 
 from soundini.base.resize import shrink
 from soundini.materials.looks import class_shares
-from soundini.materials.painting import PaintedRegion
 from soundini.paper.diffusion.prior import Phrases
 from soundini.paper.joint.phrases import SMALLEST_SHARE
 from soundini.paper.sampling.blending import stands
+from soundini.placement.placement import Placement
 from soundini.scene.parts import PARTS
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -13,7 +13,7 @@ _SUBJECTS = {"person": "a person", "animal": "an animal", "vehicle": "a vehicle"
 
 
 def phrases_of(
-    track: SoundTrack, frames: list[int], words: str, place: PaintedRegion | None = None
+    track: SoundTrack, frames: list[int], words: str, place: Placement | None = None
 ) -> dict[int, Phrases]:
     """Return the phrases of each frame by its index in the video: the user's words, or what is heard and what ``place`` shows."""
     if words:
@@ -33,11 +33,11 @@ def phrases_of(
     return phrases
 
 
-def _wording(track: SoundTrack, place: PaintedRegion) -> str:
+def _wording(track: SoundTrack, place: Placement) -> str:
     """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
-    if (glimpse := next(iter(place.glimpses(None)), None)) is None:
+    if not place.samples:
         return "{}"
-    parts, mask = glimpse
+    parts, mask = place.samples[0]
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))
     shares = (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6)
     subject = max(_SUBJECTS, key=lambda name: shares[PARTS.index(name)])

@@ -19,6 +19,7 @@ from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame, Stream, take
 from soundini.events import EditEvent, FitStepDone, StepDone
+from soundini.kit.effect import Effect
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.finite import check_steps
@@ -86,6 +87,16 @@ class Sampler(ABC):
 
     @property
     def needs_mattes(self) -> bool:
+        return False
+
+    @property
+    def imitated(self) -> list[Effect]:
+        """The effects at whose sites, and with whose hits, it shows what it samples."""
+        return []
+
+    @property
+    def shows_water(self) -> bool:
+        """Whether it lays water in which figures wade."""
         return False
 
     @property

@@ -11,8 +11,7 @@ from torch import Tensor, nn
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, SoundClass, read_table
 from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
-from soundini.materials.looks import LOOKS, ShownLooks, class_shares, steadied
-from soundini.paper.compositing.surface import is_water
+from soundini.materials.looks import LOOKS, ShownLooks, class_shares, is_water, steadied
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
 from soundini.paper.joint.protocol import (
     JointSpace,

@@ -17,7 +17,7 @@ from soundini.drawing.stream import Frame
 from soundini.events import EditEvent
 from soundini.materials.body import outlines_thing
 from soundini.materials.course import MaterialCourse
-from soundini.materials.painting import PaintedRegion, Painting
+from soundini.materials.painting import Painting
 from soundini.materials.shader import Finish, Material
 from soundini.materials.texture import Texture
 from soundini.paper.flow.pairs import FlowPairs
@@ -30,6 +30,7 @@ from soundini.paper.sampling.stages import MAX_VIEWS
 from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
 from soundini.paper.sampling.targets import embed_looks
 from soundini.paper.sampling.window import WindowInputs
+from soundini.placement.placement import Placements
 from soundini.soundtrack.align import AlignedSound
 from soundini.soundtrack.hearing import SoundTrack
 
@@ -140,7 +141,7 @@ class TextureSampler(Sampler):
 def plan_textures(
     track: SoundTrack,
     driver: AlignedSound,
-    place: PaintedRegion,
+    placements: Placements,
     *,
     pack: ModelPack,
     recipe: Recipe,
@@ -154,7 +155,7 @@ def plan_textures(
     """
     looks, words = pack.looks, recipe.guidance.words
     embeds, shown = embed_looks(track, pack, words)
-    is_shaded = place.is_a(outlines_thing)
+    is_shaded = placements.first.is_a(outlines_thing)
     substances = [words or look.thing or look.phrases[0] for look in shown.looks.values()]
     substances = [substances[column] for column in shown.shares.argmax(1)]
     spans = within_shots(cues.shot_borders, recipe.window)
@@ -179,8 +180,8 @@ def plan_textures(
         materials={},
         name=(words or look.thing or look.phrases[0]) if is_shaded else main,
         look=look,
-        is_shaded=is_shaded,
-        place=place,
+        is_thing=outlines_thing,
+        placements=placements,
     )
     sampler = TextureSampler(
         pack=pack,

@@ -8,8 +8,8 @@ import numpy as np
 from soundini.base.boxes import Box, bounds, roi_box
 from soundini.base.pixels import flow_ends, read
 from soundini.base.resize import shrink
+from soundini.scene.flow import estimate_flow
 from soundini.scene.propagation import Carried
-from soundini.scene.tracking import dis_flow
 
 SURE = 8.0
 """Limit of the logits, in both directions."""
@@ -138,7 +138,7 @@ class Step:
 
 
 def _flow(logits: np.ndarray, here: np.ndarray, there: np.ndarray) -> np.ndarray:
-    flow = dis_flow(there, here)
+    flow = estimate_flow(there, here)
     difference = _difference(here, there, flow)
     # What the object uncovers has no true flow, and would take its logits. With the object's own motion it leaves no trail.
     is_inside = read(logits, *flow_ends(flow)) > 0

@@ -5,7 +5,7 @@ import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
-import { isPlayed, wholeForm } from "./layers.js";
+import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { finer } from "./objects.js";
 import { watchReading } from "./reading.js";
 import { source } from "./stage.js";
@@ -24,10 +24,11 @@ const ask = debounce(async (mine) => {
   if (asking !== mine) return;
   if (isStarting()) return ask(mine); // the server would follow a mask through the video before it draws
   const isDrawn = (row) => isPlayed(row) && !row.generate;
-  const sound = draft.others.slice(0, draft.row).filter(isDrawn).length;
+  const counts = draft.generate ? (row) => row.generate && isWanted(row) : isDrawn;
+  const sound = draft.others.slice(0, draft.row).filter(counts).length;
   const asked = new URLSearchParams({ sound, handle: source.paused, draft: true });
   // Playing reports what is wrong.
-  const marks = await wholeForm("all", {}, isDrawn)
+  const marks = await wholeForm("all", {}, counts)
     .then((form) => post(`/marks?${asked}`, form, mine.signal))
     .catch(orElse(NONE));
   if (asking !== mine) return;
@@ -37,7 +38,7 @@ const ask = debounce(async (mine) => {
 const refresh = () => {
   asking?.abort();
   asking = null;
-  const hasEffect = facts() && isPlayed(draft) && draft.description === null;
+  const hasEffect = facts() && (draft.generate ? isWanted(draft) : isPlayed(draft) && draft.description === null);
   const about = String([draft.video?.id, draft.sound?.label, draft.heardAs, draft.row]);
   if (!hasEffect || about !== shownOf) show(NONE);
   shownOf = about;

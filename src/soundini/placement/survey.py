@@ -1,11 +1,11 @@
-"""The layout of each frame: chosen once for its shot, carried along with the camera, and stored as plain arrays."""
+"""Survey a shot once for all its edits: its horizon, the motion of its ground, and the sites that effects choose."""
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import cache, cached_property
+from functools import cached_property
 from threading import Lock
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -14,15 +14,11 @@ import cv2
 import numpy as np
 
 from soundini.base.resize import shrink
-from soundini.config.pointing import Point, parse_place
-from soundini.effects.registry import all_effects
 from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, UNSEEN_GROUND, vanishing_row, vanishing_shift
-from soundini.kit.layout import SceneMap, Shot, ShotLayout, Spot, View
-from soundini.kit.scene import Scene
+from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
-from soundini.scene.footage import Footage
-from soundini.scene.matching import agreement
+from soundini.scene.matching import agreement, median_move
 from soundini.scene.mattes import MatteSource
 from soundini.scene.parts import FOREGROUND, PARTS
 from soundini.scene.shot import ShotFootage
@@ -54,156 +50,26 @@ MOST_RISE = 0.15
 LOWEST_LOOK = 0.1
 """Fraction of a shot's frames in which the camera looks lower than where water in front has its place."""
 
-SpotFinder = Callable[[str, int, Scene], Spot | None]
+Track = list[tuple[float, float, float]]
+"""Row, column and scale of a point on the stage in each frame of a shot."""
 
-_SURVEYS: WeakKeyDictionary[ShotFootage, _Survey] = WeakKeyDictionary()
+_SURVEYS: WeakKeyDictionary[ShotFootage, Survey] = WeakKeyDictionary()
 """What was found in each shot, for as long as the shot is kept."""
 
 
-def needs_layout(effects: Sequence[Effect], place: str) -> bool:
-    return any("layout" in effect.needs or (effect.spot and place) for effect in effects)
+def survey_shot(shot: ShotFootage, mattes: MatteSource) -> Survey:
+    """Return the survey of a shot. Nothing is parsed before it is needed, and nothing twice."""
+    return _SURVEYS.setdefault(shot, Survey(shot.level, mattes))
 
 
-def shot_layouts(
-    footage: Footage, effects: Sequence[Effect], place: str = ""
-) -> Sequence[ShotLayout]:
-    """Return the layout of each frame with the sites of some effects, or none if no effect needs it.
-
-    A shot is parsed when one of its frames is first needed, and not again for other effects or points.
-
-    Args:
-        place: see ``effect.place``. A point outside these frames is taken for the nearest one, unless that shot has its own.
-    """
-    if not needs_layout(effects, place):
-        return ()
-    count = len(footage.frames)
-    points = parse_place(place)
-    timed = [(p.frame_in(footage.frames, footage.times), p) for p in points if p.moment is not None]
-    timed.sort(key=lambda item: 0 <= item[0] < count)
-    nearest = [(min(max(frame, 0), count - 1), point) for frame, point in timed]
-    everywhere = [(None, point) for point in points if point.moment is None]
-    return _Layouts(footage, effects, [*everywhere, *nearest])
+def pick_views(shot: ShotFootage) -> list[int]:
+    """Return the frames whose copies a survey parses."""
+    frames = list(shot.copies)
+    return frames[:: -(-len(frames) // MAX_VIEWS)]
 
 
-def spot_finder(footage: Footage) -> SpotFinder:
-    """Return a function that finds where an effect would stand in the scene of a frame, without drawing it."""
-    layouts = cache(lambda effect: shot_layouts(footage, [effect]))
-
-    def find(name: str, frame: int, scene: Scene) -> Spot | None:
-        effect = all_effects()[name]
-        layout = layouts(effect)[frame - footage.frames[0]]
-        return effect.spot_in(replace(scene, shot_layout=layout, settings=effect.settings()))
-
-    return find
-
-
-def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
-    """Turn layouts into arrays and JSON values."""
-    numbers: dict[SceneMap, int] = {}  # the frames of a shot share their maps
-    frames = [
-        {
-            **vars(layout),
-            "open": numbers.setdefault(layout.open, len(numbers)),
-            "low": numbers.setdefault(layout.low, len(numbers)),
-            "walls": layout.walls and numbers.setdefault(layout.walls, len(numbers)),
-            "waters": layout.waters and numbers.setdefault(layout.waters, len(numbers)),
-        }
-        for layout in layouts
-    ]
-    arrays = {}
-    for scene_map, number in numbers.items():
-        arrays[f"values{number}"] = scene_map.values
-        arrays[f"first{number}"] = scene_map.first
-    return arrays, {"frames": frames}
-
-
-def unpack_layouts(arrays: Mapping[str, np.ndarray], facts: Mapping[str, Any]) -> list[ShotLayout]:
-    """Read what :func:`pack_layouts` returned, or what jobs stored up to release 0.4.0.
-
-    Raises:
-        LookupError, TypeError, ValueError: it is something else.
-    """
-
-    @cache
-    def scene_map(number: int) -> SceneMap:
-        values = np.asarray(arrays[f"values{number}"], np.float32)
-        first = np.asarray(arrays[f"first{number}"], int)
-        if values.ndim != 2 or not values.size or first.shape != (2,):
-            raise ValueError("a map has the wrong shape")
-        return SceneMap(values, first)
-
-    def optional(value: float | None) -> float | None:
-        return None if value is None else float(value)
-
-    def pair(values: Sequence[float]) -> tuple[float, float]:
-        right, forwards = values
-        return float(right), float(forwards)
-
-    def point(values: Sequence[float]) -> tuple[float, float, float]:
-        row, column, scale = values
-        return float(row), float(column), float(scale)
-
-    return [
-        ShotLayout(
-            **{name: float(frame[name]) for name in ("horizon", "sky", "water", "ground")},
-            open=scene_map(frame["open"]),
-            low=scene_map(frame["low"]),
-            walls=None if frame.get("walls") is None else scene_map(frame["walls"]),
-            waters=None if frame.get("waters") is None else scene_map(frame["waters"]),
-            close_up=optional(frame.get("close_up")),
-            sure_sky=optional(frame.get("sure_sky")),
-            **{key: float(frame[key]) for key in ("rise", "zoom", "tilt", "reach") if key in frame},
-            pointed=point(frame["pointed"]) if frame.get("pointed") else None,
-            drift=pair(frame["drift"]),
-            travel=pair(frame["travel"]),
-            sites={**frame["sites"]} if "sites" in frame else {"fire": _old_fire_sites(frame)},
-        )
-        for frame in facts["frames"]
-    ]
-
-
-def _old_fire_sites(frame: Mapping[str, Any]) -> dict[str, Any]:
-    names = ("row", "left", "right", "height", "bare")
-    ground = [{name: site[name] for name in names} for site in frame["hearths"]]
-    return {"vehicle": frame["vehicle"], "ground": ground}
-
-
-class _Layouts(Sequence[ShotLayout]):
-    """Of the points, each with its frame, the last one in a shot counts. One without a frame is for all other shots."""
-
-    def __init__(
-        self,
-        footage: Footage,
-        effects: Sequence[Effect],
-        points: Sequence[tuple[int | None, Point]],
-    ) -> None:
-        self._footage = footage
-        self._effects = effects
-        self._points = points
-        self._chosen: dict[int, list[ShotLayout]] = {}
-
-    def __len__(self) -> int:
-        return len(self._footage.camera)
-
-    def __getitem__(self, index: Any) -> Any:
-        if isinstance(index, slice):
-            return [self[frame] for frame in range(len(self))[index]]
-        frame = range(len(self))[index]
-        shot = self._footage.shot_of(frame)
-        if shot.first not in self._chosen:
-            survey = _SURVEYS.setdefault(shot, _Survey(shot.level, self._footage.mattes))
-            self._chosen[shot.first] = survey.layouts(self._effects, self._point_in(shot))
-        return self._chosen[shot.first][frame - shot.first]
-
-    def _point_in(self, shot: ShotFootage) -> tuple[int, Point] | None:
-        everywhere = [(0, point) for frame, point in self._points if frame is None]
-        timed = [(frame - shot.first, point) for frame, point in self._points if frame is not None]
-        own = [(frame, point) for frame, point in timed if 0 <= frame < len(shot)]
-        return next(reversed([*everywhere, *own]), None)
-
-
-class _Survey:
-    """What is found in a shot, for all edits of it."""
+class Survey:
+    """What is found in a shot, on the level stage."""
 
     def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
         self._footage = footage
@@ -211,52 +77,47 @@ class _Survey:
         self._own_sites: dict[Effect, list[Any]] = {}
         self._lock = Lock()
 
-    def layouts(
-        self, effects: Sequence[Effect], pointed: tuple[int, Point] | None
-    ) -> list[ShotLayout]:
-        """Return the layout in each frame. ``pointed`` is a frame of the shot, and the point that the user chose in it."""
+    @cached_property
+    def shot(self) -> Shot:
+        """The shot as effects see it."""
+        ground = _Ground(self._footage, self._mattes)
+        return Shot([*ground.views.values()], len(self._footage), ground.motion)
+
+    def lay_out(self, effects: Sequence[Effect], pointed: Track) -> list[ShotLayout]:
+        """Return the layout of each frame, with the sites of some effects. Without a point, they choose their own."""
         with self._lock:
-            shot, plain = self._found
-            path = self._track(*pointed) if pointed and any(each.spot for each in effects) else []
-            aimed = replace(shot, pointed=path)
+            aimed = replace(self.shot, pointed=pointed)
             sites = {
-                each.name: each.sites_in(aimed) if path and each.spot else self._own(each)
+                each.name: each.sites_in(aimed) if pointed and each.spot else self._own(each)
                 for each in effects
                 if each.place
             }
+            plain = self._plain
         return [
             replace(
                 layout,
                 sites={name: sites[name][frame] for name in sites},
-                pointed=path[frame] if path else None,
+                pointed=pointed[frame] if pointed else None,
             )
             for frame, layout in enumerate(plain)
         ]
 
     def _own(self, effect: Effect) -> list[Any]:
         if effect not in self._own_sites:
-            self._own_sites[effect] = effect.sites_in(self._found[0])
+            self._own_sites[effect] = effect.sites_in(self.shot)
         return self._own_sites[effect]
 
     @cached_property
-    def _found(self) -> tuple[Shot, list[ShotLayout]]:
-        return _surveyed(self._footage, self._mattes)
-
-    def _track(self, frame: int, point: Point) -> list[tuple[float, float, float]]:
-        footage = self._footage
-        seen = complex((point.x - 0.5) * footage.frame_aspect, point.y - 0.5)
-        staged = complex(footage.to_stage(frame, np.array(seen)))
-        return self._found[0].track(frame, staged.imag + 0.5, staged.real + footage.aspect / 2)
+    def _plain(self) -> list[ShotLayout]:
+        return _follow_layout(self.shot, self._footage)
 
 
-def _surveyed(footage: ShotFootage, mattes: MatteSource) -> tuple[Shot, list[ShotLayout]]:
-    """Return a shot as effects see it, and the layout in each of its frames, without sites."""
-    ground = _Ground(footage, mattes)
-    shot = Shot([*ground.views.values()], len(footage), ground.motion)
+def _follow_layout(shot: Shot, footage: ShotFootage) -> list[ShotLayout]:
+    """Return the layout in each frame of a shot, without sites."""
     layout = shot.layout
     moved = footage.moved
     above = 0.5 + UNSEEN_GROUND - layout.horizon - moved[:, 1]
-    zoom = footage.zoom / np.median(footage.zoom[[*ground.views]])
+    zoom = footage.zoom / np.median(footage.zoom[[view.frame for view in shot.views]])
     rises = (above * (zoom - 1)).clip(-MOST_RISE, MOST_RISE)
     tilts = moved[:, 1] - np.quantile(moved[:, 1], LOWEST_LOOK)
     below = 1 - np.array([vanishing_row(row) for row in layout.horizon - rises + moved[:, 1]])
@@ -267,9 +128,9 @@ def _surveyed(footage: ShotFootage, mattes: MatteSource) -> tuple[Shot, list[Sho
         for rise, size, tilt, reach in np.column_stack([rises, zoom, tilts, reaches]).tolist()
     ]
     if not has_plane or layout.water > HAS_WATER:
-        return shot, layouts
+        return layouts
     drifts, travel = _straightened(_drifts(shot, footage, layouts), moved)
-    return shot, [
+    return [
         replace(each, drift=tuple(drift), travel=travel)
         for each, drift in zip(layouts, drifts.tolist(), strict=True)
     ]
@@ -285,9 +146,8 @@ class _Ground:
     def __init__(self, footage: ShotFootage, mattes: MatteSource) -> None:
         self._footage = footage
         self._mattes = mattes
-        frames = list(footage.copies)
         self.views: dict[int, View] = {}
-        for frame in frames[:: -(-len(frames) // MAX_VIEWS)]:
+        for frame in pick_views(footage):
             picture = footage.picture(frame)
             right, down = footage.moved[frame].tolist()
             self.views[frame] = View(picture, self._mattes.parts(picture), (right, down), frame)
@@ -335,7 +195,7 @@ class _Ground:
         speeds = []
         for points, more, weights in self._points:
             near = weights * np.maximum(np.imag(points), 0)
-            speeds.append(abs(_median(more, near)) if near.sum() > STEADY else 0.0)
+            speeds.append(abs(median_move(more, near)) if near.sum() > STEADY else 0.0)
         return [
             float(np.median(speeds[max(0, frame - PASSING) : frame + PASSING + 1]))
             for frame in range(len(speeds))
@@ -390,7 +250,7 @@ def _movement(
     near = weights / (1 + (above / STRIP[0]) ** 2 + (aside / STRIP[1]) ** 2) ** 3
     if near.sum() < 1e-3:
         return 0j, 0.0
-    move = _median(moves, near)
+    move = median_move(moves, near)
     growth = 0.0
     for _ in range(ROUNDS):
         counted = near * agreement(moves - move - growth * aside, OUTLIER)
@@ -399,12 +259,3 @@ def _movement(
         growth = float((counted * centred) @ np.real(moves) / (counted @ centred**2 + STEADY))
         move = complex(counted @ (moves - growth * aside))
     return move, growth
-
-
-def _median(moves: np.ndarray, weights: np.ndarray) -> complex:
-    def of(values: np.ndarray) -> float:
-        order = values.argsort()
-        total = weights[order].cumsum()
-        return float(values[order[total.searchsorted(total[-1] / 2)]])
-
-    return complex(of(np.real(moves)), of(np.imag(moves)))

@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 
 import media_factory as make
-from cue_factory import footage, path_of, turned
-from soundini.cues.layouts import pack_layouts, shot_layouts, unpack_layouts
+from cue_factory import footage, layouts_of, path_of, turned
 from soundini.effects.fire import fire
 from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
+from soundini.jobs.cues import pack_layouts, unpack_layouts
 from soundini.kit.scene import Moment, Scene
 from soundini.scene.camera import CameraPath
 from soundini.scene.layers import Layers
@@ -44,13 +44,13 @@ def ground_below(monkeypatch):
 
 
 def test_each_shot_has_its_own_places(ground_below):
-    first, *_, last = shot_layouts(filmed([*pan(1), *pan(2)]), [fire])
+    first, *_, last = layouts_of(filmed([*pan(1), *pan(2)]), [fire])
     assert first.low is not last.low
 
 
 def test_a_hedge_in_front_of_a_field_does_not_lower_the_horizon(ground_below):
     ground_below[:, -16:] = np.eye(len(PARTS))[PARTS.index("plants"), :, None, None]
-    first, *_ = shot_layouts(filmed(pan(1)), [fire])
+    first, *_ = layouts_of(filmed(pan(1)), [fire])
     assert first.horizon == pytest.approx(0.5, abs=0.1)
 
 
@@ -60,7 +60,7 @@ def test_a_fire_stays_on_the_ground_that_passes_faster_than_the_background(groun
         np.concatenate([np.roll(far, i, 1)[: HEIGHT // 2], np.roll(near, 3 * i, 1)[HEIGHT // 2 :]])
         for i in range(11)
     ]
-    found = shot_layouts(filmed(frames), [fire])
+    found = layouts_of(filmed(frames), [fire])
     before, after = (FireSite(**found[i].sites["fire"]["ground"][0]) for i in (0, 10))
     assert HEIGHT * (after.left - before.left) == pytest.approx(30, abs=3)
     assert HEIGHT * (after.right - before.right) == pytest.approx(30, abs=3)
@@ -72,7 +72,7 @@ def test_a_fire_stays_when_something_runs_over_its_ground(ground_below):
     frames = [np.pad(ground, ((0, 0), (90, 200), (0, 0))) for _ in range(48)]
     for number, frame in enumerate(frames[8:40]):
         frame[-50:, 9 * number : 9 * number + 90] = dog
-    found = shot_layouts(filmed(frame[:, 90 : 90 + WIDTH] for frame in frames), [fire])
+    found = layouts_of(filmed(frame[:, 90 : 90 + WIDTH] for frame in frames), [fire])
     assert HEIGHT * np.ptp([each.sites["fire"]["ground"][0]["left"] for each in found]) < 1
     assert HEIGHT * np.abs([each.drift for each in found]).max() < 2
 
@@ -88,7 +88,7 @@ def test_a_fire_grows_as_the_camera_comes_nearer(ground_below):
         )
         for i in range(11)
     ]
-    found = shot_layouts(filmed(frames), [fire])
+    found = layouts_of(filmed(frames), [fire])
     assert FireSite(**found[10].sites["fire"]["ground"][0]).height / FireSite(
         **found[0].sites["fire"]["ground"][0]
     ).height == pytest.approx(1.02**10, rel=0.08)
@@ -106,7 +106,7 @@ def river_at(path, number, shares):
         1.0,
         0,
         moment,
-        shot_layout=shot_layouts(replace(footage(len(path)), camera=path), [river])[number],
+        shot_layout=layouts_of(replace(footage(len(path)), camera=path), [river])[number],
     )
     return (river(scene) - grey).mean(-1)
 
@@ -154,7 +154,7 @@ def test_a_river_stays_in_sight_on_a_long_way_and_back(ground_below, speed):
 def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):
     parsed = []
     monkeypatch.setattr(ParsedMattes, "parts", lambda _, p: parsed.append(p) or ground_below)
-    found = shot_layouts(filmed([*pan(1), *pan(2), *pan(3)]), [fire])
+    found = layouts_of(filmed([*pan(1), *pan(2), *pan(3)]), [fire])
     assert len(found) == 15
     assert found[5].low is found[9].low
     assert len(parsed) == 1
@@ -162,7 +162,7 @@ def test_only_the_shot_that_is_needed_is_parsed(ground_below, monkeypatch):
 
 @pytest.fixture
 def packed(ground_below):
-    found = shot_layouts(filmed([*pan(1), *pan(2)]), [fire])
+    found = layouts_of(filmed([*pan(1), *pan(2)]), [fire])
     arrays, facts = pack_layouts(found)
     return found, arrays, json.loads(json.dumps(facts))
 

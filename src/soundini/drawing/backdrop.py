@@ -1,0 +1,91 @@
+"""A frame that materials or sampled pictures are composited into."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import cached_property, reduce
+
+import cv2
+import numpy as np
+
+from soundini.cues.sheet import Cues
+from soundini.drawing.stream import Frame
+from soundini.kit.effect import Effect
+from soundini.kit.layout import Spot
+from soundini.kit.scene import Moment, Scene
+from soundini.placement.placement import Placement
+from soundini.placement.sites import Site
+from soundini.scene.stage import Stage
+
+
+@dataclass(frozen=True, eq=False)
+class Backdrop:
+    """A frame with the cue sheet of that frame alone, and the placement of its shot."""
+
+    frame: Frame
+    cue: Cues
+    placement: Placement
+
+    @property
+    def number(self) -> int:
+        return int(self.cue.frames[0])
+
+    @property
+    def seed(self) -> int:
+        return self.placement.recipe.seed
+
+    @property
+    def stage(self) -> Stage:
+        return self.frame.seen.stage
+
+    @cached_property
+    def scene(self) -> Scene:
+        """The picture between the bars, with the mask as its matte."""
+        frame, inside = self.frame, self.stage.inside
+        picture = np.multiply(inside(frame.source), np.float32(1 / 255))
+        right, down = (len(picture) * self.cue.camera[0]).tolist()
+        moment = Moment(float(self.cue.times[0]), strike=self.number, camera=(right, down))
+        matte = np.ascontiguousarray(inside(frame.mask))
+        return Scene(picture, frame.correct("other").layers(), matte, 1.0, self.seed, moment)
+
+    def find_sites(self, effect: Effect) -> list[Site]:
+        strike, onset = int(self.cue.strikes[0]), int(self.cue.onsets[0])
+        return self.placement.find_sites(effect, self.frame.seen, self.number, strike, onset)
+
+    def spot_of(self, site: Site) -> Spot:
+        """Return a site in heights of :attr:`scene`."""
+        left, top, _, bottom = self.stage.edges
+        height, width = self.frame.mask.shape
+        down = 1 / (bottom - top)
+        across = down * width / height
+        return Spot(
+            down * (site.y - top), across * (site.x - left), down * site.height, across * site.width
+        )
+
+    def hiding(self, site: Site) -> np.ndarray:
+        """Return how much figures hide of what stands at a site, in the pixels of :attr:`scene`."""
+        row = self.spot_of(replace(site, y=site.depth)).row
+        return self.scene.layers.hiding(row * self.scene.size[0], site.occluders)
+
+    def with_opaque(self, edited: np.ndarray, occluders: tuple[str, ...]) -> Frame:
+        """Return the frame with an edit that covers all of its mask. The compositor puts back what stands in front."""
+        frame = self.frame
+        alphas = [] if frame.front is None else [frame.front]
+        if occluders:
+            seen = frame.correct("other")
+            alphas.append(seen.in_frame(seen.layers().hiding(0, occluders)))
+        if self.placement.recipe.region.invert:
+            alphas.append(1 - frame.mask)
+        return replace(frame, edited=edited, front=reduce(cv2.max, alphas) if alphas else None)
+
+    def with_scene(self, picture: np.ndarray, allowed: np.ndarray | None) -> Frame:
+        """Return the frame with an edit of :attr:`scene`.
+
+        Args:
+            allowed: above 0 where anything may change; None for everywhere.
+        """
+        source = self.stage.inside(self.frame.source)
+        edited = cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
+        if allowed is not None:
+            edited = cv2.copyTo(source, (allowed == 0).view(np.uint8), edited)
+        return replace(self.frame, edited=self.stage.framed(edited, self.frame.source))

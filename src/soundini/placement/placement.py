@@ -1,0 +1,418 @@
+"""The placement of one sound's edit in each shot: its camera, plane, sites and occluders."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from itertools import islice
+from typing import Any
+
+import cv2
+import numpy as np
+
+from soundini.base.resize import shrink, size_within
+from soundini.config.pointing import Point, parse_place
+from soundini.config.recipe import Recipe
+from soundini.config.section import Section
+from soundini.kit.compose import Composition, Take
+from soundini.kit.effect import Effect
+from soundini.kit.ground import vanishing_row
+from soundini.kit.layout import ShotLayout
+from soundini.kit.scene import Moment, Scene
+from soundini.kit.water import HAS_GROUND
+from soundini.masks.parts import BACKGROUND, has_alpha, names_in
+from soundini.placement.plane import (
+    CEILING,
+    FLOOR,
+    UPRIGHT,
+    VEIL,
+    Facing,
+    TiledPlane,
+    find_facing,
+    track_plane,
+)
+from soundini.placement.region import Region
+from soundini.placement.sites import (
+    Site,
+    find_pieces,
+    measure_cover,
+    point_in_frame,
+    point_on_stage,
+)
+from soundini.placement.survey import Survey, Track, pick_views, survey_shot
+from soundini.scene.footage import Footage, Seen
+from soundini.scene.layers import bystanders
+from soundini.scene.mattes import Mattes
+from soundini.scene.parts import FOREGROUND, LIVING, PARTS
+from soundini.scene.shot import ShotFootage
+
+SAMPLES = 3
+"""Frames of a shot in which the parser looks at a region."""
+ZONES = (("sky",), ("ground", "water"))
+"""Parts of the scene in which some sounds cannot be."""
+MOSTLY = 0.75
+"""Fraction of a region from which it lies in a zone, and fraction of the frame from which it is the whole scene."""
+PLANE_ROWS = 90
+"""Rows of the masks that a plane is fitted to."""
+HIDDEN = 0.35
+"""Share of a site from which what is kept hides it."""
+TRIED_STRIKES = 6
+"""Strikes whose sites are tried, since each has another."""
+DETOUR = 0.15
+"""Hidden share that a site accepts to stay one frame height nearer to where its effect would stand."""
+
+RegionTest = Callable[[np.ndarray, np.ndarray], bool]
+"""Judges a region by the probabilities of the parts in a frame, and its mask between the bars."""
+
+
+@dataclass(frozen=True, eq=False)
+class Placement:
+    """Where an edit stands in one shot. Frames have their numbers in the video, and all is found when it is first asked for.
+
+    Args:
+        shot: with the camera's way.
+        region: in all frames of the footage.
+        point: the frame of the shot in which the user pointed, and where.
+    """
+
+    footage: Footage
+    shot: ShotFootage
+    region: Region
+    recipe: Recipe
+    point: tuple[int, Point] | None = None
+    _layouts: dict[tuple[Effect, ...], list[ShotLayout]] = field(default_factory=dict, init=False)
+    _verdicts: dict[RegionTest, bool] = field(default_factory=dict, init=False)
+    _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
+    _planes: dict[Facing, tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
+        default_factory=dict, init=False
+    )
+
+    @property
+    def frames(self) -> range:
+        return self.footage.frames[self.shot.first : self.shot.first + len(self.shot)]
+
+    @property
+    def spills(self) -> bool:
+        """Whether the edit may reach beyond its region, and light what is around it."""
+        return bool(self.region.chosen) or self.region.is_object or self.recipe.region.spread
+
+    @cached_property
+    def samples(self) -> list[tuple[np.ndarray, np.ndarray]]:
+        """The arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
+        shot, region = self.shot, self.region
+        frames = dict.fromkeys([*pick_views(shot), *shot.copies])
+        masked = (frame for frame in frames if region.bounds[shot.first + frame] is not None)
+        return [
+            (
+                self.footage.mattes.parts(shot.picture(frame)),
+                shot.stage(frame).inside(region.masks[shot.first + frame]),
+            )
+            for frame in islice(masked, SAMPLES)
+        ]
+
+    def is_a(self, test: RegionTest) -> bool:
+        """Return whether the region is an object, or passes a test in any sample. The parser loses a figure in some frames."""
+        if test not in self._verdicts:
+            self._verdicts[test] = self.region.is_object or any(test(*x) for x in self.samples)
+        return self._verdicts[test]
+
+    @cached_property
+    def zone(self) -> tuple[str, ...]:
+        """The one of :data:`ZONES` in which the region lies, if any. An object or a whole frame can be made of anything."""
+        region = self.region
+        if region.named:  # the parser can see something else in a small copy of the frame
+            return next((zone for zone in ZONES if {*names_in(region.named)} <= {*zone}), ())
+        if region.is_object or region.masks[self.shot.first].min() > 0 or not self.samples:
+            return ()
+        parts, mask = self.samples[0]
+        mask = shrink(mask, (parts.shape[2], parts.shape[1]))
+        shares = (parts * mask).sum((1, 2)) / (mask.sum() + 1e-6)
+        return next((zone for zone in ZONES if shares[np.isin(PARTS, zone)].sum() > MOSTLY), ())
+
+    @cached_property
+    def occluders(self) -> tuple[str, ...]:
+        """The kinds of figure that can stand in front of the region, whenever they enter. It is not meant for them."""
+        names = names_in(self.region.chosen or self.region.named)
+        if self.region.is_object or (names and BACKGROUND not in names):
+            return tuple(kind for kind in FOREGROUND if kind not in names)
+        if any(not bystanders(*sample) for sample in self.samples):
+            return ()
+        return FOREGROUND if self.spills and not names else LIVING
+
+    @property
+    def is_outlined(self) -> bool:
+        """Whether the masks already end at the outlines of the occluders."""
+        named = self.region.named
+        is_tight = bool(named) and (self.recipe.region.tight or has_alpha(named))
+        return self.region.is_object or (is_tight and BACKGROUND not in names_in(named))
+
+    @cached_property
+    def still_kept(self) -> np.ndarray:
+        """1 where the matte of what is kept is the same at both ends of the shot, and 0 elsewhere."""
+        assert self.region.kept is not None
+        first, last = (self.region.kept[self.shot.first + n] for n in (0, len(self.shot) - 1))
+        changes = cv2.dilate(cv2.absdiff(first, last), np.ones((9, 9))) > 0
+        labels = cv2.connectedComponents((np.maximum(first, last) > 0).view(np.uint8))[1]
+        return (~np.isin(labels, [0, *np.unique(labels[changes])])).astype(np.float32)
+
+    def choose_facing(self, parts: tuple[str, ...]) -> Facing:
+        """Tell how the region faces the camera, for something that belongs on some parts of a scene."""
+        seen, is_open = self._facing
+        if parts[:1] == ("sky",):  # clouds do not lie on the ground
+            return VEIL if seen is FLOOR else CEILING if is_open else seen
+        return FLOOR if "water" in parts and is_open and seen is not CEILING else seen
+
+    def find_plane(self, facing: Facing, frame: int) -> np.ndarray:
+        """Return the homography from (x, y, 1), in fractions of a frame that has a mask, to the tiles of the region's plane."""
+        shot = self.shot
+        if facing not in self._planes:
+            size = max(2, round(PLANE_ROWS * shot.frame_aspect)), PLANE_ROWS
+            region, rows = self.region, range(shot.first, shot.first + len(shot))
+            masks = (shrink(region.masks[row], size) for row in rows)
+            vanishing = _find_vanishing_rows(self._survey, shot) if facing is FLOOR else None
+            self._planes[facing] = [], track_plane(masks, shot.matches, facing, vanishing)
+        planes, later = self._planes[facing]
+        planes += islice(later, max(0, self.frames.index(frame) + 1 - len(planes)))
+        return planes[self.frames.index(frame)].homography @ np.diag([shot.frame_aspect, 1, 1])
+
+    def lay_out(self, effects: Sequence[Effect]) -> list[ShotLayout]:
+        """Return the layout of each frame, in which some effects are drawn."""
+        key = tuple(effects)
+        if key not in self._layouts:
+            self._layouts[key] = self._survey.lay_out(effects, self._aim(effects))
+        return self._layouts[key]
+
+    def find_sites(
+        self, effect: Effect, seen: Seen, frame: int, strike: int, onset: int
+    ) -> list[Site]:
+        """Return where an effect stands at its full amount, whoever draws it: in the user's region, or at its own spot.
+
+        Args:
+            strike: the number of the last strike, and ``onset`` its frame.
+        """
+        settings = effect.read_settings(self.recipe.effect.settings)
+        row = frame - self.footage.frames.start
+        if self.region.is_given(self.recipe.region):
+            size = getattr(settings, "size", 1.0)
+            sites = find_pieces(self.region.masks[row], self.occluders)
+            return [replace(x, width=size * x.width, height=size * x.height) for x in sites]
+        if (effect, frame) not in self._sites:
+            self._sites[effect, frame] = self._find_own_site(
+                effect, settings, seen, frame, strike * effect.strikes, onset
+            )
+        added = self.region.added
+        return self._sites[effect, frame] + ([] if added is None else find_pieces(added[row], ()))
+
+    def carry(self, site: Site, before: int, frame: int) -> Site:
+        """Move a site with its ground from one frame to a later one, through pans, zooms and parallax."""
+        shot, first = self.shot.level, self.frames.start
+        row, column = point_on_stage(shot, before - first, site.x, site.y)
+        scale = 1.0
+        for number in range(before - first, frame - first):
+            right, down, growth = self._survey.shot.ground_motion(number, row, column)
+            row, column, scale = row + down, column + right, scale * (1 + growth)
+        x, y = point_in_frame(shot, frame - first, row, column)
+        depth = site.depth + y - site.y
+        return replace(
+            site, x=x, y=y, depth=depth, width=scale * site.width, height=scale * site.height
+        )
+
+    def is_hidden(self, effects: Sequence[Effect]) -> bool:
+        """Return whether what is kept hides the site of one of some effects."""
+        return self._may_hide and self._find_hidden(effects, self.lay_out(effects)) is not None
+
+    @cached_property
+    def _facing(self) -> tuple[Facing, bool]:
+        """The facing that the parser sees, and whether water or clouds may overrule it."""
+        if not self.samples:
+            return UPRIGHT, True
+        parts, mask = self.samples[0]
+        seen = FLOOR if "ground" in self.zone else find_facing(parts, mask)
+        return seen, mask.mean() < MOSTLY and bool(self.zone or not self.region.named)
+
+    @property
+    def _survey(self) -> Survey:
+        return survey_shot(self.shot, self.footage.mattes)
+
+    def _aim(self, effects: Sequence[Effect]) -> Track:
+        """Follow the point at which effects stand: the user's, or one beside what is kept, if that hides their own."""
+        survey = self._survey
+        if self.region.is_given(self.recipe.region):
+            return []
+        if self.point and any(effect.spot for effect in effects):
+            frame, point = self.point
+            return survey.shot.track(
+                frame, *point_on_stage(self.shot.level, frame, point.x, point.y)
+            )
+        if not self._may_hide or not (
+            found := self._find_hidden(effects, survey.lay_out(effects, []))
+        ):
+            return []
+        frame, costs = found
+        row, column = (
+            (int(at) + 0.5) / len(costs) for at in np.unravel_index(costs.argmin(), costs.shape)
+        )
+        return survey.shot.track(frame, row, column)
+
+    @property
+    def _may_hide(self) -> bool:
+        return self.region.kept is not None and not self.region.is_given(self.recipe.region)
+
+    def _find_hidden(
+        self, effects: Sequence[Effect], layouts: Sequence[ShotLayout]
+    ) -> tuple[int, np.ndarray] | None:
+        """Find a site that is hidden in the middle of the shot. Return that frame, and how badly each place would suit it."""
+        assert self.region.kept is not None
+        views = self._survey.shot.views
+        view = views[len(views) // 2]
+        stage = self.shot.level.stage(view.frame)
+        kept = self.region.kept[self.shot.first + view.frame]
+        kept = stage.levelled(stage.fitted(kept, view.colors.shape[:2]))
+        seen = Seen(view.picture, Mattes(view.shares))
+        rows, columns = (np.indices(kept.shape) + 0.5) / len(kept)
+        border = np.minimum(
+            np.minimum(rows - 0.25, 1.08 - rows), np.minimum(columns, columns[:, ::-1])
+        )
+        for effect in effects:
+            settings = effect.read_settings(self.recipe.effect.settings)
+            for strike in range(TRIED_STRIKES if effect.strikes else 1):
+                scene = self._stage_scene(
+                    effect, settings, seen, layouts, view.frame, strike, view.frame
+                )
+                if (spot := effect.spot_in(scene)) is None:
+                    continue
+                cover = measure_cover(kept, spot)
+                away = np.hypot(rows - spot.row, columns - spot.column)
+                if cover.flat[away.argmin()] > HIDDEN:
+                    floats = spot.is_foot * (1 - view.parts("ground", "water") * (1 - kept))
+                    crowd = measure_cover(view.parts(*LIVING), spot)
+                    return view.frame, cover + crowd + DETOUR * (away + floats) + (border < 0.2)
+        return None
+
+    def _find_own_site(
+        self, effect: Effect, settings: Section, seen: Seen, frame: int, strike: int, onset: int
+    ) -> list[Site]:
+        assert seen.mattes is not None
+        shot, first = self.shot.level, self.frames.start
+        stage = shot.stage(frame - first, self.footage.camera.pixel_aspect)
+        size = size_within(
+            [*map(round, stage.size_of(seen.picture.shape[:2]))], self.recipe.region.detail
+        )
+        picture = stage.unfaded(
+            stage.levelled(stage.fitted(seen.picture, (max(16, size[0]), max(16, size[1]))))
+        )
+        staged = Seen(picture, seen.mattes.levelled(stage))
+        layouts = self.lay_out([effect])
+        scene = self._stage_scene(
+            effect, settings, staged, layouts, frame - first, strike, max(0, onset - first)
+        )
+        if (spot := effect.spot_in(scene)) is None:
+            return []
+        height = scene.size[0]
+        site = Site.from_stage(
+            shot, frame - first, spot, scene.depth_of(spot.row * height) / height
+        )
+        # A vehicle that burns is not in front of its fire.
+        is_near = (
+            np.hypot(
+                scene.coarse_grid[0] - spot.row * height,
+                scene.coarse_grid[1] - spot.column * height,
+            )
+            < 0.05 * height
+        )
+        burns = not effect.strikes and (scene.coarse_parts("vehicle")[is_near] > 0.5).any()
+        return [replace(site, occluders=LIVING) if burns else site]
+
+    def _stage_scene(
+        self,
+        effect: Effect,
+        settings: Section,
+        staged: Seen,
+        layouts: Sequence[ShotLayout],
+        frame: int,
+        strike: int,
+        onset: int,
+    ) -> Scene:
+        """Return the scene in which an effect would be drawn without a mask. Frames count from the shot's first."""
+        moved = len(staged.picture) * self.shot.level.moved
+        camera, since = (
+            tuple(each.tolist()) for each in (moved[frame], moved[frame] - moved[onset])
+        )
+        time = float(self.footage.times[self.shot.first + frame])
+        take = Take(
+            effect,
+            settings,
+            1.0,
+            [Moment(time, strike=strike, camera=camera, camera_since_onset=since)],
+        )
+        whole = np.ones(staged.picture.shape[:2], np.float32)
+        return Composition(
+            staged, whole, [take], seed=self.recipe.seed, spread=False, layout=layouts[frame]
+        ).scene
+
+
+def _find_vanishing_rows(survey: Survey, shot: ShotFootage) -> list[float] | None:
+    """Return the row of each frame at which the ground would vanish, or None if the shot shows none."""
+    layout, level = survey.shot.layout, shot.level
+    if layout.ground <= HAS_GROUND:
+        return None
+    rows = (vanishing_row(layout.horizon + down) for down in level.moved[:, 1])
+    return [point_in_frame(level, n, row, level.aspect / 2)[1] for n, row in enumerate(rows)]
+
+
+class Placements:
+    """The :class:`Placement` of each shot of some footage.
+
+    Of the points of ``effect.place``, the last one in a shot counts. One without a moment is for all other shots, and one
+    outside the footage is taken for the nearest frame.
+    """
+
+    def __init__(self, footage: Footage, recipe: Recipe, region: Region | None = None) -> None:
+        count = len(footage.frames)
+        self.footage = footage
+        self.region = region = region or Region.of_whole_frames(count)
+        self._has_point = bool(recipe.effect.place)
+        points = parse_place(recipe.effect.place)
+        timed = [
+            (p.frame_in(footage.frames, footage.times), p) for p in points if p.moment is not None
+        ]
+        timed.sort(key=lambda item: 0 <= item[0] < count)
+        self.shots: list[Placement] = []
+        for shot in footage.camera.shots:
+            own = [(0, point) for point in points if point.moment is None]
+            own += [(min(max(row, 0), count - 1) - shot.first, point) for row, point in timed]
+            last = next((each for each in own[::-1] if 0 <= each[0] < len(shot)), None)
+            self.shots.append(Placement(footage, shot, region, recipe, last))
+        self._of_row = [each for each in self.shots for _ in range(len(each.shot))]
+
+    def of_frame(self, frame: int) -> Placement:
+        return self._of_row[frame - self.footage.frames.start]
+
+    @property
+    def first(self) -> Placement:
+        """That of the first shot with a mask."""
+        rows = (row for row, box in enumerate(self.region.bounds) if box is not None)
+        return self._of_row[next(rows, 0)]
+
+    def layouts(self, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
+        """Return the layout of each frame, or none if no effect needs it. A shot is surveyed when a frame of it is needed."""
+        may_move = self._has_point or self.region.kept is not None
+        is_needed = any("layout" in each.needs or (each.spot and may_move) for each in effects)
+        return _Layouts(self._of_row, effects) if is_needed else ()
+
+
+@dataclass(frozen=True)
+class _Layouts(Sequence[ShotLayout]):
+    placements: Sequence[Placement]
+    effects: Sequence[Effect]
+
+    def __len__(self) -> int:
+        return len(self.placements)
+
+    def __getitem__(self, index: Any) -> Any:
+        rows = range(len(self))[index]
+        if isinstance(rows, range):
+            return [self[row] for row in rows]
+        placement = self.placements[rows]
+        return placement.lay_out(self.effects)[rows - placement.shot.first]

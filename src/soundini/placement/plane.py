@@ -1,0 +1,228 @@
+"""The plane that tiles lie on, and how it moves through a shot. Lengths are heights of the frame as it is shown."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from soundini.scene.matching import Match, agreement, median_move
+from soundini.scene.parts import PARTS
+
+SIZES = (0.15, 0.65)
+"""Sizes of a region, in frame heights, between which a material grows with it."""
+MAX_SLOPE = 3.0
+"""Limit of the change of scale over one frame height, for thin strips of ground."""
+FREE_DISTORTION = 0.3
+"""Distortion up to which a plane follows its surface exactly, as a fraction of the region's size."""
+LEAST_POINTS = 4
+"""Tracked points that a region needs for a motion of its own. With fewer, it moves with the background."""
+OUTLIER = (0.002, 0.25)
+"""Distance from a plane's motion at which a point counts half: a length, and a fraction of the usual move on it."""
+STIFFNESS = 2e-3
+"""Weight by which a plane resists turning and stretching against the background, where its points leave that open."""
+PARALLAX = 5.0
+"""Factor by which scenery may move faster than the background. What is faster passes in front of it."""
+HIDDEN = 0.85
+"""Fraction of its recent area below which a region is too hidden to say what its plane is like."""
+FORGETTING = 0.985
+"""Factor by which that area shrinks in each frame."""
+RELAXATION = 0.1
+"""Fraction by which more distortion is undone in each frame. Errors would otherwise add up in a long shot."""
+
+
+@dataclass(frozen=True)
+class Facing:
+    """How a surface faces the camera.
+
+    Args:
+        far: scale at the far edge of the region, where that at the near edge is 1.
+        below: whether the near edge is the lower one.
+        tile: side of a tile at the near edge, as a fraction of the region's size (the root of its area).
+        grain: factor on the material's finest levels.
+        shading: how much of the surface's own light and shadow shows in the material, 0 to 1.
+        cover: opacity of the material.
+        ambient: fraction of the material's light that reaches the whole scene.
+    """
+
+    far: float
+    below: bool
+    tile: float
+    grain: float
+    shading: float
+    cover: float
+    ambient: float
+
+
+FLOOR = Facing(far=0.28, below=True, tile=1.15, grain=1.0, shading=0.45, cover=1.0, ambient=0.2)
+CEILING = Facing(far=0.6, below=False, tile=2.2, grain=0.5, shading=0.2, cover=1.0, ambient=0.9)
+UPRIGHT = Facing(far=1.0, below=True, tile=1.6, grain=0.8, shading=0.6, cover=0.92, ambient=0.1)
+
+VEIL = Facing(far=1.0, below=True, tile=1.7, grain=0.7, shading=0.7, cover=0.68, ambient=0.6)
+"""For a region that is most of a scene, which has to stay visible."""
+
+
+def find_facing(probabilities: np.ndarray, mask: np.ndarray) -> Facing:
+    """Tell ground, sky, an object and a whole scene apart by the parts that a mask mostly covers."""
+    weights = cv2.resize(mask, probabilities.shape[:0:-1], interpolation=cv2.INTER_AREA)
+    inside = (probabilities * weights).sum((1, 2)) / (weights.sum() + 1e-6)
+    parts: dict[str, float] = dict(zip(PARTS, inside, strict=True))
+    if parts["ground"] + parts["water"] > 0.7 and parts["animal"] + parts["vehicle"] < 0.07:
+        return FLOOR
+    if parts["sky"] > 0.7:
+        return CEILING
+    return VEIL if weights.mean() > 0.55 else UPRIGHT
+
+
+@dataclass(frozen=True)
+class TiledPlane:
+    """A surface in one frame. Its homography ``[3, 3]`` maps (x, y, 1) in frame heights to tiles."""
+
+    facing: Facing
+    homography: np.ndarray
+
+    @classmethod
+    def fit(cls, mask: np.ndarray, facing: Facing, vanishing: float | None = None) -> TiledPlane:
+        """Lay a plane through a region.
+
+        Args:
+            vanishing: row of the vanishing point of the ground, if it is known. The region's extent limits the perspective.
+        """
+        points = _points(mask)
+        top, bottom = np.percentile(points[:, 1], (2, 98))
+        near = bottom if facing.below else top
+        slope = min((1 - facing.far) / max(bottom - top, 1e-3), MAX_SLOPE)
+        if vanishing is not None:
+            slope = min(slope, 1 / max(near - vanishing, 1e-3))
+        slope = slope if facing.below else -slope
+        tile = facing.tile * float(np.clip(region_size(mask), *SIZES))
+        middle = mask.shape[1] / len(mask) / 2
+        rows = (
+            (1 / tile, 0, -middle / tile),
+            (0, 1 / tile, -near / tile),
+            (0, slope, 1 - slope * near),
+        )
+        return cls(facing, np.array(rows))
+
+    def move(self, match: Match, mask: np.ndarray) -> TiledPlane:
+        """Return the plane in the next frame, by the points that the camera has tracked from this one, and its region."""
+        centring = _shift(np.array([-mask.shape[1] / len(mask) / 2, -0.5]))
+        motion = np.linalg.solve(centring, _fit_motion(match, mask, self.facing) @ centring)
+        return replace(self, homography=self.homography @ np.linalg.inv(motion))
+
+    def relax(self, mask: np.ndarray, vanishing: float | None = None) -> TiledPlane:
+        """Move a much distorted plane towards a fresh one. The middle of the region stays where it is."""
+        points = _points(mask)
+        middle = points.mean(0)
+        ours, position = _centred(self.homography, middle)
+        fresh, _ = _centred(TiledPlane.fit(mask, self.facing, vanishing).homography, middle)
+        wanted = _project(fresh, points)
+        apart = np.abs(_project(ours, points) - wanted).mean() / (np.abs(wanted).mean() + 1e-6)
+        blend = min(max(RELAXATION * (apart - FREE_DISTORTION), 0), 1)
+        return replace(self, homography=_shift(position) @ (ours + blend * (fresh - ours)))
+
+
+def track_plane(
+    masks: Iterable[np.ndarray],
+    matches: Sequence[Match],
+    facing: Facing,
+    vanishing: Sequence[float] | None = None,
+) -> Iterator[TiledPlane]:
+    """Yield the plane of a region in each frame of a shot. It is laid where the region is first seen.
+
+    Args:
+        vanishing: see :meth:`TiledPlane.fit`, for each frame.
+    """
+    plane, largest = TiledPlane(facing, np.eye(3)), 0.0
+    for frame, mask in enumerate(masks):
+        area, row = float(mask.mean()), vanishing[frame] if vanishing else None
+        if area and not largest:
+            plane = TiledPlane.fit(mask, facing, row)
+        elif area > HIDDEN * largest and mask.max() > 0.5:
+            plane = plane.relax(mask, row)
+        largest = max(area, FORGETTING * largest)
+        yield plane
+        if frame < len(matches):
+            plane = plane.move(matches[frame], mask)
+
+
+def region_size(mask: np.ndarray) -> float:
+    """Return the root of a region's area, in frame heights."""
+    return float(np.sqrt(mask.sum(dtype=np.float64))) / len(mask)
+
+
+def _points(mask: np.ndarray) -> np.ndarray:
+    """Return (x, y, 1) of a region's pixels in frame heights, ``[N, 3]``. An empty region counts as the whole frame."""
+    rows, columns = np.nonzero(mask >= 0.5 * mask.max())
+    points = np.stack([columns + 0.5, rows + 0.5, np.full(len(rows), len(mask))], 1) / len(mask)
+    return points[:: max(1, len(points) // 500)]
+
+
+def _project(homography: np.ndarray, points: np.ndarray) -> np.ndarray:
+    projected = points @ homography.T
+    return projected[..., :2] / np.maximum(projected[..., 2:], 0.05)
+
+
+def _shift(by: np.ndarray) -> np.ndarray:
+    return np.array([(1, 0, by[0]), (0, 1, by[1]), (0, 0, 1)])
+
+
+def _centred(homography: np.ndarray, point: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Scale and shift a homography so that it maps a point to (0, 0, 1). Also return where the point was."""
+    scaled = homography / max(homography[2] @ point, 1e-3)
+    position = scaled[:2] @ point
+    return _shift(-position) @ scaled, position
+
+
+def _fit_motion(match: Match, mask: np.ndarray, facing: Facing) -> np.ndarray:
+    """Return the homography from a frame to the next, around its middle: the background's, and what a region adds to it."""
+    tracks = match.tracks.astype(float)
+    points, moves = np.ascontiguousarray(tracks[:, :4]).view(complex).T
+    rows, columns = (
+        (len(mask) * along + size / 2).astype(int).clip(0, size - 1)
+        for along, size in zip((np.imag(points), np.real(points)), mask.shape, strict=True)
+    )
+    weights = tracks[:, 4] * (cv2.erode(mask, np.ones((5, 5)))[rows, columns] > 0.5)
+    background = match.motion.at(points)
+    if facing is not UPRIGHT:
+        fastest = PARALLAX * np.abs(background).max(initial=0) + OUTLIER[0]
+        weights *= agreement(moves - background, fastest)
+    terms = np.zeros(8)
+    # The sky has nothing to follow, and moves with the rest of the scene.
+    if facing is not CEILING and np.count_nonzero(weights > 0.1) >= LEAST_POINTS:
+        terms = _fit_terms(points, moves - background, weights, perspective=facing is FLOOR)
+    right, down, growth, roll, stretch, shear, yaw, pitch = terms
+    shift, twist = (
+        match.motion.shift + complex(right, down),
+        match.motion.twist + complex(growth, roll),
+    )
+    return np.array(
+        [
+            (1 + twist.real, shear - twist.imag, shift.real),
+            (twist.imag, 1 + twist.real + stretch, shift.imag),
+            (yaw, pitch, 1),
+        ]
+    )
+
+
+def _fit_terms(
+    points: np.ndarray, moves: np.ndarray, weights: np.ndarray, *, perspective: bool
+) -> np.ndarray:
+    """Fit the eight terms of a small homography to moves, or the four of a similarity. Outliers hardly count."""
+    x, y, one = np.real(points), np.imag(points), np.ones(len(points))
+    basis = np.stack([one, 1j * one, points, 1j * points, 1j * y, y, -x * points, -y * points], 1)
+    basis[:, 4:] *= perspective
+    fitted = median_move(moves, weights)
+    terms = np.zeros(8)
+    for widening in (4, 2, 1, 1):
+        reach = widening * (
+            OUTLIER[0] + OUTLIER[1] * np.average(np.abs(fitted * one), weights=weights)
+        )
+        counted = weights * agreement(moves - fitted, float(reach))
+        weighted = basis.conj().T * counted / counted.sum()
+        normal = np.real(weighted @ basis) + STIFFNESS * np.diag([0, 0, 1, 1, 1, 1, 1, 1])
+        terms = np.linalg.solve(normal, np.real(weighted @ moves))
+        fitted = basis @ terms
+    return terms

@@ -1,0 +1,86 @@
+"""The mattes that say where a sound acts, what it spares, and what joins it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+import numpy as np
+
+from soundini.base.boxes import Box
+from soundini.base.indexed import Indexed, Picked
+from soundini.base.resize import shrink
+from soundini.config.recipe import RegionConfig
+from soundini.masks.spool import MaskSpool
+
+SMALL_HOLE = 0.2
+"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
+
+
+@dataclass(frozen=True, eq=False)
+class Region:
+    """Where a sound acts.
+
+    Args:
+        masks: feathered, one for each frame, ``float32 [H, W]`` in [0, 1].
+        bounds: what each covers, None where it is empty.
+        frame_size: their height and width.
+        chosen: the parts of the scene that were chosen for the sound, if the user named no region.
+        is_object: whether the masks are the matte of one thing.
+        named: the parts of the scene that the masks show, as the user wrote them.
+        kept: the alpha of what stays in front in each frame, if anything does.
+        added: the matte of what was added to the region, if anything was. The masks include it.
+    """
+
+    masks: Indexed[np.ndarray]
+    bounds: Sequence[Box | None]
+    frame_size: tuple[int, int]
+    chosen: str = ""
+    is_object: bool = False
+    named: str = ""
+    kept: Indexed[np.ndarray] | None = None
+    added: Indexed[np.ndarray] | None = None
+
+    @classmethod
+    def of_whole_frames(cls, count: int) -> Region:
+        return cls([np.ones((2, 2), np.float32)] * count, [Box(0, 0, 2, 2)] * count, (2, 2))
+
+    def only_leaves_out(self, config: RegionConfig) -> bool:
+        """Return whether it only spares something small, such as a logo or a subtitle."""
+        return not config.spread and self._first[1] > 1 - SMALL_HOLE
+
+    def is_given(self, config: RegionConfig) -> bool:
+        """Return whether the user has chosen it as the place of the edit. Otherwise an effect finds its own."""
+        if self.chosen and not self.is_object:
+            return False
+        return self.has_edge and not self.only_leaves_out(config)
+
+    @property
+    def has_edge(self) -> bool:
+        """Whether it is less than the whole frame."""
+        return self._first[0] < 1
+
+    @cached_property
+    def _first(self) -> tuple[float, float]:
+        """The least and the mean of the first mask."""
+        return float(self.masks[0].min()), float(self.masks[0].mean())
+
+    @property
+    def spools(self) -> list[MaskSpool]:
+        mattes = self.masks, self.kept, self.added
+        return [each for each in mattes if isinstance(each, MaskSpool)]
+
+    def picked(self, frames: list[int]) -> Region:
+        kept = None if self.kept is None else Picked(self.kept, frames)
+        added = None if self.added is None else Picked(self.added, frames)
+        bounds = [self.bounds[row] for row in frames]
+        return replace(
+            self, masks=Picked(self.masks, frames), bounds=bounds, kept=kept, added=added
+        )
+
+    def of_frame(self, row: int) -> tuple[np.ndarray, np.ndarray | None]:
+        """Return the mask of a frame, and what is kept in it."""
+        height, width = self.frame_size
+        kept = None if self.kept is None else shrink(self.kept[row], (width, height))
+        return self.masks[row], kept

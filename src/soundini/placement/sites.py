@@ -1,0 +1,110 @@
+"""Where something stands in a frame: at the spot of an effect, or in a piece of a region."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import cv2
+import numpy as np
+
+from soundini.base.pixels import box_above
+from soundini.base.resize import fit_within
+from soundini.kit.layout import Spot
+from soundini.scene.figures import pieces
+from soundini.scene.parts import FOREGROUND
+from soundini.scene.picture import Edges
+from soundini.scene.shot import ShotFootage
+
+PIECE_SIDE = 160
+"""Longer side in pixels at which a region is split into pieces."""
+SMALLEST_PIECE = 0.08
+"""Share of a region below which a piece gets no site."""
+MOST_SITES = 4
+FILLED = 0.85
+"""Share of its piece's height that a site takes."""
+
+
+@dataclass(frozen=True)
+class Site:
+    """Where something stands in one frame, in fractions of the frame's width and height. It may be outside the frame.
+
+    Args:
+        is_foot: whether it rises from that point. Otherwise it lies around it.
+        depth: the row from which a figure's feet are in front of it.
+        occluders: the kinds of figure that can stand there.
+    """
+
+    x: float
+    y: float
+    width: float
+    height: float
+    depth: float
+    is_foot: bool = True
+    occluders: tuple[str, ...] = FOREGROUND
+
+    @classmethod
+    def from_stage(cls, shot: ShotFootage, frame: int, spot: Spot, depth: float) -> Site:
+        """Convert a spot on the stage of a frame, and a row there."""
+        x, y = point_in_frame(shot, frame, spot.row, spot.column)
+        unit = shot.stage(frame).room * (shot.edges[3] - shot.edges[1])
+        width, height = unit * float(spot.width) / shot.frame_aspect, unit * float(spot.height)
+        return cls(x, y, width, height, y + unit * float(depth - spot.row), spot.is_foot)
+
+    @property
+    def box(self) -> Edges:
+        foot = self.y if self.is_foot else self.y + self.height / 2
+        return self.x - self.width / 2, foot - self.height, self.x + self.width / 2, foot
+
+    def approach(self, other: Site) -> Site:
+        """Go a step towards where it is seen in the next frame. Its size follows slowly, since mattes waver."""
+        shares = {"x": 0.7, "y": 0.7, "depth": 0.7, "width": 0.2, "height": 0.2}
+        ours, theirs = vars(self), vars(other)
+        return replace(self, **{k: ours[k] + s * (theirs[k] - ours[k]) for k, s in shares.items()})
+
+
+def point_on_stage(shot: ShotFootage, frame: int, x: float, y: float) -> tuple[float, float]:
+    """Return the row and column on the stage of a point in fractions of a frame."""
+    staged = complex(
+        shot.to_stage(frame, np.array(complex((x - 0.5) * shot.frame_aspect, y - 0.5)))
+    )
+    return staged.imag + 0.5, staged.real + shot.aspect / 2
+
+
+def point_in_frame(shot: ShotFootage, frame: int, row: float, column: float) -> tuple[float, float]:
+    """Invert :func:`point_on_stage`."""
+    seen = complex(shot.to_frame(frame, np.array(complex(column - shot.aspect / 2, row - 0.5))))
+    return seen.real / shot.frame_aspect + 0.5, seen.imag + 0.5
+
+
+def find_pieces(mask: np.ndarray, occluders: tuple[str, ...]) -> list[Site]:
+    """Return a site for each part of a region that something can stand in, the largest first.
+
+    Two hedges that meet at the top are two parts, so each connected piece is split at the gaps in its lower half.
+    """
+    small = fit_within(mask, PIECE_SIDE)
+    if not small.any():
+        return []
+    solid = small > 0.25 * small.max()
+    parts = []
+    for piece in pieces(solid, SMALLEST_PIECE):
+        _, top, _, high = cv2.boundingRect(piece.view(np.uint8))
+        stands = piece[top + high // 2 :].max(0)[None]
+        parts += [piece & columns for columns in pieces(stands, SMALLEST_PIECE)]
+    sites = []
+    for part in sorted(parts, key=np.count_nonzero, reverse=True)[:MOST_SITES]:
+        box = box_above(part.view(np.uint8), 0)
+        assert box is not None
+        (top, foot), (left, right) = (
+            (each.start / size, each.stop / size)
+            for each, size in zip(box, small.shape, strict=True)
+        )
+        middle, height = (left + right) / 2, FILLED * (foot - top)
+        sites.append(Site(middle, foot, right - left, height, foot, occluders=occluders))
+    return sites
+
+
+def measure_cover(kept: np.ndarray, spot: Spot) -> np.ndarray:
+    """Return how much a matte on the stage would hide of a spot's middle, with that spot at each of its pixels."""
+    high, wide = (max(1, round(0.6 * side * len(kept))) for side in (spot.height, spot.width))
+    anchor = wide // 2, high - 1 if spot.is_foot else high // 2
+    return cv2.blur(kept, (wide, high), anchor=anchor, borderType=cv2.BORDER_REPLICATE)

@@ -1,0 +1,34 @@
+"""Let what is kept stand in water as any figure does."""
+
+import numpy as np
+
+from soundini.base.resize import shrink
+from soundini.kit.water import WADE
+from soundini.scene.figures import pieces
+from soundini.scene.mattes import Mattes
+from soundini.scene.parts import FOREGROUND, total_share
+
+SPECK = 0.02
+"""Share of what is kept below which a piece does not wade."""
+
+
+def find_waders(kept: np.ndarray, still: np.ndarray, mattes: Mattes) -> list[np.ndarray]:
+    """Return the alpha of each kept thing that stands in the picture, and so in water that is there.
+
+    Args:
+        still: where the matte is the same all through the shot. Unless a figure is seen there, that is a logo or a caption.
+    """
+    size = kept.shape[::-1]
+    is_overlay = shrink(still, size) * (1 - shrink(total_share(mattes.parts, *FOREGROUND), size))
+    found = pieces(kept > 0.02, SPECK)
+    return [kept * x for x in found if not x[-1].any() and is_overlay[x].mean() < 0.5]
+
+
+def bare_feet(kept: np.ndarray, waders: list[np.ndarray]) -> np.ndarray:
+    """Return what is kept, without the part of each wader that water may cover. The water decides how deep they stand."""
+    rows = np.arange(len(kept), dtype=np.float32)[:, None]
+    for alpha in waders:
+        top, foot = np.flatnonzero(alpha.any(1))[[0, -1]]
+        level = foot - WADE * (foot - top)
+        kept = kept - alpha * np.clip((rows - level) / 3 + 1, 0, 1, dtype=np.float32)
+    return kept

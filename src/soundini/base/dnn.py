@@ -151,8 +151,7 @@ class Graph:
         if len(weight) != x.channels:
             raise ValueError(f"{name} has the wrong shape")
         x = self._layer("MatMul", [x.name, self._constant(weight)], weight.shape[1])
-        bias = self.weights.get(f"{name}.bias")
-        return x if bias is None else self._with("Add", x, bias * gain)
+        return self._with("Add", x, self.weights[f"{name}.bias"] * gain)
 
     def layer_norm(self, x: Value, name: str, eps: float) -> Value:
         """Add the ``LayerNorm`` of that name."""

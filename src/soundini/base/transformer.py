@@ -16,7 +16,7 @@ class LayerNames(NamedTuple):
     Args:
         prefix: what precedes the number of the layer.
         attention: the projections of the query, the key, the value and the output.
-        scales: the gains of both branches (LayerScale), if it has any.
+        scales: the gains of both branches (LayerScale).
     """
 
     prefix: str
@@ -24,7 +24,7 @@ class LayerNames(NamedTuple):
     attention: tuple[str, ...]
     perceptron: tuple[str, str]
     eps: float
-    scales: tuple[str, ...] = ()
+    scales: tuple[str, str]
 
 
 def build_encoder(
@@ -43,7 +43,7 @@ def build_encoder(
             [f"{named.prefix}.{number}.{name}" for name in names]
             for names in (named.norms, named.attention, named.perceptron, named.scales)
         )
-        gains = [weights[name] for name in scales] or [1.0, 1.0]
+        gains = [weights[name] for name in scales]
         x = graph.layer_norm(states[-1], norms[0], named.eps)
         projected = graph.linear(x, query, HEAD_WIDTH**-0.5), graph.linear(x, key)
         x = graph.attention(*projected, graph.linear(x, value), HEAD_WIDTH)

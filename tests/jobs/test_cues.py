@@ -10,13 +10,13 @@ import effect_plugin
 import media_factory as make
 from soundini.base.generators import finish
 from soundini.base.sealed import read_sealed, write_sealed
-from soundini.cues import layouts
 from soundini.cues.sheet import write_cues
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
 from soundini.jobs.job import Job, read_record
 from soundini.media.synthetic.sounds import crackle
 from soundini.paper.sampling.window_files import WINDOWS
+from soundini.placement import survey
 from soundini.request.edit import EditRequest, preset_for
 
 CUES = f"{WINDOWS}/cues-0.safetensors"
@@ -61,13 +61,13 @@ def stopped(begun, tmp_path):
 
 
 def choose_other_layouts(monkeypatch):
-    choose = layouts._Survey.layouts
+    choose = survey.Survey.lay_out
     nowhere = {"fire": {"vehicle": None, "ground": []}}
 
     def others(*shot):
         return [replace(one, horizon=0.05, sites=one.sites | nowhere) for one in choose(*shot)]
 
-    monkeypatch.setattr(layouts._Survey, "layouts", others)
+    monkeypatch.setattr(survey.Survey, "lay_out", others)
 
 
 def halve_strengths(monkeypatch):

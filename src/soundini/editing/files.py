@@ -122,10 +122,10 @@ def run_edit(
         pixels = kept_format(edit.info, request.recipe.output.pixel_format)
         sources = stack.enter_context(closing(edit.sources(pixels)))
         writer = write_layer = None
-        told = ()
+        told = edit.warnings  # some need the masks, which are deleted at the end
         if request.has_film:
             heard = written_sound(edit)
-            told = (*heard.warnings, *_kept_location(edit))
+            told = (*told, *heard.warnings, *_kept_location(edit))
             writer = stack.enter_context(_writer(edit, heard, pixels, token))
         if request.layer is not None:
             first = edit.frames[0]
@@ -153,7 +153,6 @@ def run_edit(
     seconds = edit.reading_seconds + time.perf_counter() - began
     record = _record(edit, end, seconds).write(token)
     warnings = (
-        *edit.warnings,
         *told,
         *(writer.warnings if writer is not None else ()),
         *(layer_notes(request.layer, edit.info) if request.layer is not None else ()),

@@ -82,7 +82,7 @@ class Placement:
     recipe: Recipe
     point: tuple[int, Point] | None = None
     _layouts: dict[tuple[Effect, ...], list[ShotLayout]] = field(default_factory=dict, init=False)
-    _verdicts: dict[RegionTest, bool] = field(default_factory=dict, init=False)
+    _verdicts: dict[RegionTest | tuple[Effect, ...], bool] = field(default_factory=dict, init=False)
     _sites: dict[tuple[Effect, int], list[Site]] = field(default_factory=dict, init=False)
     _planes: dict[Facing, tuple[list[TiledPlane], Iterator[TiledPlane]]] = field(
         default_factory=dict, init=False
@@ -220,7 +220,11 @@ class Placement:
 
     def is_hidden(self, effects: Sequence[Effect]) -> bool:
         """Return whether what is kept hides the site of one of some effects."""
-        return self._may_hide and self._find_hidden(effects, self.lay_out(effects)) is not None
+        if (key := tuple(effects)) not in self._verdicts:
+            self._verdicts[key] = self._may_hide and bool(
+                self._find_hidden(effects, self.lay_out(effects))
+            )
+        return self._verdicts[key]
 
     @cached_property
     def _facing(self) -> tuple[Facing, bool]:

@@ -20,7 +20,7 @@ def test_where_follows_the_environment(tmp_path, monkeypatch):
 
 
 def test_the_registry_and_the_formats_agree():
-    assert {e.name for e in entries() if not e.copied} == {known.name for known in FORMATS}
+    assert {entry.name for entry in entries()} == {known.name for known in FORMATS}
     files = [source.file for entry in entries() for source in entry.sources]
     assert len(files) == len(set(files))  # they lie in one folder
     for entry in entries():
@@ -54,7 +54,7 @@ def test_what_forbids_commercial_use_or_says_nothing_is_noted():
 
 
 def test_sizes_agree_with_the_layouts():
-    for entry in (entry for entry in entries() if not entry.copied):
+    for entry in entries():
         numbers = sum(math.prod(shape) for shape in find_format(entry.name).layout().values())
         if entry.name == "vgg16":
             numbers = 138_357_544  # with the classifier

@@ -50,6 +50,11 @@ CASES = [
     ("--text gold --size 2", "no effect that is drawn has this setting", "--effect fire --size 2"),
     (f"{RAIN} --place 0.5,0.5", "these have one: fire", "--effect fire --place 0.5,0.5"),
     (f"{BANG} --place 0.5,0.5 --box 9,9,30,30", "give one of the two", f"{BANG} --place 0.5,0.5"),
+    ("--text gold --place 0.5,0.5", "fills its region", "--text gold --region background"),
+    (f"{BANG} --keep left.png --place 0.1,0.9", "move it with --place", f"{BANG} --keep left.png --place 0.9,0.9"),
+    (f"{RAIN} --track", "give one with --mask", "+ --mask left.png"),
+    (f"{RAIN} --box 9,9,30,30 --spread", "stays in its region", f"{RAIN} --box 9,9,30,30"),
+    (f"{RAIN} --add left.png", "to confine it, use --region", "+ --region background"),
     (f"{BANG} --place 0.5,0.5@9s", "names a moment outside", f"{BANG} --place 0.5,0.5@1s"),
     (f"{BANG} --place '0.2,0.8;0.7,0.8'", "add the effect again", f"{BANG} --place 0.2,0.8 --and {BANG} --place 0.7,0.8"),
     (f"{BANG} --times 1,05", "write 1.05", f"{BANG} --times 1.05"),
@@ -78,6 +83,7 @@ def media(tmp_path_factory):
         make.write_sound(folder / f"{name}.wav", make.tone(4))
     make.write_sound(folder / "short.wav", make.tone(0.6))
     write_wav(folder / "bang.wav", hits.explosion(1.2))
+    make.write_image(folder / "left.png", np.tile(np.float32(np.arange(64) < 30), (48, 1)))
     (folder / "late").mkdir()
     for frame in range(10):
         make.write_image(folder / f"late/{frame}.png", make.disc_mask((48, 64)) * (frame > 7))

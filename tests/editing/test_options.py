@@ -69,7 +69,8 @@ def column_of(change):
 
 
 def is_at_the_person(new, _):
-    return new[:, :, :48].mean() > 2 * new[:, :, 120:].mean()
+    """Return whether the person or what is near changes more than the far side, which only gets light."""
+    return max(new[:, *PERSON].mean(), new[:, :, :48].mean()) > 2 * new[:, :, 120:].mean()
 
 
 def comes_later(new, old):

@@ -10,10 +10,11 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from soundini.base.installed import fitting_library
 from soundini.baselines.vqgan import CONFIG_FILE, OFFICIAL, VQGAN, VQGANConfig
 from soundini.checkpoints.files import Layout, Shape, layout_of, read_checkpoint, strip_prefix
 from soundini.errors import ModelError
-from soundini.models.store import OBJECTS
+from soundini.models.store import LARGE_PARSER, OBJECTS
 from soundini.paper.diffusion.adm import (
     GUIDED_256_UNCOND,
     GUIDED_512_COND,
@@ -34,6 +35,7 @@ from soundini.paper.joint.paper import (
 )
 from soundini.paper.perceptual.distances import lpips_lins, lpips_trunk
 from soundini.paper.state_files import load_weights, naming
+from soundini.scene.large_network import WIDTH, published_name
 
 State = Mapping[str, Tensor]
 
@@ -331,6 +333,16 @@ def _object_network() -> nn.Module:
     return empty_model()
 
 
+def _parser_backbone() -> nn.Module:
+    """Build DINOv2 to check or make other weights than the published ones, which are only copied."""
+    with fitting_library():
+        # Not from the package itself, for which the type checker reads all of its models.
+        from transformers.models.dinov2.configuration_dinov2 import Dinov2Config
+        from transformers.models.dinov2.modeling_dinov2 import Dinov2Model
+    with torch.random.fork_rng(devices=[]):
+        return Dinov2Model(Dinov2Config(hidden_size=WIDTH, num_attention_heads=6, image_size=518))
+
+
 FORMATS = (
     guided_format("guided_256_uncond", GUIDED_256_UNCOND),
     guided_format("guided_512_cond", GUIDED_512_COND),
@@ -384,6 +396,12 @@ FORMATS = (
         OBJECTS,
         {"vision_encoder.backbone.patch_embed.projection.weight": (96, 3, 7, 7)},
         _object_network,
+    ),
+    Format(
+        LARGE_PARSER,
+        {"embeddings.position_embeddings": (1, 1370, WIDTH)},
+        _parser_backbone,
+        published=published_name,
     ),
 )
 

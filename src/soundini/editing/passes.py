@@ -38,6 +38,7 @@ from soundini.placement.placement import Placements
 from soundini.placement.region import Region
 from soundini.placement.wading import bare_feet, find_waders
 from soundini.scene.footage import Footage, Seen, moments_of, seen_along
+from soundini.scene.mattes import MatteSource
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.hearing import Classes, SoundTrack, listen
 from soundini.soundtrack.names import described_kind
@@ -65,6 +66,7 @@ class Pass:
         driver: the sound that sets its strength and its hits, along all frames that were read.
         is_driven: whether that is another sound.
         replaces_material: whether a material was asked for, and the sound is drawn because none can show it.
+        sparse_mattes: finds the mattes as if its frames followed each other, for a quick preview of every few.
     """
 
     method: PassMethod
@@ -79,6 +81,7 @@ class Pass:
     driver: AlignedSound
     is_driven: bool = False
     replaces_material: bool = False
+    sparse_mattes: MatteSource | None = None
 
     @property
     def footage(self) -> Footage:
@@ -217,7 +220,10 @@ class Pass:
 
     def seen(self, pictures: Iterable[np.ndarray], is_wanted: np.ndarray) -> Iterator[Seen]:
         """Look at the source of its frames, and find the mattes of those that are wanted."""
-        return seen_along(self.footage.mattes, pictures, self.cues.slates(is_wanted.tolist()))
+        slates = self.cues.slates(is_wanted.tolist())
+        if self.sparse_mattes:
+            slates = [replace(each, number=n) for n, each in enumerate(slates, slates[0].number)]
+        return seen_along(self.sparse_mattes or self.footage.mattes, pictures, slates)
 
     def cued(self, cues: Cues) -> Pass:
         """Return the same pass by another cue sheet of its frames."""

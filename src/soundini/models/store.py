@@ -106,7 +106,7 @@ class Entry:
     converted: str = ""
     """Path of the converted weights in the models folder, if it is not ``NAME/model.safetensors``."""
     copied: tuple[str, ...] = ()
-    """Beginnings of the names of the weights that are used as they are published. Such a checkpoint has no format."""
+    """Beginnings of the names of the weights that are used as they are published."""
 
     @property
     def file(self) -> str:

@@ -51,7 +51,7 @@ _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
 
-def _published_name(name: str) -> str:
+def published_name(name: str) -> str:
     """Return the name of a weight in the published file. Earlier releases stored it by its name in transformers."""
     return re.sub(r"\b([qkvo])_proj", lambda m: _PUBLISHED.get(m[1], "output.dense"), name)
 
@@ -59,7 +59,7 @@ def _published_name(name: str) -> str:
 class Backbone:
     def __init__(self, path: Path) -> None:
         with reading_weights(path, "DINOv2", fetched_as=LARGE_PARSER) as stored:
-            weights = {_published_name(name): value for name, value in stored.items()}
+            weights = {published_name(name): value for name, value in stored.items()}
             self._layers = build_encoder(weights, _NAMES, LAYERS)
             kernel = weights["embeddings.patch_embeddings.projection.weight"]
             self._projection = kernel.reshape(WIDTH, -1).T

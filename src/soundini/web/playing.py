@@ -360,12 +360,10 @@ def _clocks() -> np.ndarray:
 
 
 def _as_neighbours(edit: FileEdit, step: int) -> FileEdit:
-    """Give the frames of an edit consecutive numbers. The scene is then parsed in every few of them, and not in each."""
-    frames = edit.frames[0] + np.arange(len(edit.frames))
-    first, *others = (one.cued(replace(one.cues, frames=frames)) for one in edit.passes)
+    """Take every few frames of an edit for neighbours. The scene is then parsed in every few of them, and not in each."""
+    first, *others = edit.passes
     if step > 1:
-        footage = replace(first.footage, mattes=FadedMattes(first.footage.mattes))
-        first = replace(first, footage=footage)
+        first = replace(first, sparse_mattes=FadedMattes(first.footage.mattes))
     return replace(edit, passes=(first, *others))
 
 

@@ -340,10 +340,15 @@ def test_the_commands_choose_a_region_and_record_the_prior(media, tmp_path, caps
     assert main(["edit", *asked, "-o", str(tmp_path / "out.mp4")]) == 0
     told = capsys.readouterr().out
     assert "sampled by paper-small" in told
-    assert "the region that suits it" in told
+    assert "the region that suits it" not in told, "a fire has a site"
     record = json.loads((tmp_path / "out.recipe.json").read_text())
     assert any(name.startswith("unet/") for name in record["models"]["sha256"])
     assert main(["preview", *asked, "--text", "moss", "-o", str(tmp_path / "strip.png")]) == 0
+    assert (
+        main(["edit", *asked, "--heard-as", "sea", "--end", "1", "-o", str(tmp_path / "sea.mp4")])
+        == 0
+    )
+    assert "the region that suits it" in capsys.readouterr().out
 
 
 @pytest.mark.long

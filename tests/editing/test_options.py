@@ -9,7 +9,7 @@ import pytest
 
 import media_factory as make
 import paper_factory
-from lawn import SIZE, parse_by_colour, view
+from lawn import PERSON, SIZE, parse_by_colour, view
 from soundini.config.presets import override
 from soundini.config.short_names import OF_EDIT, OF_MASK
 from soundini.editing.files import prepare_edit

@@ -184,13 +184,13 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
     stands = (
         one.has_place and not one.drawing and "thunderstorm" not in (x.name for x in one.effects)
     )
-    has_edge = region.has_edge and not (stands and not one.has_region)
+    has_edge = mask.has_region or (region.has_edge and not (stands and not one.has_region))
     unused = {
         "label": config.label and not has_files,
         "track": config.track and not (has_files or (region.has_edge and not is_found)),
         "dilate": config.dilate and not has_edge,
         "feather": config.explicit_feather and config.feather and not has_edge,
-        "spread": config.spread and (region.chosen or not region.has_edge),
+        "spread": config.spread and (region.chosen or not has_edge),
     }
     for name in filter(unused.get, unused):
         yield Message(
@@ -203,7 +203,7 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
             "{option} changes little: this effect stays in its region",
             {"option": Option("region.spread")},
         )
-    if mask.add and not one.takes_added:
+    if mask.add and not (mask.has_region or one.takes_added):
         yield Message(
             "{option} changes nothing: the edit already takes the whole frame; to confine it, use {region}",
             {"option": Option("add"), "region": Option("region")},

@@ -69,8 +69,9 @@ def column_of(change):
 
 
 def is_at_the_person(new, _):
-    """Return whether the person or what is near changes more than the far side, which only gets light."""
-    return max(new[:, *PERSON].mean(), new[:, :, :48].mean()) > 2 * new[:, :, 120:].mean()
+    """Return whether the person or what is near gets more new structure than the far side, which only gets light."""
+    detail = np.abs(np.diff(new, axis=2))
+    return max(detail[:, *PERSON].mean(), detail[:, :, :48].mean()) > 2 * detail[:, :, 120:].mean()
 
 
 def comes_later(new, old):

@@ -196,7 +196,7 @@ def test_what_is_kept_wades_but_a_logo_does_not(editor, way):
     frames = np.array([view(column=20 + n) for n in range(3)])
     frames[:, 54:66, 100:120] = 240
     make.write_image("logo.png", box(100, 120, 54, 66))
-    options = {"keep": ["person", "logo.png"], "region": "ground"}
+    options = {"keep": ["person", "logo.png"], "region": None if way == "drawn" else "ground"}
     if way == "material":
         recipe = preset_for("materials", "fast").replace(sound__envelope="off")
         edited = SoundEditor.from_pretrained("materials")(

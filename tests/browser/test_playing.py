@@ -139,7 +139,7 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
     visitor = visit()
     page = visitor.page
     readings = []
-    page.route("**/api/v1/readings", lambda route: readings.append(route))
+    page.route("**/api/v1/readings?*", lambda route: readings.append(route))
     visitor.choose("video", clip)
     visitor.frame(0)
     visitor.click("rain", within=".tiles")
@@ -150,7 +150,7 @@ def test_a_long_video_is_used_whole_and_plays_while_it_is_read(visit, tmp_path):
         while not readings:
             page.wait_for_timeout(50)
         readings[0].continue_()
-    page.unroute("**/api/v1/readings")
+    page.unroute("**/api/v1/readings?*")
     visitor.part("To").fill("10")
     page.keyboard.press("Enter")
     visitor.until(f"{DRAFT}.end === 10")

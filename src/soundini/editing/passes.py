@@ -87,7 +87,7 @@ class Pass:
     def footage(self) -> Footage:
         return self.placements.footage
 
-    @property
+    @cached_property
     def effects(self) -> list[Effect]:
         """The effects that are drawn, or else those whose sites and hits a sampler takes."""
         return [*self.cues.effects.values()] or (self.sampler.imitated if self.sampler else [])

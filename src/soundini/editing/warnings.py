@@ -132,9 +132,8 @@ def unused_options(one: Pass, mask: MaskRequest) -> Iterator[Message]:
     """Say why settings, a place, times or options of the region change nothing, or may be misread."""
     yield from _unused_by_region(one, mask)
     drawn = one.drawing.settings.values() if one.drawing else ()
-    has_size = (
-        one.has_place and not one.drawing
-    )  # what is sampled takes only the size of its effect
+    # What is sampled takes only the size of its effect.
+    has_size = one.has_place and not one.drawing
     for name in one.recipe.effect.settings:
         if not (has_size and name == "size") and not any(
             name in type(x).model_fields for x in drawn

@@ -127,7 +127,7 @@ class Composition:
 
     @property
     def scene(self) -> Scene:
-        """That of the first effect."""
+        """The scene in which the first effect is drawn."""
         return self._works[0].exposures[0].scene
 
     def draw(self, picture: np.ndarray, until: int = HIGHEST) -> np.ndarray:

@@ -30,9 +30,7 @@ SURE_PART = 0.8  # probability from which a cell certainly shows a part
 OWN_PART = 0.03  # fraction of a region that a part must cover to belong to it, and that a cut must leave out
 SPECK = 0.08  # side of what a region can miss of such a part without cutting it, relative to the picture's shorter side
 RIM_CELLS = 6  # of the noise that makes the rim uneven, along the picture's longer side
-CLEARLY = (
-    0.04  # picture heights by which the feet of a figure must be beyond a burst for that to hide it
-)
+CLEARLY = 0.04  # picture heights by which a figure stands beyond a burst that hides it
 USUAL_BRIGHTNESS = 0.42  # mean of a picture taken on a usual day
 
 SettingsT = TypeVar("SettingsT")

@@ -7,7 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from soundini_lab.claim_edits import VARIANTS, Case
+import numpy as np
+
+from soundini_lab.claim_cases import Case
+from soundini_lab.claim_edits import BASELINES, FIRES, VARIANTS, WITHOUT
 from soundini_lab.report import PictureSheet, write_page
 from soundini_lab.runs import Figures, shown_pictures
 
@@ -33,13 +36,14 @@ STUDENT = (
 """The 97.5 % quantile of Student's t with 1, 2, 3 and more degrees of freedom. For even more, the last is a little too large."""
 HEADER = ["claim", "measured", "with", "without", "difference", "holds"]
 LEGEND = """Means over the cases, and the 95 % interval of their paired differences. "Without" is the edit without the loss, by a
-steady sound, or by the other method. A claim is unclear if the interval includes 0.
+steady sound, or by the other method. A claim is unclear if the interval includes 0."""
+FIRE_LEGEND = """What each loss adds to a normal edit by the sound of fire: the figure with all losses, minus that without one.
 
-The first, middle and last frame of two cases:"""
+The region in the first, middle and last frame of two cases:"""
 METRICS = {
     "probability": "probability of what is heard, by SigLIP",
     "growth": "growth of the change from the first frame to the last, grey levels",
-    "turn": "share of the probability that moves to the second sound",
+    "turn": "share of the probability that moves to the next sound",
     "warp": "warp error, grey levels",
     "motion": "own motion, pixels a frame",
     "outside": "change outside the region, grey levels",
@@ -61,15 +65,15 @@ class Claim:
 
 CLAIMS = (
     Claim("L_SG: the region shows what is heard", "probability", "soundini", "without L_SG"),
-    Claim("a louder sound gives more", "growth", "swelling", "steady"),
-    Claim("the picture follows a sound that turns", "turn", "turning", "steady"),
-    Claim("L_DSG helps it to follow", "turn", "turning", "turning without L_DSG"),
+    Claim("a louder sound gives more", "growth", "swelling", "soundini"),
+    Claim("the picture follows a sound that keeps changing", "turn", "changing", "soundini"),
+    Claim("L_DSG helps it to follow", "turn", "changing", "changing without L_DSG"),
     Claim("L_flow lowers the warp error", "warp", "soundini", "without L_flow", -1),
     Claim("L_flow costs motion", "motion", "soundini", "without L_flow", -1),
-    Claim("L_back keeps the background", "outside", "soft edge", "without L_back", -1),
+    Claim("L_back keeps the background", "outside", "soundini", "without L_back", -1),
     *(
         Claim(f"it beats {baseline}", metric, "soundini", baseline)
-        for baseline in ("Neural Layered Atlases", "Blended Diffusion", "VQGAN+CLIP")
+        for baseline in BASELINES
         for metric in ("clip", "consistency")
     ),
 )
@@ -112,15 +116,33 @@ def table(results: Results) -> list[list[str]]:
     return rows
 
 
+def fire_table(results: Results, folder: Path) -> list[list[str]]:
+    cases = [case for case, name in results if name == "fire"]
+    metrics = ("probability", "warp")
+    rows = [["loss", "changes the region by, grey levels", *(METRICS[one] for one in metrics)]]
+    for loss in WITHOUT:
+        both = [
+            [results[case, name] for case in cases] for name in ("fire", f"fire without {loss}")
+        ]
+        full, without = ([shown_pictures(folder, one)["edited"] for one in each] for each in both)
+        cells = [loss, f"{np.abs(np.subtract(full, without, dtype=float)).mean():.1f}"]
+        for metric in metrics:
+            gain, uncertainty = paired_difference(*([one[metric] for one in each] for each in both))
+            cells.append(f"{gain:+.2f} ± {uncertainty:.2f}")
+        rows.append(cells)
+    return rows
+
+
 def write_claims(results: Results, folder: Path, command: str, page: Path) -> None:
-    """Write the table, and a sheet with the pictures that are stored in a folder."""
+    """Write the tables, and a sheet with the pictures that are stored in a folder."""
     cases = list(dict.fromkeys(case for case, _ in results))
     rows = []
-    for name in VARIANTS:
+    for name in VARIANTS | FIRES:
         stored = [shown_pictures(folder, results[case, name]) for case in cases[:2]]
         rows.append((textwrap.fill(name, 18), [frame for one in stored for frame in one["edited"]]))
     about = f"{len(cases)} cases, each edited in {len(VARIANTS)} ways"
-    parts = [table(results), LEGEND, PictureSheet(page.stem, rows)]
+    fires = fire_table(results, folder)
+    parts = [table(results), LEGEND, fires, FIRE_LEGEND, PictureSheet(page.stem, rows)]
     write_page(page, "The paper's claims", command, about, parts)
 
 

@@ -1,4 +1,6 @@
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -8,11 +10,14 @@ from scipy import stats
 import media_factory as make
 import paper_factory
 import small_judge
-from soundini import SoundEditor, load_preset
+from soundini import SoundEditor, SoundiniPipeline, load_preset
 from soundini.cli import main
 from soundini.config.presets import differing
-from soundini_lab import claim_edits, claims
-from soundini_lab.claim_edits import CASES, VARIANTS, Examiner, davis_cases
+from soundini.media.synthetic import sounds
+from soundini.paper.pipeline.inputs import PipelineConfig
+from soundini_lab import claim_cases, claim_edits, claims
+from soundini_lab.claim_cases import CASES, RATE, davis_cases
+from soundini_lab.claim_edits import FIRES, VARIANTS, Examiner, share_that_turns
 
 
 def test_the_interval_is_students():
@@ -26,9 +31,7 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
         ours = {"probability": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        return dict.fromkeys(VARIANTS[name].metrics, 0.0) | (
-            ours if name in ("soundini", "soft edge") else {}
-        )
+        return dict.fromkeys(claims.METRICS, 0.0) | (ours if name == "soundini" else {})
 
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
 
@@ -37,43 +40,64 @@ def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
 
     assert holds("the region shows") == holds("keeps the background") == "yes"
     assert holds("lowers the warp error") == "**no**"
-    assert holds("a sound that turns") == "unclear"
+    assert holds("a sound that keeps changing") == "unclear"
 
 
-def test_an_edit_is_measured_once(home, tmp_path, monkeypatch):
+def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
     paper_factory.import_tiny_clip(home)
-    monkeypatch.setattr(claim_edits, "STEPS", 2)
-    monkeypatch.setattr(claim_edits, "WIDTH", 128)
-    examiner = Examiner(
-        SoundEditor.from_pretrained("paper-small"), small_judge.small_judge(), tmp_path
-    )
-    first = examiner.task(CASES[0], "soundini").finish()
-    assert claims.METRICS.keys() - first.keys() == {"outside", "growth", "turn"}
-    assert examiner.task(CASES[0], "soft edge").finish()["outside"] > 0
+    monkeypatch.setattr(claim_cases, "WIDTH", 128)
+    monkeypatch.setattr(claim_cases, "FRAMES", 6)
     few_steps = load_preset("paper-small").replace(sampling__steps=2, region__size=32)
-    with monkeypatch.context() as patch:
-        patch.setattr(claim_edits, "load_preset", lambda _: few_steps)
-        assert examiner.task(CASES[0], "steady").finish().keys() >= {"growth", "turn"}
+    monkeypatch.setattr(
+        claim_edits,
+        "load_preset",
+        lambda name: few_steps if name == "paper-small" else load_preset(name),
+    )
+    pipe = SoundiniPipeline.from_pretrained()
+    pipe.config = pipe.config.replace(num_inference_steps=2, size=32)
+    examiner = Examiner(pipe, small_judge.small_judge(), tmp_path)
+    names = "soundini", "without L_SG", "Blended Diffusion", "fire"
+    first = [examiner.task(CASES[0], name).finish() for name in names]
+    assert all(figures.keys() >= claims.METRICS.keys() for figures in first)
+    assert len({figures["warp"] for figures in first}) == len(names)
+    assert first[0]["outside"] > 0
     monkeypatch.setattr(SoundEditor, "__call__", None)
-    assert examiner.task(CASES[0], "soundini").finish() == first
+    monkeypatch.setattr(SoundiniPipeline, "__call__", None)
+    assert [examiner.task(CASES[0], name).finish() for name in names] == first
 
 
-def test_neither_end_of_a_turning_sound_drowns_the_other():
-    for case in {frozenset((c.sound, c.then)): c for c in CASES}.values():
-        samples = claim_edits._sound(case, VARIANTS["turning"]).samples[0]
-        first, last = (half.std() for half in np.array_split(samples, 2))
-        assert 0.5 < first / last < 2
+def test_no_part_of_a_changing_sound_drowns_another():
+    for case in CASES:
+        levels = case.sound("changing").reshape(3, RATE).std(1)
+        assert levels == pytest.approx(levels[0], rel=0.01)
+
+
+def test_a_picture_turns_fully_if_each_frame_shows_its_own_sound():
+    assert share_that_turns(np.eye(3)) == 1
+    assert share_that_turns(np.eye(3)[[0, 0, 0]]) == 0
+    assert share_that_turns(np.eye(3)[[0, 1, 1]]) == 0.5
 
 
 def test_one_loss_is_turned_off_at_a_time():
-    recipes = {name: claim_edits._recipe(CASES[0], variant) for name, variant in VARIANTS.items()}
-    changed = [
-        differing(recipes[claim.other], recipes[claim.ours])
-        for claim in claims.CLAIMS
-        if "without" in claim.other
+    def recipe(variant):
+        return claim_edits._recipe(CASES[0], variant, PipelineConfig())
+
+    full, *others = map(recipe, FIRES.values())
+    losses = ("sound", "directional", "flow", "background")
+    assert [differing(other, full) for other in others] == [
+        {f"guidance.lambda_{loss}": 0} for loss in losses
     ]
-    losses = ("sound", "directional", "flow", "flow", "background")
-    assert changed == [{f"guidance.lambda_{loss}": 0} for loss in losses]
+    for claim in claims.CLAIMS:
+        if "without" in claim.other:
+            ours, other = VARIANTS[claim.ours], VARIANTS[claim.other]
+            assert other == replace(ours, off=claim_edits.WITHOUT[claim.other.split()[-1]])
+
+
+def test_the_baselines_get_the_settings_of_the_pipeline():
+    config = PipelineConfig(lambda_sound=7, num_inference_steps=5, perceptual="none")
+    recipe = claim_edits._recipe(CASES[0], VARIANTS["Blended Diffusion"], config)
+    assert (recipe.guidance.lambda_sound, recipe.sampling.steps) == (7, 5)
+    assert recipe.guidance.augment.views == config.views.views
 
 
 @pytest.fixture
@@ -95,13 +119,24 @@ def davis(tmp_path):
 
 def test_clips_of_davis_come_with_a_box_around_the_mask_of_each_frame(davis):
     first, second = davis_cases(davis)
-    assert first.sound != second.sound
+    assert first.kinds[0] != second.kinds[0]
     frames, masks = first.clip.read()
-    assert frames.shape == (3, 213, 320, 3)
-    assert (masks[:, 100].argmin(1) - claim_edits.MARGIN).tolist() == [107, 113, 120]
+    assert frames.shape == (6, 213, 320, 3)
+    assert (masks[::2, 100].argmin(1) - claim_cases.MARGIN).tolist() == [107, 113, 120]
     assert masks.max() == 1
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"
+
+
+def test_a_recording_in_the_folder_replaces_the_synthetic_sound_of_its_kind(davis):
+    before = davis_cases(davis)[0]
+    (davis / "sounds/fire").mkdir(parents=True)
+    sounds.write_wav(davis / "sounds/fire/own.wav", sounds.crackle(1.5, seed=9))
+    after = davis_cases(davis)[0]
+    assert repr(after) != repr(before), "its edits are made again"
+    assert after.sound("steady").shape == before.sound("steady").shape
+    assert not np.allclose(after.loudest("fire", 1), before.loudest("fire", 1))
+    assert np.array_equal(after.loudest("sea", 1), before.loudest("sea", 1))
 
 
 @pytest.mark.parametrize(
@@ -123,7 +158,8 @@ def test_a_damaged_folder_is_refused_before_any_work(davis, capsys, damage, word
 def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     figures = dict.fromkeys(claims.METRICS, 0.0)
     shown = {"edited": np.zeros((3, 8, 8, 3), np.uint8)}
-    monkeypatch.setattr(SoundEditor, "from_pretrained", lambda _: None)
+    pipe = SimpleNamespace(config=PipelineConfig(), to=lambda _: pipe)
+    monkeypatch.setattr(SoundiniPipeline, "from_pretrained", lambda: pipe)
     monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge.small_judge)
     monkeypatch.setattr(Examiner, "_examine", lambda *_: figures | {"shown": shown})
     command = ["benchmark", "paper", "--data", str(davis), "--run", str(davis)]

@@ -37,7 +37,8 @@ class Benchmark:
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
-    whose clips are edited in their masks."""
+    whose clips are edited in their masks, by the recordings in its sounds/fire, sounds/ocean_waves and
+    sounds/underwater_bubbles."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
@@ -103,22 +104,23 @@ class Benchmark:
             )
         from soundini.base.files import make_folder_of
         from soundini.cli.files import check_picture
-        from soundini.editing.editor import SoundEditor
-        from soundini.models.store import SMALL_PACK
+        from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
         from soundini_lab import claims
-        from soundini_lab.claim_edits import CASES, VARIANTS, Examiner, davis_cases
+        from soundini_lab.claim_cases import CASES, davis_cases
+        from soundini_lab.claim_edits import FIRE_CASES, FIRES, VARIANTS, Examiner
         from soundini_lab.judge import Judge
         from soundini_lab.runs import run_tasks
 
         cases = CASES if self.data is None else davis_cases(self.data)
-        editor = SoundEditor.from_pretrained(SMALL_PACK)
+        pipe = SoundiniPipeline.from_pretrained().to("auto")
         page = self.run_folder / "claims.md"
         make_folder_of(page)
         picture = check_picture(self.run_folder / "claims.png", force=self.force)
         if not self.force and not claims.is_earlier_page(page):
             keep_other_files([page])
-        examiner = Examiner(editor, Judge.from_pretrained(), self.run_folder / "edits")
+        examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")
         edits = [(case, name) for case in cases for name in VARIANTS]
+        edits += [(case, name) for case in cases[:FIRE_CASES] for name in FIRES]
         events = run_tasks("edits", [examiner.task(*edit) for edit in edits])
         results = dict(zip(edits, with_progress(events), strict=True))
         claims.write_claims(results, examiner.folder, self._command(), page)

@@ -130,7 +130,7 @@ docs: $(VENV)/.installed-docs ## rewrite the generated parts of the manual, and 
 	NO_MKDOCS_2_WARNING=1 $(BIN)/python -m mkdocs build --strict
 	@echo "the pages are in site/index.html"
 
-bench: $(VENV)/.installed-complete ## measure the table of costs in docs/bench.md
+bench: $(VENV)/.installed-complete ## measure the table of costs in docs/measured.md
 	$(BIN)/soundini weights fetch paper-small objects
 	$(BIN)/python bench/edit.py
 

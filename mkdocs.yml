@@ -49,12 +49,7 @@ nav:
       - HTTP: http-api.md
       - Commands: cli.md
   - Research:
-      - The models: model-cards.md
-      - The paper's method: paper-scale.md
-      - Other people's models: own-models.md
-      - Your own loss, prior or encoder: research.md
-      - Training: training.md
-      - The paper's claims: comparison.md
+      - The paper's method: method.md
+      - Other models, and your own: models.md
       - The models, measured: measured.md
-      - Costs: bench.md
       - Decisions: decisions.md

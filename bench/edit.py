@@ -1,6 +1,6 @@
-"""Measure time and peak memory of whole edits, print the table, and write it to docs/bench.md.
+"""Measure time and peak memory of whole edits, print the table, and write it to docs/measured.md.
 
-    python bench/edit.py [--clip clip.mp4] [--scale 1] [--output docs/bench.md]
+    python bench/edit.py [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
 
 It needs an idle machine for about a quarter of an hour on two cores, and: soundini weights fetch paper-small objects
 """
@@ -129,7 +129,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--clip", type=Path, help="its first second is used; by default the demo's")
     parser.add_argument("--scale", type=float, default=1.0, help="factor on all sizes and lengths")
-    parser.add_argument("--output", type=Path, default=Path("docs/bench.md"))
+    parser.add_argument("--output", type=Path, default=Path("docs/measured.md"))
     options = parser.parse_args()
     shot = shot_of(options.clip)
     rows = []

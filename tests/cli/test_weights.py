@@ -1,4 +1,4 @@
-"""``soundini weights``, and an edit with what it has made: docs/paper-scale.md, in tiny."""
+"""``soundini weights``, and an edit with what it has made: docs/models.md, in tiny."""
 
 import json
 import os
@@ -205,7 +205,8 @@ def test_an_edit_without_a_required_part_says_how_to_get_it(
 
 
 def test_the_page_names_what_there_is():
-    page = (Path(__file__).parents[2] / "docs" / "paper-scale.md").read_text()
+    docs = Path(__file__).parents[2] / "docs"
+    page = (docs / "method.md").read_text() + (docs / "models.md").read_text()
     for entry in entries():
         if entry.name in SOUND_ENCODERS:  # the table says of each what the registry says
             (row,) = re.findall(rf"^\| `{entry.name}` .*$", page, re.MULTILINE)

@@ -90,7 +90,7 @@ def regenerated():
     return runpy.run_path(str(ROOT / "docs" / "generate.py"))["regenerated"]
 
 
-@pytest.mark.parametrize("name", ["api", "cli", "effects", "model-cards", "settings"])
+@pytest.mark.parametrize("name", ["api", "cli", "effects", "measured", "settings"])
 def test_generated_parts_are_current(regenerated, name):
     page = (ROOT / "docs" / f"{name}.md").read_text()
     emptied = re.sub(r"(<!-- generated: .*?-->\n).*?(<!-- end -->)", r"\1\2", page, flags=re.DOTALL)

@@ -1,4 +1,7 @@
-"""Every command of docs/own-models.md, as its first user types it. The models are tiny, and laid out as the published ones."""
+"""The commands for other people's models in docs/models.md, as a first user types them.
+
+The models are tiny, and laid out as the published ones.
+"""
 
 import json
 import re
@@ -13,9 +16,10 @@ from soundini.media.synthetic.sounds import crackle, thunder, write_wav
 from soundini.media.video import Video
 from soundini.paper.diffusion.stable import StableDiffusionPrior
 
-PAGE = (Path(soundini.__file__).parents[2] / "docs" / "own-models.md").read_text(encoding="utf-8")
-SHOWN = re.findall(r"^soundini (.+)", PAGE, re.MULTILINE)
-FETCHES = re.findall(r"`soundini (weights fetch .+?)`", PAGE)
+PAGE = (Path(soundini.__file__).parents[2] / "docs" / "models.md").read_text(encoding="utf-8")
+SECTION = PAGE.partition("\n## Other people's models\n")[2].partition("\n## ")[0]
+SHOWN = re.findall(r"^soundini (.+)", SECTION, re.MULTILINE)
+FETCHES = re.findall(r"`soundini (weights fetch .+?)`", SECTION)
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:diffusers")
 
 

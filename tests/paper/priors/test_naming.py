@@ -36,7 +36,7 @@ from soundini.web.service import EditService
 pytestmark = pytest.mark.long
 
 EDIT = "edit street.mp4 --sound fire.wav --box 0.2,0.2,0.6,0.6 --no-job"
-PAGE = Path(soundini.__file__).parents[2] / "docs" / "research.md"
+PAGE = Path(soundini.__file__).parents[2] / "docs" / "models.md"
 
 
 @pytest.fixture

@@ -69,7 +69,8 @@ def test_the_first_picture_comes_before_the_big_download(tmp_path, target):
     light, shown, complete = map(
         steps.index, ("requirements-light.txt", f"soundini {target}", ".[web]")
     )
-    assert light < shown < complete
+    fetch = "weights fetch recommended"
+    assert light < shown < steps.index(fetch) < complete < steps.rindex(fetch)
     assert "--index-url" not in steps
 
 
@@ -112,6 +113,12 @@ def test_only_linux_without_the_driver_has_an_index_by_default(tmp_path, program
         (tmp_path / name).chmod(0o755)
     index = run_recipe(tmp_path, 'echo "$(TORCH_INDEX)";', path=tmp_path).strip()
     assert index.endswith("/cpu") if for_cpus else not index
+
+
+def test_make_goes_on_without_the_recommended_models(tmp_path):
+    (tmp_path / "soundini").write_text("#!/bin/sh\nexit 2\n")
+    (tmp_path / "soundini").chmod(0o755)
+    assert "Going on without" in run_recipe(tmp_path, "$(FETCH)", f"BIN={tmp_path}")
 
 
 def publish(folder, name, version):

@@ -7,7 +7,7 @@ import pytest
 
 from soundini.checkpoints.fetching import fetching, plan_fetch
 from soundini.checkpoints.importing import Imported
-from soundini.errors import ConfigError, ModelError, SoundiniError
+from soundini.errors import ModelError, SoundiniError
 from soundini.models import store
 from soundini.models.store import downloads_folder, models_folder
 
@@ -49,14 +49,17 @@ def test_a_file_of_an_installed_package_needs_no_network(
     assert server.asked == []
 
 
-def test_two_at_once_are_refused(server, entry, data):
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_a_second_fetch_waits_for_the_first(server, entry, data, is_stopped):
     entry(source_of(data, server.put("/a", data)))
-    first = fetching(plan_fetch([NAME]))
+    first, second = fetching(plan_fetch([NAME])), fetching(plan_fetch([NAME]))
     next(first)
-    with pytest.raises(ConfigError, match="another soundini weights fetch"):
-        fetch()
-    first.close()
-    fetch()
+    assert "waiting" in next(second).reason
+    assert next(second).total == len(data)
+    first.close() if is_stopped else list(first)
+    assert any(isinstance(event, Imported) for event in list(second)) == is_stopped
+    assert store.status_of(store.find_entry(NAME)).state == "ready"
+    assert is_stopped or len(server.asked) == 1
 
 
 def test_a_full_disk_is_told(server, entry, data, monkeypatch):

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from soundini.base.files import delete_own, home_folder, make_folder_of, take_lock, write_error
 from soundini.checkpoints.copying import Imported, copy_published
-from soundini.errors import Message, ModelError, Option
+from soundini.errors import ConfigError, Message, ModelError, Option
 from soundini.models import store
 from soundini.models.downloading import (
     AddressError,
@@ -42,10 +42,12 @@ from soundini.models.store import (
 
 if TYPE_CHECKING:
     import httpx
+    from filelock import FileLock
 
 
 OFFLINE_VARIABLE = "HF_HUB_OFFLINE"
 """Environment variable that switches the network off if it is 1, as for Hugging Face's tools."""
+_LOOK_AGAIN = 0.5  # seconds
 
 
 @dataclass(frozen=True)
@@ -95,9 +97,7 @@ def plan_fetch(names: Sequence[str], *, sound_encoder: str | None = None) -> Fet
     alternatives = _candidates(names, sound_encoder)
     needs = tuple(Need(entries, status_of(entries[0]).state) for entries in alternatives)
     if not all(need.entry.copied for need in needs):
-        import_module(
-            "torch"
-        )  # which converts the others; if it is missing, say so before a download
+        import_module("torch")  # which converts them; if it is missing, say so before a download
     root = home_folder()
     missing = [need.entry for need in needs if need.state == "missing"]
     arrived = sum(arrived_bytes(entry) for entry in missing)
@@ -112,16 +112,14 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent,
 
     All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
     Without any other sound encoder, packs use the one in the package.
-    Partial downloads are kept for the next call. With ``offline`` or ``$HF_HUB_OFFLINE``, only files in the downloads folder are
-    imported.
+    Partial downloads are kept for the next call, and another process's download is waited for. With ``offline`` or
+    ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
     """
     offline = offline or os.environ.get(OFFLINE_VARIABLE, "").lower() in ("1", "true", "yes", "on")
     failed: list[Need] = []
     folder = downloads_folder()
-    make_folder_of(folder / ".lock")
-    busy = "another soundini weights fetch is writing to {folder}; wait until it has ended"
     with ExitStack() as stack:
-        stack.callback(take_lock(folder / ".lock", Message(busy, {"folder": folder})).release)
+        stack.callback((yield from _locking(folder, plan)).release)
         client = None if offline else stack.enter_context(open_client())
         dead_hosts: set[str] = set()
         for need in plan.open_needs:
@@ -135,6 +133,25 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent,
         raise _missing_error(failed, folder, offline)
 
 
+def _locking(folder: Path, plan: FetchPlan) -> Generator[FetchEvent, None, FileLock]:
+    """Lock the downloads. While another process holds them, report how far it has come with the plan's files."""
+    make_folder_of(folder / ".lock")
+    busy = Message("another soundini is downloading; waiting for it")
+    entries = [need.entry for need in plan.open_needs or plan.needs]
+    is_first = True
+    while True:
+        try:
+            return take_lock(folder / ".lock", busy, patience=_LOOK_AGAIN)
+        except ConfigError as error:
+            if error.message != busy:
+                raise
+        if is_first:
+            yield AddressFailed(entries[0], str(folder), str(busy))
+        is_first = False
+        entry = max(entries, key=arrived_bytes)
+        yield Arrived(entry.file, arrived_bytes(entry), entry.expected_bytes)
+
+
 def _obtain(
     entry: Entry, client: httpx.Client | None, dead_hosts: set[str]
 ) -> Generator[FetchEvent, None, bool]:
@@ -142,6 +159,8 @@ def _obtain(
 
     Without a client, only downloaded files are used. Hosts that do not answer are added to ``dead_hosts``.
     """
+    if status_of(entry).state == "ready":  # by the process that was waited for
+        return True
     for path, source in downloads(entry):
         if not mismatch(path, source, entry.least_bytes(source)):
             yield _install(path, entry)

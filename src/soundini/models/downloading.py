@@ -75,7 +75,7 @@ class Arrived:
 
 @dataclass(frozen=True)
 class AddressFailed:
-    """A download failed. The next address is tried, or a busy one again."""
+    """A download failed, or has to wait. The next address is tried, or a busy one again."""
 
     entry: Entry
     url: str
@@ -317,7 +317,10 @@ class _Form(HTMLParser):
 
 
 def _size(path: Path) -> int:
-    return path.stat().st_size if path.exists() else 0
+    try:
+        return path.stat().st_size
+    except FileNotFoundError:
+        return 0
 
 
 def arrived_bytes(entry: Entry) -> int:

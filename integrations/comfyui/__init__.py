@@ -318,5 +318,5 @@ NODE_DISPLAY_NAME_MAPPINGS = {
 }
 if not has_large_parser():
     logging.getLogger("soundini").info(
-        "soundini: mattes are quick and objects rough; better ones need transformers 5 and: soundini weights fetch objects"
+        "soundini: mattes are quick; for fine ones, run: soundini weights fetch recommended"
     )

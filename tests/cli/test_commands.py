@@ -94,6 +94,8 @@ def test_doctor(run):
         "libx264",
         "100 frames",
         "image_tower.safetensors",
+        "dinov2_small             missing; run: soundini weights fetch recommended",
+        "best mattes              quick",
     ):
         assert word in told
 

@@ -193,9 +193,16 @@ def test_a_worker_reports_its_plan_and_then_frames_or_steps(folder, monkeypatch,
             reports.append(worker.progress())
 
     monkeypatch.setattr(worker, "_note", note_and_ask)
-    assert worker.do(("edit", batch(folder, **keys).rows[0].edit)).state == "done"
+    assert worker.do(("edit", batch(folder, **keys).rows[0].edit, "")).state == "done"
     plan, *rest = filter(None, reports)
     assert isinstance(plan, MasksReady)
     assert {type(report) for report in rest} == {kind}
     assert all(len(pickle.dumps(report)) < 1000 for report in rest)
     assert worker.progress() is None
+
+
+def test_a_worker_says_that_it_lacks_the_mattes_that_the_check_chose(folder):
+    worker = Worker(folder, "", None, torch.get_num_threads(), __version__)
+    outcome = worker.do(("edit", batch(folder, effect="rain").rows[0].edit, "fine"))
+    assert outcome.state == "done"
+    assert any("weights fetch recommended" in str(warning) for warning in outcome.warnings)

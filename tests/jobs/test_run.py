@@ -147,6 +147,16 @@ def test_changed_weights_are_refused(request_for, tmp_path):
         pass
 
 
+def test_a_job_that_goes_on_in_another_precision_says_so(request_for, tmp_path):
+    folder = stopped(tmp_path / "job", request_for(), 2)
+    with Job.open(folder) as job:
+        begun = job.record.versions
+        assert begun["device"] == "cpu"
+        job.update(versions=begun | {"dtype": "float16"})
+    with held(folder) as (_, edit):
+        assert f"dtype float16 -> {begun['dtype']}" in str(edit.notes[0])
+
+
 def test_only_one_process_holds_a_job(request_for, tmp_path):
     folder = stopped(tmp_path / "job", request_for(), 1)
     with Job.open(folder):

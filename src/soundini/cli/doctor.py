@@ -49,6 +49,7 @@ class Doctor:
         for name, version in versions().items():
             _print_row(name, version)
         _codecs()
+        _downloads()
         if find_spec("torch") is None and self.models == "embedded":
             print("compute")
             _print_row(
@@ -59,16 +60,22 @@ class Doctor:
         import torch
 
         from soundini.models.compute import pick_device
+        from soundini.models.store import CLIP, SMALL_PACK, converted_file
         from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack
 
         device = pick_device(self.device)
         _compute(self.device)
+        has_small = (
+            self.models == "embedded" and find_spec("open_clip") and converted_file(CLIP).is_file()
+        )
+        sampling = SMALL_PACK if has_small else self.models
         if torch.backends.mps.is_available():
-            _print_row("Apple's GPU", against_cpu(self.models, "mps"))
-        pack = load_pack(self.models, device=device, dtype=pick_dtype("auto", device))
-        _weights(pack)
-        _speed(pack)
+            _print_row("Apple's GPU", against_cpu(sampling, "mps"))
+        for name in dict.fromkeys((self.models, sampling)):
+            pack = load_pack(name, device=device, dtype=pick_dtype("auto", device))
+            _weights(pack)
+            _speed(pack)
         return 0
 
     def _try_prior(self, name: str) -> int:
@@ -139,7 +146,7 @@ def _compute(name: str = "auto") -> None:
 
 
 def against_cpu(models: str, name: str) -> str:
-    """Run the diffusion network and its gradient on a device and on the CPU, and say whether to use the device."""
+    """Run the prior, the image encoder and their gradients on a device and on the CPU, and say which to use."""
     import torch
 
     from soundini.paper.arithmetic import check_sampling
@@ -148,13 +155,14 @@ def against_cpu(models: str, name: str) -> str:
 
     def trial(device: str) -> tuple[float, list[torch.Tensor]]:
         check_sampling(torch.device(device))
-        denoiser = load_pack(models, device=device).denoiser
-        seconds, side = time_network(denoiser)
+        pack = load_pack(models, device=device)
+        seconds, side = time_network(pack.denoiser)
         noise = torch.randn(1, 3, side, side, generator=torch.Generator().manual_seed(0))
         frames = noise.to(device).requires_grad_()
-        output = denoiser.output(frames, 500)
-        (gradient,) = torch.autograd.grad(output.square().sum(), frames)
-        return seconds, [output.detach().cpu(), gradient.cpu()]
+        views = torch.nn.functional.interpolate(frames, pack.joint.image_size)
+        outputs = pack.denoiser.output(frames, 500), pack.joint.embed_images(views)
+        gradients = [torch.autograd.grad(one.exp().sum(), frames)[0] for one in outputs]
+        return seconds, [one.detach().cpu() for one in (*outputs, *gradients)]
 
     usual, expected = trial("cpu")
     try:
@@ -199,6 +207,20 @@ def _codecs() -> None:
             _print_row(f"{name} encoder", "available")
         except ValueError:
             _print_row(f"{name} encoder", "MISSING: install PyAV from PyPI (pip install av)")
+
+
+def _downloads() -> None:
+    from soundini.models.store import RECOMMENDED, fetched_as, status_of
+    from soundini.request.mattes import chosen_mattes
+    from soundini.request.record import MATTES, follower_versions
+
+    print("downloads")
+    for entry in fetched_as(RECOMMENDED):
+        remedy = f"missing; run: soundini weights fetch {RECOMMENDED}"
+        _print_row(entry.name, "ready" if status_of(entry).state == "ready" else remedy)
+    _print_row("best mattes", chosen_mattes("auto", True, []))
+    for name, value in follower_versions().items():
+        _print_row("outlines of objects" if name == MATTES else name, value)
 
 
 def _weights(pack: ModelPack) -> None:

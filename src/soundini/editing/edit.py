@@ -20,6 +20,7 @@ from soundini.media.photograph import open_again
 from soundini.media.video import VideoFrame
 from soundini.media.video_info import VideoInfo
 from soundini.models.pack import Pack
+from soundini.paper.packs import with_prior
 from soundini.paper.sampling.seams import SeamMeter
 from soundini.paper.sampling.store import Progress, WarpSums, WindowStore
 from soundini.request.edit import EditRequest
@@ -138,7 +139,7 @@ class FileEdit:
 
     @property
     def versions(self) -> dict[str, str]:
-        """The versions of all that influences the output, with what makes the mattes if anything is followed."""
+        """The versions of all that influences the output, with what follows objects, and the device that samples."""
         follows = any(
             alone.mask.follows_objects
             or one.region.chosen == SUBJECT
@@ -147,7 +148,14 @@ class FileEdit:
         )
         parser = self.passes[0].footage.mattes.parser
         parser = LargeParser(parser) if self.request.recipe.mattes == "fine" else parser
-        return versions() | {PARSER: parser.fingerprint} | (follower_versions() if follows else {})
+        found = versions() | {PARSER: parser.fingerprint} | (follower_versions() if follows else {})
+        if self.steps:
+            from soundini.paper.arithmetic import pick_dtype
+
+            device = with_prior(self.pack).device
+            dtype = pick_dtype(self.request.recipe.compute.dtype, device) or "float32"
+            found |= {"device": device.type, "dtype": str(dtype).removeprefix("torch.")}
+        return found
 
     @property
     def surprises(self) -> tuple[Message, ...]:

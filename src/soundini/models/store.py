@@ -34,7 +34,8 @@ UNETS = {
 """The checkpoint of the U-Net of each large pack."""
 
 
-_CLIPS = ("clip_vit_b32", "clip_vit_b16")
+CLIP = "clip_vit_b32"
+_CLIPS = (CLIP, "clip_vit_b16")
 
 SOUND_ENCODERS = ("swin_audio", "vipant_audio", "resnet18_audio", "wav2clip_audio")
 """Published sound encoders for the space of CLIP ViT-B/32, in order of preference."""
@@ -151,7 +152,7 @@ def fetched_as(name: str) -> list[Entry]:
     if name == RECOMMENDED:
         names = [entry.name for entry in entries() if entry.copied]
         if can_run_network():
-            names += [OBJECTS, _CLIPS[0]] if find_spec("open_clip") else [OBJECTS]
+            names += [OBJECTS, CLIP] if find_spec("open_clip") else [OBJECTS]
     return [find_entry(each) for each in names]
 
 
@@ -292,7 +293,7 @@ def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
         sound: name of the sound encoder, or None for the first that is installed (on laptops: for our own).
     """
     if name in LAPTOP_PACKS:
-        return {kind: ready_weights(kind) for kind in (_CLIPS[0], sound or OWN_SOUND_ENCODER)}
+        return {kind: ready_weights(kind) for kind in (CLIP, sound or OWN_SOUND_ENCODER)}
     sound = sound or _first_ready((*SOUND_ENCODERS, OWN_SOUND_ENCODER))
     kinds = UNETS[name], _first_ready(_CLIPS), sound
     required = {kind: ready_weights(kind) for kind in kinds}

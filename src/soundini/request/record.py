@@ -43,7 +43,7 @@ PARSER = "parser"
 """Key of the fingerprint of the scene parser, likewise."""
 _version = cache(version)
 _PACKAGES = (
-    *("torch", "torchvision", "diffusers", "numpy", "av"),
+    *("torch", "torchvision", "diffusers", "open-clip-torch", "numpy", "av"),
     *("opencv-python-headless", "soxr", "pillow", "pillow-heif"),
 )
 

@@ -27,6 +27,7 @@ from soundini.errors import ConfigError, Message, Option
 from soundini.events import EditEvent, FitStepDone, FrameDone, MasksReady, StepDone
 from soundini.jobs.job import delete_job, jobs_folder
 from soundini.request.edit import EditRequest
+from soundini.request.mattes import has_large_parser
 
 JOBS = ".soundini-jobs"
 """Folder of the jobs. It is in the output folder, so that any machine can resume them."""
@@ -75,7 +76,7 @@ class ClusterBatch(LocalBatch):
             delete_own(self._shared, "")  # unfinished jobs stay
 
     def _check(self, rows: Sequence[Row]) -> Iterator[Row]:
-        tasks = [("choose" if row.any_models else "check", row.edit) for row in rows]
+        tasks = [("choose" if row.any_models else "check", row.edit, "") for row in rows]
         for task, result, ended in self._pool.run(tasks):
             if ended and isinstance(result, Lost):
                 yield replace(rows[task], problem=Message(result.why))
@@ -85,7 +86,7 @@ class ClusterBatch(LocalBatch):
     def _edit(self, rows: Sequence[Row]) -> Generator[tuple[Row, RowEvent], None, None]:
         # if the longest row began last, all other workers would wait for it
         rows = sorted(rows, key=lambda row: -row.frames)
-        for task, event, ended in self._pool.run([("edit", row.edit) for row in rows]):
+        for task, event, ended in self._pool.run([("edit", row.edit, row.mattes) for row in rows]):
             if ended and isinstance(event, Lost):
                 event = Outcome("failed", error=event.why)
             yield rows[task], event
@@ -152,20 +153,20 @@ class Worker:
         return step
 
     def do(
-        self, task: tuple[Literal["check", "choose", "edit"], EditRequest]
+        self, task: tuple[Literal["check", "choose", "edit"], EditRequest, str]
     ) -> dict[str, object] | Outcome:
         """Check or edit a row.
 
         Args:
-            task: the kind of task, and the request with its paths on the machine that started the batch.
-                ``choose`` is a check that may choose other models.
+            task: the kind of task, the request with its paths on the machine that started the batch, and the mattes that
+                its check chose. ``choose`` is a check that may choose other models.
 
         Returns:
             The checked fields of the row, or the outcome of the edit.
         """
         torch.set_num_threads(self._threads)  # Ray runs this method in a separate thread
         cv2.setNumThreads(self._threads)
-        kind, request = task
+        kind, request, mattes = task
         place = RemotePlace(self._url) if self._url else Place(self._root)
         request = _moved(request, self._root, place.root)
         if kind != "edit":
@@ -176,6 +177,8 @@ class Worker:
             if row.edit != request:
                 checked["request"] = _moved(row.edit, place.root, self._root)
             return checked
+        if mattes and (mattes == "fine") != has_large_parser():  # another machine checked it
+            request = request.with_recipes([one.replace(mattes=mattes) for one in request.recipes])
         jobs = self._jobs or jobs_folder()
         jobs.mkdir(parents=True, exist_ok=True)
         work = attempt(request, place, self._models, jobs, LOCK_TIMEOUT)

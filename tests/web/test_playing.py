@@ -24,6 +24,7 @@ from soundini.media.video import Video
 from soundini.request.edit import EditRequest
 from soundini.web.form import EditForm
 from soundini.web.limits import MissingError
+from soundini.web.playing import FramePlayer
 from soundini.web.service import EditService
 
 from .conftest import ME, YOU, follow, frames_of, painted, serving, wait
@@ -246,7 +247,7 @@ def test_a_stored_video_is_decoded_before_it_plays(service, form, tmp_path, monk
     video = service.uploads.keep(ME, "video", clip.read_bytes(), clip.name)
     form = form.model_copy(update={"video": video})
     list(service.read(ME, form))
-    del service._player  # as after a restart
+    service._player = FramePlayer(lambda *_: None, service._open, service.models)  # restarted
     monkeypatch.setattr("soundini.scene.camera.CameraPath.add", None)
     assert list(service.read(ME, form))[-1] == 1
     monkeypatch.setattr("soundini.web.small_frames.open_again", None)

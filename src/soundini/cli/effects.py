@@ -11,6 +11,7 @@ from tyro.conf import FlagCreatePairsOff
 
 from soundini.base.files import make_folder_of
 from soundini.cli.options import option, shown
+from soundini.models.ready import ready_materials
 
 SOUND_SECONDS = 8.0
 
@@ -53,8 +54,6 @@ class Effects:
 
 
 def _print_materials() -> None:
-    from soundini.models.ready import ready_materials
-
     names = (" or ".join((each.name, *each.other_names)) for each in ready_materials().values())
     listed = textwrap.fill(
         ", ".join(names), 110, initial_indent=f"{'materials':<14}", subsequent_indent=" " * 14

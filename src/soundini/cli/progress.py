@@ -10,6 +10,7 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Self
 
+import numpy as np
 from rich.console import Console
 from rich.progress import (
     BarColumn,
@@ -29,8 +30,6 @@ from soundini.cli.options import shown
 from soundini.events import EditEvent, FitStepDone, FrameDone, MaskMade, MasksReady, StepDone
 
 if TYPE_CHECKING:
-    import numpy as np
-
     from soundini.batch.file import Outcome, Row
     from soundini.batch.run import RowEvent
 

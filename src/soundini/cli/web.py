@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -11,7 +10,10 @@ from typing import TYPE_CHECKING, Annotated
 from tyro.conf import FlagCreatePairsOff, UseAppendAction, arg
 
 from soundini.cli.options import Device, Models, OwnPrior, check_device, option
+from soundini.config.presets import override
 from soundini.errors import ConfigError
+from soundini.request.edit import preset_for
+from soundini.request.starting import starting_fields
 
 if TYPE_CHECKING:
     from soundini.web.jobs import Keep
@@ -56,9 +58,6 @@ class Web:
                 names=" and ".join(missing),
             )
         from soundini.cli.fetching import offer_models
-        from soundini.config.presets import override
-        from soundini.request.edit import preset_for
-        from soundini.request.starting import starting_fields
         from soundini.web.app import address_of, listen, make_app, open_browser, serve
         from soundini.web.guard import read_credentials, refuse_open_door
         from soundini.web.limits import OWN_MACHINE, Limits
@@ -81,8 +80,6 @@ class Web:
         with listener:
             service = EditService(self.folder, limits, self.models, keep, self.device, prior)
             address = address_of(listener)
-            # Requests have threads of their own, and PyAV fails if two import it at once.
-            import_module("soundini.web.job_runner")
 
             def ready() -> None:
                 print(f"the page is at {address} (Ctrl-C stops it)", flush=True)

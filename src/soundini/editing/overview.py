@@ -4,24 +4,21 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from itertools import islice
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from soundini.config.pointing import parse_place
 from soundini.cues.strikes import least_strength, scaled_strength
+from soundini.editing.passes import Pass
 from soundini.editing.regions import name_sampled_effect, suited_regions
 from soundini.editing.sounds import load_sounds
 from soundini.editing.source import open_source
+from soundini.models.pack import Pack
 from soundini.request.edit import EditRequest
 from soundini.request.part import QUICK_FRAMES, is_quick_to_read, part_bounds
 from soundini.request.paths import keyed_path
 from soundini.scene.footage import footage_reader, moments_of
 from soundini.soundtrack.align import AlignedSound
-
-if TYPE_CHECKING:
-    from soundini.editing.passes import Pass
-    from soundini.models.pack import Pack
 
 LEAD = 3.0
 """Seconds that are read before a frame, for what moves on or dies away."""

@@ -324,12 +324,12 @@ def _add_example_routes(router: APIRouter, service: EditService) -> None:
     @router.get("/examples/{name}/picture.jpg", tags=["examples"], response_class=FileResponse)
     def example_picture(name: str) -> FileResponse:
         """Show what the edit of an example looks like."""
-        return film_reply(service.example_picture(name))
+        return film_reply(service.example(name, "jpg")[0])
 
     @router.get("/examples/{name}/{film}.mp4", tags=["examples"], response_class=FileResponse)
     def example_film(name: str, film: Literal["edit", "source"]) -> FileResponse:
         """Play the edit of an example, or its source."""
-        edited, source = service.example_films(name)
+        edited, source = service.example(name, "mp4")
         return file_reply(edited if film == "edit" else source)
 
 

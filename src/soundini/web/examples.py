@@ -7,10 +7,19 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from pathlib import Path
 
+import av
+import numpy as np
 from PIL import Image
 
+from soundini.base.files import write_whole
 from soundini.errors import MediaError
+from soundini.masks.pictures import mask_png
+from soundini.masks.shapes import shape_mask
 from soundini.media.synthetic import FILE, demo_clip
+from soundini.media.synthetic.sounds import write_wav
+from soundini.media.synthetic.synthetic import SYNTHETIC, file_name, sound_of
+from soundini.media.video import Video
+from soundini.media.writer import VideoWriter
 from soundini.web.form import READY, EditForm, PaintedMask
 from soundini.web.limits import MissingError
 from soundini.web.views import FileKind
@@ -63,9 +72,6 @@ def example_names() -> tuple[str, ...]:
 
 def synthetic_sound(effect: str, seconds: int, folder: Path) -> Path:
     """Return a WAV file that suits an effect. It is written once, below the server's folder."""
-    from soundini.media.synthetic.sounds import write_wav
-    from soundini.media.synthetic.synthetic import SYNTHETIC, file_name
-
     name = effect if effect in SYNTHETIC else _ANY_EFFECT
     path = folder / "examples" / f"{seconds}s" / file_name(name)
     with _SYNTHESISING:
@@ -77,9 +83,6 @@ def synthetic_sound(effect: str, seconds: int, folder: Path) -> Path:
 
 def hitting_sound(effect: str, seconds: int, times: Sequence[float], folder: Path) -> Path:
     """Write a WAV file into a folder in which the sound of an effect hits at some seconds, if it is one that hits."""
-    from soundini.media.synthetic.sounds import write_wav
-    from soundini.media.synthetic.synthetic import SYNTHETIC, file_name, sound_of
-
     name = effect if effect in SYNTHETIC else _ANY_EFFECT
     write_wav(path := folder / file_name(name), sound_of(name, seconds, times, 0))
     return path
@@ -92,11 +95,6 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
         folder: the server's folder, where files of examples are made once.
         keep: stores a file for the visitor, and returns its id.
     """
-    from soundini.base.files import write_whole
-    from soundini.masks.pictures import mask_png
-    from soundini.masks.shapes import shape_mask
-    from soundini.media.video import Video
-
     if name not in example_names():
         raise MissingError("there is no such example")
     scene, polygon = _EXAMPLES[name]
@@ -124,9 +122,6 @@ def bring_example(name: str, folder: Path, keep: Callable[[FileKind, Path], str]
 
 def write_picture(source: Path, form: EditForm, play: Play, path: Path) -> None:
     """Write the middle frame of an example's edit."""
-    from soundini.base.files import write_whole
-    from soundini.media.video import Video
-
     with Video(source) as reader:
         middle = len(reader) // 2
         (frame,) = reader.frames(middle, middle + 1)
@@ -143,8 +138,6 @@ def write_film(source: Path, form: EditForm, play: Play, path: Path) -> None:
 
 
 def _layer_pictures() -> Iterator[Image.Image]:
-    import av
-
     decoder = av.VideoCodecContext.create("libvpx-vp9", "r")  # FFmpeg's own ignores transparency
     with av.open(_LAYER) as container:
         for packet in container.demux(video=0):
@@ -154,11 +147,6 @@ def _layer_pictures() -> Iterator[Image.Image]:
 
 def _write_edit(source: Path, pictures: Iterable[Image.Image], path: Path) -> None:
     """Write a clip with a picture over each frame."""
-    import numpy as np
-
-    from soundini.media.video import Video
-    from soundini.media.writer import VideoWriter
-
     with Video(source) as reader, VideoWriter(path, reader.info) as writer:
         for frame, picture in zip(reader.frames(), pictures, strict=True):
             edited = Image.fromarray(frame.rgb)
@@ -168,9 +156,6 @@ def _write_edit(source: Path, pictures: Iterable[Image.Image], path: Path) -> No
 
 def _write_clip(scene: str, path: Path) -> None:
     """Write a scene as an MP4 without sound."""
-    from soundini.media.video import Video
-    from soundini.media.writer import VideoWriter
-
     clip, first, stop = _SCENES[scene]
     with Video(demo_clip(clip), side=_SIDE) as reader:
         frames = list(reader.frames(first, stop))

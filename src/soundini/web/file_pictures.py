@@ -5,23 +5,27 @@ from __future__ import annotations
 import tempfile
 import threading
 from collections.abc import Sequence
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 
+from soundini.base.resize import fit_within, shrink
+from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError
+from soundini.masks.parts import parts_of
+from soundini.media.video import Video
+from soundini.scene.mattes import matte_source
+from soundini.scene.objects.colours import ParsedPicture
+from soundini.scene.objects.following import ObjectNetwork, load_network
+from soundini.scene.parser import load_parser
+from soundini.web.effect_pictures import PAINTED_SIDE, SIDE, EffectPictures
 from soundini.web.examples import hitting_sound, synthetic_sound
 from soundini.web.latest import Latest
 from soundini.web.limits import in_labels
+from soundini.web.playable import playable_copy
 from soundini.web.uploads import Uploads
 from soundini.web.views import FileView
-
-if TYPE_CHECKING:
-    from soundini.scene.objects.colours import ParsedPicture
-    from soundini.scene.objects.following import ObjectNetwork
-    from soundini.web.effect_pictures import EffectPictures
 
 PARSED_SIDE = 512
 """Maximum length of a side, in pixels, of pictures in which parts and objects are found."""
@@ -47,11 +51,10 @@ class FilePictures:
         self._copying = threading.Lock()
         self._finders: Latest[ParsedPicture] = Latest(_KEPT_FINDERS)
         self._network: ObjectNetwork | None = None
+        self._effect_pictures = EffectPictures(folder, models)
 
     def playable(self, owner: str, file_id: str) -> Path:
         """Return a copy of a video or a sound that every browser plays."""
-        from soundini.web.playable import playable_copy
-
         file = self.uploads.find(owner, file_id)
         with self._copying, in_labels({file.path: file.label, file.path.parent: ""}):
             return playable_copy(file)
@@ -60,8 +63,6 @@ class FilePictures:
         self, owner: str, name: str, seconds: int, times: Sequence[float] = ()
     ) -> FileView:
         """Add a synthetic sound that suits an effect to the owner's files. If it has hits, they are at these seconds."""
-        from soundini.effects.registry import find_effect
-
         name = find_effect(name).name
         hits = [time for time in times if 0 <= time < seconds]
         with tempfile.TemporaryDirectory(dir=self.folder / "incoming") as place:
@@ -76,9 +77,6 @@ class FilePictures:
         self, owner: str, file_id: str, index: int, name: str, settings: Sequence[str] = ()
     ) -> np.ndarray:
         """Return a small picture of an effect with some of its own settings on a frame of a video, ``uint8 [H, W, 3]``."""
-        from soundini.effects.registry import find_effect
-        from soundini.web.effect_pictures import SIDE
-
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
         return self._effect_pictures.draw(
             (file_id, index),
@@ -89,22 +87,11 @@ class FilePictures:
 
     def material_picture(self, owner: str, file_id: str, index: int, name: str) -> np.ndarray:
         """Return a small picture of a ready material on a frame of a video, from near, ``uint8 [H, W, 3]``."""
-        from soundini.web.effect_pictures import PAINTED_SIDE
-
         picture = self.small_frame(owner, file_id, index, PAINTED_SIDE)
         return self._effect_pictures.paint(picture, name)
 
-    @cached_property
-    def _effect_pictures(self) -> EffectPictures:
-        from soundini.web.effect_pictures import EffectPictures
-
-        with self._loading:
-            return EffectPictures(self.folder, self.models)
-
     def warm_network(self) -> None:
         """Load the network for objects if it is installed, and keep it."""
-        from soundini.scene.objects.following import load_network
-
         self._network = load_network(self.device)
         with self._loading:
             _ = self._network and self._network.sam
@@ -134,15 +121,10 @@ class FilePictures:
 
     def small_frame(self, owner: str, file_id: str, index: int, side: int) -> np.ndarray:
         """Return a frame of a video, ``uint8 [H, W, 3]``, made smaller if a side has more than ``side`` pixels."""
-        from soundini.base.resize import fit_within
-
         return fit_within(self.frame(owner, file_id, index), side)
 
     def parts(self, owner: str, file_id: str, index: int) -> np.ndarray:
         """Return what each pixel of a small frame shows, see :func:`soundini.masks.parts.parts_of`."""
-        from soundini.masks.parts import parts_of
-        from soundini.scene.mattes import matte_source
-
         picture = self.small_frame(owner, file_id, index, PARSED_SIDE)
         with self._loading:
             return parts_of(picture, matte_source(self.models))
@@ -151,9 +133,6 @@ class FilePictures:
         self, owner: str, file_id: str, index: int, x: float, y: float, *, smaller: bool = False
     ) -> np.ndarray:
         """Return the mask of the object at a point of a frame, or of a small piece of it."""
-        from soundini.scene.objects.colours import ParsedPicture
-        from soundini.scene.parser import load_parser
-
         self.uploads.find(owner, file_id)  # refuses files of others, which may be in memory
 
         def parsed() -> ParsedPicture:
@@ -181,8 +160,6 @@ class FilePictures:
             start: second from which they are taken.
             end: second up to which, by default the end of the video.
         """
-        from soundini.base.resize import shrink
-
         facts = self.uploads.facts(owner, file_id)
         width = max(1, round(height * facts.width / facts.height))
         strip = np.zeros((height, count * width, 3), np.uint8)
@@ -196,8 +173,6 @@ class FilePictures:
 
 @lru_cache(8)
 def _uneven_times(path: Path, frame_rate: float, seconds: float) -> tuple[float, ...]:
-    from soundini.media.video import Video
-
     with Video(path) as reader:
         times = [float(time) for time in reader.times()]
     if all(abs(time - n / frame_rate) <= _EVEN for n, time in enumerate(times)):

@@ -28,6 +28,7 @@ from soundini.events import (
     MasksReady,
     StepDone,
 )
+from soundini.jobs.job import delete_job
 from soundini.request.record import Record
 from soundini.web.form import EditForm
 from soundini.web.limits import BusyError, Limits, MissingError, field_of
@@ -486,8 +487,6 @@ class JobQueue:
             self._announce(job, *self._waiting)
 
     def _drop(self, job: LiveJob) -> None:
-        from soundini.jobs.job import delete_job
-
         self._jobs.pop(job.shown.id, None)
         if (job.folder / WORK).is_dir():
             with suppress(SoundiniError, OSError):

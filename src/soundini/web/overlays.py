@@ -106,8 +106,7 @@ def write_overlay(request: EditRequest, path: Path, state: OverlayState) -> None
                 state.check()
 
 
-def drop_old(folder: Path) -> None:
-    """Delete all but the newest overlays in a folder."""
+def drop_old_overlays(folder: Path) -> None:
     films = sorted(folder.glob("*.mp4"), key=lambda path: -path.stat().st_mtime)
     for path in films[_MAX_KEPT:]:
         delete_own(path, OVERLAY)

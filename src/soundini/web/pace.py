@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING
 
 import numpy as np
 
+from soundini.base.threads import thread_count
 from soundini.config.pointing import parse_during
 from soundini.config.recipe import Recipe
+from soundini.models.pack import Pack
 from soundini.paper.packs import with_prior
 from soundini.paper.sampling.plan import at_hits
 from soundini.paper.sampling.stages import chain_cost, step_costs
 from soundini.request.edit import is_sampled
 from soundini.scene.objects.following import FOLLOWING_SECONDS, load_network
 from soundini.web.form import EditForm, steps_of
-
-if TYPE_CHECKING:
-    from soundini.models.pack import Pack
 
 DOWNLOAD_FACTOR = 1.2
 """A frame of a download takes that factor more processor time than one that was played."""
@@ -62,8 +60,6 @@ class Pace:
 
     def calibrate(self, pack: Pack) -> None:
         """Count the threads, see how busy the machine is, and time the diffusion network on small squares if it is loaded."""
-        from soundini.base.threads import thread_count
-
         if pack.has_prior and with_prior(pack).decoder is None and not self._pixel_seconds:
             from soundini.paper.diffusion.timing import time_network
 

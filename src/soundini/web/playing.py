@@ -384,7 +384,7 @@ def _jpeg(frame: np.ndarray) -> bytes:
     return data.getvalue()
 
 
-def drop_old(folder: Path) -> None:
+def drop_old_plays(folder: Path) -> None:
     """Delete the frames that were played longest ago, if those of a visitor take too much space."""
     newest, *others = sorted(own_folders(folder), key=lambda path: -path.stat().st_mtime)
     size = folder_bytes(newest)

@@ -5,12 +5,16 @@ from pathlib import Path
 
 import numpy as np
 
+from soundini.base.resize import shrink
 from soundini.errors import SoundiniError
+from soundini.media.video import Video
 from soundini.request.paths import sidecar_path
 from soundini.request.record import with_masks
 from soundini.web.file_pictures import FilePictures
+from soundini.web.job_runner import view_of
 from soundini.web.jobs import OUTPUT, SOURCE, JobQueue
 from soundini.web.limits import MissingError
+from soundini.web.recipes import restored, with_names
 from soundini.web.views import Restored, Result
 
 
@@ -24,9 +28,6 @@ class JobResults(FilePictures):
         self, owner: str, job_id: str, height: int | None = None, index: int | None = None
     ) -> np.ndarray:
         """Return a frame of a finished edit, ``uint8 [H, W, 3]``, by default the middle one in full size."""
-        from soundini.base.resize import shrink
-        from soundini.media.video import Video
-
         with Video(self.result(owner, job_id).video) as reader:
             index = len(reader) // 2 if index is None else min(index, len(reader) - 1)
             (frame,) = reader.frames(index, index + 1)
@@ -37,8 +38,6 @@ class JobResults(FilePictures):
 
     def result(self, owner: str, job_id: str) -> Result:
         """Return the files of a job that is done."""
-        from soundini.web.job_runner import view_of
-
         job = self.queue.find(owner, job_id)
         if job.shown.state != "done":
             raise MissingError("this job is not done yet")
@@ -62,8 +61,6 @@ class JobResults(FilePictures):
 
     def recipe(self, owner: str, job_id: str) -> str:
         """Return the recipe of a finished job in JSON, with its painted masks and the names of its files."""
-        from soundini.web.recipes import with_names
-
         form = self.queue.form(owner, job_id)
         names: dict[str, str] = {}
         for kind, file in (("video", form.video), ("sound", form.sound)):
@@ -73,8 +70,6 @@ class JobResults(FilePictures):
 
     def restored(self, owner: str, file_id: str) -> Restored:
         """Restore the form from an uploaded recipe or a video that was made here, and list what is missing."""
-        from soundini.web.recipes import restored
-
         done = [
             (self.queue.find(owner, job.id).folder / OUTPUT, job.form)
             for job in self.queue.jobs(owner)

@@ -1,7 +1,4 @@
-"""Everything that the page and the HTTP API can do, as methods.
-
-Modules that edit videos are imported where they are used, so that the server starts before they are loaded.
-"""
+"""Everything that the page and the HTTP API can do, as methods."""
 
 from __future__ import annotations
 
@@ -15,43 +12,56 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import numpy as np
 from filelock import FileLock
 
 from soundini.base.files import home_folder, take_lock, write_error
 from soundini.config.recipe import Recipe
+from soundini.drawing.catalog import EffectEntry, catalog
+from soundini.editing.models import ModelCache, load_listener
+from soundini.editing.overview import Overview
+from soundini.editing.source import open_source
+from soundini.effects.registry import find_effect
 from soundini.errors import ConfigError, Message, ModelError, SoundiniError, UnheardError
 from soundini.events import FileDone, FrameDone
+from soundini.hearing.listener import Listener
+from soundini.hearing.table import read_table
+from soundini.hearing.tagger import Tagger
+from soundini.media.video_info import VideoInfo
+from soundini.models.pack import Pack, sound_classes
 from soundini.models.ready import find_ready
 from soundini.models.store import LIGHT_PACK, OBJECTS, entries
 from soundini.request import mattes
 from soundini.request.edit import NO_SOUND, SELF, EditRequest, is_sampled, preset_for
+from soundini.request.part import FootageKey, key_of
+from soundini.soundtrack.deciding import meanings
+from soundini.soundtrack.names import labelled_shares, sayable
 from soundini.web.downloads import SharedModel, refuse_while_installing
+from soundini.web.edit_requests import check_masks, edit_request
 from soundini.web.examples import GENERATED, PAPER, bring_example, write_film, write_picture
 from soundini.web.file_pictures import PARSED_SIDE
+from soundini.web.footage import is_slow_to_read
 from soundini.web.form import EXAMPLE, EditForm, part_times, recipe_of, refuse_gaps
+from soundini.web.job_runner import run_job
 from soundini.web.jobs import FOR_EVER, JobQueue, JobStep, Keep, LiveJob
 from soundini.web.limits import Limits, MissingError, about, in_labels, labelled
+from soundini.web.materials import Materials, find_material
+from soundini.web.objects import Trace
+from soundini.web.overlays import OverlayState, drop_old_overlays, overlay_name, write_overlay
 from soundini.web.pace import Pace
+from soundini.web.playing import (
+    MAX_SIDE,
+    Fineness,
+    FramePlayer,
+    Played,
+    drop_old_plays,
+    film_frames,
+)
 from soundini.web.results import JobResults
+from soundini.web.sound_analysis import analyse_sound
 from soundini.web.uploads import ID, StoredFile, Uploads, clean_label, owner_folder
 from soundini.web.views import Following, Heard, Marks, MatteChoice, Price, VideoFacts
-
-if TYPE_CHECKING:
-    from soundini.drawing.catalog import EffectEntry
-    from soundini.editing.models import ModelCache
-    from soundini.editing.overview import Overview
-    from soundini.hearing.listener import Listener
-    from soundini.media.video_info import VideoInfo
-    from soundini.models.pack import Pack
-    from soundini.request.part import FootageKey
-    from soundini.web.materials import Materials
-    from soundini.web.objects import Trace
-    from soundini.web.overlays import OverlayState
-    from soundini.web.playing import FramePlayer, Played
-
 
 _UNDESCRIBED = {"description": None, "generate": False}
 _NOWHERE = {"masks": (), "box": None, "ellipse": None}
@@ -95,6 +105,10 @@ class EditService(JobResults):
             self.clip = SharedModel(clip, limits, self._loading)
             self.sam = SharedModel(OBJECTS, limits, self._loading)
             self._pace = Pace(models)
+            self._models = ModelCache()
+            self._player = FramePlayer(self._pace.observe, self._open, models, device)
+            # A second one, so that no change waits for the large parser.
+            self._fine_player = FramePlayer(lambda *_: None, self._open, models, device, "fine")
             self._overlays: dict[str, OverlayState] = {}
             self.queue = JobQueue(folder, limits, keep, self._load, self._run)
         except BaseException:
@@ -121,8 +135,6 @@ class EditService(JobResults):
         return facts, part, recipe.replace(compute__device=self.device)
 
     def edit_request(self, owner: str, form: EditForm, folder: Path) -> EditRequest:
-        from soundini.web.edit_requests import edit_request
-
         recipes = [self._read(owner, alone)[2] for alone in form.each]
         request = edit_request(form, recipes, self._files(owner, form), folder, self.models)
         return request.model_copy(update={"prior": self.prior}) if form.is_generated else request
@@ -156,31 +168,22 @@ class EditService(JobResults):
     @cached_property
     def sound_classes(self) -> tuple[str, ...]:
         """The classes of sounds that the models know. Models that understand texts have none."""
-        from soundini.models.pack import sound_classes
-        from soundini.soundtrack.names import sayable
-
         with self._loading:
             return sayable(sound_classes(self.models))
 
     @cached_property
     def effects(self) -> list[EffectEntry]:
-        from soundini.drawing.catalog import catalog
-
         with self._loading:
             return catalog()
 
     @cached_property
     def _listener(self) -> Listener | None:
         """A separate listener, so that analysing a sound does not wait for a running edit."""
-        from soundini.editing.models import load_listener
-
         with self._loading:
             return load_listener(self.models)
 
     def hear(self, owner: str, form: EditForm, *, kinds: bool = True) -> Heard:
         """Analyse the sound along the part of the video, and recognise its ``kinds``. The form needs no mask."""
-        from soundini.web.sound_analysis import analyse_sound
-
         refuse_gaps(form.model_copy(update={"effect": "", **_UNDESCRIBED}))
         facts, part, recipe = self._read(owner, self._with_end(owner, form))
         own = form.sound == SELF
@@ -199,8 +202,6 @@ class EditService(JobResults):
 
     @contextmanager
     def _overview(self, owner: str, form: EditForm) -> Iterator[tuple[Overview, Pack]]:
-        from soundini.editing.overview import Overview
-
         refuse_gaps(form)
         self._materials(owner, form)
         with in_labels(self._labels(owner, form)):
@@ -209,8 +210,6 @@ class EditService(JobResults):
 
     def mask_overlay(self, owner: str, form: EditForm) -> Path:
         """Write an MP4 of the part with the edit's mask drawn on it. The form needs no sound."""
-        from soundini.web.overlays import OverlayState, drop_old, overlay_name, write_overlay
-
         plain = {"sound": SELF, "scope": "all", "layer": None, **_UNDESCRIBED}
         refuse_gaps(form.model_copy(update=plain))
         form = self._with_end(owner, form).model_copy(update=plain)
@@ -228,7 +227,7 @@ class EditService(JobResults):
                         request = self.edit_request(owner, form, Path(place))
                         write_overlay(request, path, state)
                     path.touch()
-                    drop_old(folder)
+                    drop_old_overlays(folder)
             finally:
                 if self._overlays.get(owner) is state:
                     del self._overlays[owner]
@@ -236,8 +235,6 @@ class EditService(JobResults):
 
     def overlay_state(self, owner: str) -> OverlayState:
         """Return the progress of the overlay that is being drawn for a visitor."""
-        from soundini.web.overlays import OverlayState
-
         return self._overlays.get(owner) or OverlayState()
 
     def overlay(self, owner: str, name: str) -> Path:
@@ -255,9 +252,6 @@ class EditService(JobResults):
                 yield from self._player.keep_small(*part)
 
     def _part(self, owner: str, form: EditForm) -> tuple[VideoInfo, FootageKey]:
-        from soundini.editing.source import open_source
-        from soundini.request.part import key_of
-
         plain = EditForm(video=form.video, start=form.start, end=form.end)
         request = self.edit_request(owner, plain, self.folder)
         with open_source(request) as reader:
@@ -328,8 +322,6 @@ class EditService(JobResults):
             job: takes the place of ``form.film``.
             fine: take fine mattes. There are no frames if the download would not.
         """
-        from soundini.web.playing import MAX_SIDE, Fineness, drop_old, film_frames
-
         fineness = Fineness(min(side or MAX_SIDE, MAX_SIDE), step)
         if film := self._film(owner, job or form.film):
             yield from film_frames(*film, form.at, fineness)
@@ -343,7 +335,7 @@ class EditService(JobResults):
                 self.uploads.refuse_full()
                 folder.mkdir(parents=True, exist_ok=True)
             os.utime(folder)
-            drop_old(folder.parent)
+            drop_old_plays(folder.parent)
             yield from (self._fine_player if fine else self._player).play(folder, played, fineness)
 
     def choose_mattes(self, owner: str, form: EditForm) -> MatteChoice:
@@ -388,8 +380,6 @@ class EditService(JobResults):
     def _playing(
         self, owner: str, form: EditForm, *, draft: bool, is_shown: bool = True
     ) -> Iterator[Played]:
-        from soundini.web.playing import Played
-
         form = form.model_copy(update={"scope": "all", "layer": None})
         refuse_gaps(form)
         self._check_masks(owner, form)
@@ -414,24 +404,8 @@ class EditService(JobResults):
             yield Played(form, request, materials, is_draft, frame_rate, traces)
 
     def _is_slow_to_read(self, owner: str, form: EditForm) -> bool:
-        from soundini.web.footage import is_slow_to_read
-
         facts, (begin, end), _ = self._read(owner, form)
         return is_slow_to_read(facts, round((end - begin) * facts.frame_rate))
-
-    @cached_property
-    def _player(self) -> FramePlayer:
-        from soundini.web.playing import FramePlayer
-
-        with self._loading:
-            return FramePlayer(self._pace.observe, self._open, self.models, self.device)
-
-    @cached_property
-    def _fine_player(self) -> FramePlayer:
-        """A second one, so that no change waits for the large parser."""
-        from soundini.web.playing import FramePlayer
-
-        return FramePlayer(lambda *_: None, self._open, self.models, self.device, "fine")
 
     def _materials(self, owner: str, form: EditForm, *, of_all: bool = False) -> Materials:
         """Check that the descriptions of a form can be carried out, and return the material of each sound.
@@ -439,7 +413,6 @@ class EditService(JobResults):
         Args:
             of_all: whether every description needs one.
         """
-        from soundini.web.materials import find_material
 
         def folder_of(job: str) -> Path:
             return self.queue.find(owner, job).folder
@@ -458,8 +431,6 @@ class EditService(JobResults):
         return {file.path: file.label for file in self._files(owner, form).values()}
 
     def _check_masks(self, owner: str, form: EditForm) -> None:
-        from soundini.web.edit_requests import check_masks
-
         with about("masks"):
             check_masks(form, self._files(owner, form), self.uploads.facts(owner, form.video))
 
@@ -472,15 +443,8 @@ class EditService(JobResults):
                 lambda kind, path: self.uploads.keep(owner, kind, path.read_bytes(), path.name),
             )
 
-    def example_picture(self, name: str) -> Path:
-        """Return a picture of an example's edit. It is drawn once."""
-        return self._example(name, "jpg")[0]
-
-    def example_films(self, name: str) -> tuple[Path, Path]:
-        """Return the film of an example's edit, which is drawn once, and its source."""
-        return self._example(name, "mp4")
-
-    def _example(self, name: str, suffix: str) -> tuple[Path, Path]:
+    def example(self, name: str, suffix: str) -> tuple[Path, Path]:
+        """Return the picture (``jpg``) or the film (``mp4``) of an example's edit, which is drawn once, and its source."""
         form = self.try_example(_EXAMPLES_OWNER, name)
         source = self.uploads.find(_EXAMPLES_OWNER, form.video).path
         if name == PAPER:
@@ -494,12 +458,6 @@ class EditService(JobResults):
 
     def submit(self, owner: str, form: EditForm) -> str:
         """Queue an edit and return the job's id."""
-        from soundini.effects.registry import find_effect
-        from soundini.hearing.table import read_table
-        from soundini.hearing.tagger import Tagger
-        from soundini.soundtrack.deciding import meanings
-        from soundini.soundtrack.names import labelled_shares
-
         refuse_gaps(form)
         with about("video"):
             label = self.uploads.find(owner, form.video).label
@@ -530,8 +488,6 @@ class EditService(JobResults):
 
     def _run(self, job: LiveJob) -> Generator[JobStep, None, None]:
         """Run a job in the queue's thread. Errors use the visitor's names for files."""
-        from soundini.web.job_runner import run_job
-
         form = job.shown.form
         labels = {**self._labels(job.owner, form), job.folder: "", self.folder: ""}
         with in_labels(labels):
@@ -566,12 +522,6 @@ class EditService(JobResults):
                         warnings = tuple(labelled(text, labels) for text in event.warnings)
                         event = replace(event, warnings=warnings)
                     yield event
-
-    @cached_property
-    def _models(self) -> ModelCache:
-        from soundini.editing.models import ModelCache
-
-        return ModelCache()
 
     def _open(self, request: EditRequest) -> Pack:
         refuse_while_installing(request)

@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO
 from uuid import UUID
 
 from pydantic import ConfigDict, Field
@@ -24,13 +24,17 @@ from pydantic import ConfigDict, Field
 from soundini.base.files import delete_own, rename_over, write_durably, write_error
 from soundini.base.settings_files import MAX_JSON, read_json
 from soundini.errors import ConfigError, MediaError, Message
+from soundini.masks.masks import read_mask_image
+from soundini.masks.pictures import picture_size
 from soundini.media.containers import boxes, read_at
+from soundini.media.decoding import decode
+from soundini.media.photograph import Photograph, is_photograph
+from soundini.media.sound import load_sound, require_audible
+from soundini.media.video import Video
+from soundini.media.video_info import VideoInfo
+from soundini.scene import store
 from soundini.web.limits import MIB, Limits, MissingError, TooLargeError, in_labels
 from soundini.web.views import FileKind, FileView, VideoFacts
-
-if TYPE_CHECKING:
-    from soundini.media.video import Video
-    from soundini.media.video_info import VideoInfo
 
 _BOX = b"uuid" + UUID("5b3f9c0e-6a41-4d0c-9f7e-2c8a51d0e6b4").bytes
 """Type of the MP4 box that contains a recipe. ISO/IEC 14496-12 reserves ``uuid`` for such extensions."""
@@ -92,8 +96,6 @@ def last_used(path: Path) -> float:
 
 def delete_upload(folder: Path) -> None:
     """Delete the folder of an upload, and what the store has of it."""
-    from soundini.scene import store
-
     store.forget(folder / CONTENTS["video"])
     delete_own(folder, _UPLOADED)
 
@@ -281,9 +283,6 @@ class Uploads:
 
     def open(self, owner: str, file_id: str, side: int | None = None) -> Video:
         """Open a video, or a photograph as its longest film, with at most so many pixels a side."""
-        from soundini.media.photograph import Photograph
-        from soundini.media.video import Video
-
         facts = self.facts(owner, file_id)
         path = self.find(owner, file_id).path
         if facts.is_photograph:
@@ -362,8 +361,6 @@ def _is_json(path: Path) -> bool:
 
 
 def _video(path: Path, limits: Limits) -> VideoFacts:
-    from soundini.media.video import Video
-
     video = Video(path)
     info = video.info
     _check_picture(path, info.width, info.height, limits)
@@ -379,8 +376,6 @@ def _video(path: Path, limits: Limits) -> VideoFacts:
 
 
 def _video_or_photograph(path: Path, limits: Limits) -> VideoFacts:
-    from soundini.media.photograph import Photograph, is_photograph
-
     if not is_photograph(path):
         return _video(path, limits)
     info = Photograph(path).info
@@ -403,9 +398,6 @@ def _facts_of(info: VideoInfo, frames: int, seconds: Fraction) -> VideoFacts:
 
 
 def _sound(path: Path, limits: Limits) -> None:
-    from soundini.media.decoding import decode
-    from soundini.media.sound import load_sound, require_audible
-
     for block in decode(path):  # none is kept until all are known to be few
         if block.rate > _MAX_SAMPLE_RATE:
             raise MediaError(
@@ -420,9 +412,6 @@ def _sound(path: Path, limits: Limits) -> None:
 
 
 def _mask(path: Path, limits: Limits) -> None:
-    from soundini.masks.masks import read_mask_image
-    from soundini.masks.pictures import picture_size
-
     width, height = picture_size(path)
     _check_picture(path, width, height, limits)
     if not read_mask_image(path, (height, width)).any():

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Literal
 
+from rich.console import Console
 from tyro.conf import Positional, arg
 
 from soundini.errors import MediaError
@@ -32,7 +33,6 @@ class Data:
         return 0
 
     def _check(self) -> int:
-        from rich.console import Console
         from rich.table import Table
 
         from soundini_lab.data import KINDS, KNOWN_LABELS, check_manifest

@@ -8,6 +8,7 @@ from typing import Annotated, Literal, get_args
 from tyro.conf import Positional, UseAppendAction, arg
 
 from soundini.cli.options import Force
+from soundini.config.presets import override
 from soundini.request.own_files import keep_other_files
 from soundini_lab.commands.shared import check_page, open_judge, with_progress
 
@@ -43,7 +44,6 @@ class Evaluate:
 
     def run(self) -> int:
         """Measure the requested parts and write the page."""
-        from soundini.config.presets import override
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack

@@ -8,16 +8,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
+from rich.console import Console
 from tyro.conf import Positional, arg
 
+from soundini.base.files import file_hash, write_whole
 from soundini.cli.options import Force, print_warning
 from soundini.errors import ConfigError
+from soundini.request.edit import EditRequest
 from soundini.request.own_files import keep_other_files
+from soundini.request.paths import sidecar_path
+from soundini.request.record import Record
 from soundini_lab.commands.shared import open_judge
 
 if TYPE_CHECKING:
     from soundini.events import TemporalFigures
-    from soundini.request.edit import EditRequest
     from soundini_lab.judge import Judge
     from soundini_lab.measure import EditMeasures
 
@@ -42,9 +46,6 @@ class Measure:
         """Measure the edit and print the figures."""
         if self.json is not None and not self.force:
             keep_other_files([self.json])
-        from soundini.base.files import file_hash, write_whole
-        from soundini.request.paths import sidecar_path
-        from soundini.request.record import Record
 
         record = Record.read(self.recipe or sidecar_path(self.video))
         if record is None:
@@ -93,8 +94,6 @@ class Measure:
         self, request: EditRequest, number: int, sound: str | None, judge: Judge | None
     ) -> EditMeasures:
         """Measure one of the edit's sounds, and show the progress."""
-        from rich.console import Console
-
         from soundini_lab.measure import EditMeasures, measure_edit
 
         measures: EditMeasures | None = None

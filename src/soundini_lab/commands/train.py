@@ -11,8 +11,12 @@ from typing import TYPE_CHECKING, Annotated, Literal
 import tyro
 from tyro.conf import Positional, UseAppendAction, arg
 
+from soundini.base.files import file_hash, home_folder
+from soundini.cli.files import strip, write_png
 from soundini.cli.options import print_warning
+from soundini.config.presets import override
 from soundini.errors import ConfigError
+from soundini.models.store import ready_weights
 
 if TYPE_CHECKING:
     from soundini.legacy.joint import EmbeddedJointSpace
@@ -38,7 +42,6 @@ class RunOptions:
     """A setting of the recipe, such as steps=200."""
 
     def settings(self, kind: type[RecipeT]) -> RecipeT:
-        from soundini.config.presets import override
         from soundini_lab.recipes import load_train_recipe
 
         return override(load_train_recipe(kind, self.recipe), self.set)
@@ -260,9 +263,7 @@ class TrainSoundEncoder(RunOptions):
 
     def _targets(self, recipe: SoundEncoderRecipe, workers: Workers) -> ClipTargets:
         """Load CLIP's embeddings of the clips, computing missing ones."""
-        from soundini.base.files import file_hash, home_folder
         from soundini.models.compute import pick_device
-        from soundini.models.store import ready_weights
         from soundini.paper.joint.paper import ClipTowers
         from soundini.paper.state_files import read_state
         from soundini_lab.sound_encoder import ClipTargetCache, find_files, read_manifest
@@ -323,7 +324,6 @@ def watch(events: Iterable[object], folder: Path, what: str, *, quiet: bool = Fa
 
     ``quiet`` shows and saves nothing. Use it for all processes of a run except the first.
     """
-    from soundini.cli.files import strip, write_png
     from soundini.cli.progress import counter
     from soundini.events import PicturesSeen
     from soundini_lab.loop import SamplesReady, TrainStep

@@ -42,11 +42,14 @@ class Backdrop:
     def scene(self) -> Scene:
         """The picture between the bars, with the mask as its matte."""
         frame, inside = self.frame, self.stage.inside
-        picture = np.multiply(inside(frame.source), np.float32(1 / 255))
+        layers = frame.correct("other").layers()
+        picture = layers.picture
+        if frame.source is not frame.seen.picture or self.stage.shown < 1:
+            picture = np.multiply(inside(frame.source), np.float32(1 / 255))
         right, down = (len(picture) * self.cue.camera[0]).tolist()
         moment = Moment(float(self.cue.times[0]), strike=self.number, camera=(right, down))
         matte = np.ascontiguousarray(inside(frame.mask))
-        return Scene(picture, frame.correct("other").layers(), matte, 1.0, self.seed, moment)
+        return Scene(picture, layers, matte, 1.0, self.seed, moment)
 
     def find_sites(self, effect: Effect) -> list[Site]:
         strike, onset = int(self.cue.strikes[0]), int(self.cue.onsets[0])
@@ -79,13 +82,13 @@ class Backdrop:
         return replace(frame, edited=edited, front=reduce(cv2.max, alphas) if alphas else None)
 
     def with_scene(self, picture: np.ndarray, allowed: np.ndarray | None) -> Frame:
-        """Return the frame with an edit of :attr:`scene`.
+        """Return the frame with an edit of :attr:`scene`, or of its lowest rows.
 
         Args:
             allowed: above 0 where anything may change; None for everywhere.
         """
         source = self.stage.inside(self.frame.source)
-        edited = cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
-        if allowed is not None:
-            edited = cv2.copyTo(source, (allowed == 0).view(np.uint8), edited)
+        edited, levels = source.copy(), cv2.convertScaleAbs(cv2.max(picture, 0), alpha=255)
+        mask = None if allowed is None else (allowed > 0).view(np.uint8)
+        cv2.copyTo(levels, mask, edited[-len(levels) :])  # pyright: ignore[reportCallIssue, reportArgumentType]
         return replace(self.frame, edited=self.stage.framed(edited, self.frame.source))

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import time
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
@@ -14,13 +11,13 @@ import numpy as np
 
 from soundini.base.boxes import Box, roi_box
 from soundini.base.resize import shrink
-from soundini.base.threads import one_thread, thread_count
+from soundini.base.threads import thread_count
 from soundini.config.recipe import Recipe, RegionConfig
 from soundini.config.section import Section
 from soundini.cues.sheet import Cues
 from soundini.drawing.compositor import Compositor, EditLayer, Staged
 from soundini.drawing.flash_guard import FlashGuard
-from soundini.drawing.stream import Drawn, Frame, Stream, take
+from soundini.drawing.stream import Drawn, Frame, Stream, edit_in_threads
 from soundini.kit.compose import Composition, Take, covered_part
 from soundini.kit.effect import Effect
 from soundini.kit.layout import ShotLayout
@@ -115,9 +112,9 @@ class Drawing:
         Args:
             spent: called with the seconds that each frame takes.
         """
-        drawn = self._drawn(stream, cues.turned(self.region_size), spent)
-        yield from self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
-        yield from stream
+        begin = partial(self._begin, cues.turned(self.region_size))
+        drawn = edit_in_threads(stream, len(cues), begin, self.threads, spent)
+        return self._guarded(drawn, cues) if self.recipe.effect.limit_flashes else drawn
 
     def _guarded(self, drawn: Stream, cues: Cues) -> Stream:
         guard = None
@@ -133,35 +130,18 @@ class Drawing:
             allowed = opacity(float(cues.strength[row] > 0), item.mask, self.recipe)
             yield guard.guarded(item, float(cues.times[row]), allowed)
 
-    def _drawn(self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None) -> Stream:
-        """Draw a few frames at once, while the next ones are read and the last ones written."""
-        drawn: deque[Future[Frame]] = deque()
-        threads = self.threads
-        with one_thread(), ThreadPoolExecutor(threads) as pool:
-            for row in range(len(cues) + threads):
-                began = time.perf_counter()
-                frames = yield from take(stream, int(row < len(cues)))
-                if frames:
-                    drawn.append(self._begin(pool, frames.pop(), cues, row))
-                if drawn and row >= threads:
-                    frames.append(drawn.popleft().result())
-                if spent is not None:
-                    spent(time.perf_counter() - began)
-                if frames:  # so that it is freed when the next stage is done with it
-                    yield frames.pop()
-
-    def _begin(self, pool: Executor, frame: Frame, cues: Cues, row: int) -> Future[Frame]:
+    def _begin(self, cues: Cues, frame: Frame, row: int) -> Callable[[], Frame]:
         if not self._is_visible(frame, cues, row):
-            return pool.submit(replace, frame)
+            return lambda: frame
         layout = cues.layouts[row] if cues.layouts else None
         placement = self.placements and self.placements.of_frame(int(cues.frames[row]))
         is_given = placement and placement.region.is_given(self.recipe.region)
         occluders = placement.occluders if placement and is_given else None
-        return pool.submit(self._draw, frame, cues[[row]], layout, occluders)
+        return partial(self._draw, frame, cues[[row]], layout, occluders)
 
     @staticmethod
     def _is_visible(frame: Frame, cues: Cues, row: int) -> bool:
-        return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.any())
+        return bool(cues.strength[row] and cues.stage(row).shown >= FAINTEST and frame.mask.max())
 
     def _staged(self, picture: np.ndarray, stage: Stage) -> Staged:
         return Staged.of(picture, stage, self._sizes(stage)[0])

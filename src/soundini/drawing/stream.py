@@ -1,11 +1,15 @@
 """The stream of frames that passes through an edit, with the events of earlier stages between them."""
 
+import time
+from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from functools import reduce
 
 import numpy as np
 
+from soundini.base.threads import one_thread
 from soundini.events import EditEvent
 from soundini.kit.order import Work
 from soundini.scene.footage import Seen
@@ -81,3 +85,32 @@ def take(stream: Stream, count: int) -> Generator[EditEvent, None, list[Frame]]:
         else:
             yield item
     return frames
+
+
+def edit_in_threads(
+    stream: Stream,
+    count: int,
+    begin: Callable[[Frame, int], Callable[[], Frame]],
+    threads: int,
+    spent: Callable[[float], None] | None = None,
+) -> Stream:
+    """Edit some frames in other threads, while the next ones are read and the last ones written.
+
+    Args:
+        begin: is called with each frame and its row, in their order, and returns the work that is left.
+        spent: called with the seconds that each frame takes.
+    """
+    begun: deque[Future[Frame]] = deque()
+    with one_thread(), ThreadPoolExecutor(threads) as pool:
+        for row in range(count + threads):
+            began = time.perf_counter()
+            frames = yield from take(stream, int(row < count))
+            if frames:
+                begun.append(pool.submit(begin(frames.pop(), row)))
+            if begun and row >= threads:
+                frames.append(begun.popleft().result())
+            if spent is not None:
+                spent(time.perf_counter() - began)
+            if frames:  # so that it is freed when the next stage is done with it
+                yield frames.pop()
+    yield from stream

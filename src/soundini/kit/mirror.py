@@ -96,4 +96,6 @@ def seen_in_waves(
     height = len(image) // 2
     rows = np.linspace(first * height, height, count, dtype=np.float32)[:, None] - 0.5
     columns = np.linspace(0, image.shape[1] - 1, width, dtype=np.float32)
-    return read(image, rows + height * down, columns + height * right)
+    padded = cv2.cvtColor(image, cv2.COLOR_RGB2RGBA)  # OpenCV reads four channels faster than three
+    seen = read(padded, rows + height * down, columns + height * right)
+    return cv2.cvtColor(seen, cv2.COLOR_RGBA2RGB)

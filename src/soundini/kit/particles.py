@@ -76,7 +76,8 @@ def falling(
     # Whoever fills the frame hides fewer of them than somebody who stands far away.
     hiding = 1 - 0.5 * scene.close_up
     # The layers are put together in bytes, which takes a quarter of the memory.
-    front = cv2.convertScaleAbs(scene.layers.front, alpha=255)
+    box = box_above(scene.layers.front, 0) or np.s_[:1, :1]
+    front = cv2.convertScaleAbs(scene.layers.front[box], alpha=255)
     total = np.zeros(scene.size, np.uint8)
     for layer in layers:
         lengths = (
@@ -93,7 +94,7 @@ def falling(
             shown, 0, height - len(shown), 0, width - shown.shape[1], cv2.BORDER_WRAP
         )
         if layer.hidden:
-            alpha -= cv2.multiply(alpha, front, scale=hiding * layer.hidden / 255)
+            alpha[box] -= cv2.multiply(alpha[box], front, scale=hiding * layer.hidden / 255)
         (cv2.add if sheets else cv2.max)(total, alpha, total)
     if not sheets:
         return total * np.float32(1 / 255)
@@ -244,10 +245,10 @@ def thrown(
 
 
 def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.ndarray) -> None:
-    """Draw the rings of raindrops in place. ``pools`` is their contrast at each pixel, 0 on dry ground."""
+    """Draw the rings of raindrops in the lowest rows of a picture, in place. ``pools`` is their contrast at each pixel."""
     height, width = scene.size
     horizon = min(scene.horizon, 0.9 * height)
-    field = np.zeros((height, width), np.uint8)
+    field = np.zeros(pools.shape, np.uint8)
     count = round(RING_COUNT * amount)
     for group in range(RING_GROUPS):
         number, age = divmod(scene.moment.time / RING_SECONDS + group / RING_GROUPS, 1)
@@ -256,12 +257,11 @@ def ripple_rings(picture: np.ndarray, scene: Scene, amount: float, pools: np.nda
         row = horizon + (height - horizon) * near
         column = (random[:, 1] * width + scene.moment.camera[0]) % width
         radius = RING_RADIUS * scene.unit * near * (0.15 + 0.85 * age) * (0.6 + 0.4 * random[:, 2])
-        centres = np.stack([column, row], -1)[:, None]
+        centres = np.stack([column, row - (height - len(pools))], -1)[:, None]
         corners = centres + radius[:, None, None] * CIRCLE * (1, RING_FLATNESS)
-        lines = list(np.round(8 * corners).astype(np.int32))
+        lines = list(np.round(8 * corners[centres[:, 0, 1] > -radius]).astype(np.int32))
         cv2.polylines(field, lines, True, 255 * (1 - age), 1, cv2.LINE_AA, 3)
-    slopes = cv2.subtract(
-        field, cv2.blur(field, (max(3, round(5 * scene.unit) | 1),) * 2), dtype=cv2.CV_32F
-    )
+    around = cv2.blur(field, (max(3, round(5 * scene.unit) | 1),) * 2)
     for box in patches(pools, 0.01):
-        add_scaled(picture[box], picture[box], slopes[box] * pools[box] / 255)
+        slopes = cv2.subtract(field[box], around[box], dtype=cv2.CV_32F)
+        add_scaled(picture[box], picture[box], cv2.multiply(slopes, pools[box], scale=1 / 255))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import cv2
 import numpy as np
 
@@ -38,34 +40,49 @@ ON_WALLS = 0.08  # that other things hold
 def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) -> None:
     """Wet the ground of a picture in place. It gets darker and mirrors what stands on it, most where it is smooth."""
     ground = land(scene)
-    size = scene.grid_size(2.5)
+    size = scene.grid_size()
     level = shrink(ground, size)
     smooth = _smoothness(scene, level)
     doubted = _doubted(scene)
-    smooth *= cv2.resize(np.maximum(1 - 1.5 * blur(doubted, 2.5), 0), size)
-    ground = ground * scene.enlarged(1 - blur(doubted, 0.8))
+    smooth *= cv2.resize((1 - 1.5 * blur(doubted, 2.5)).clip(0, 1), size)
     if float(smooth.max()) < 0.05 and not rings:
         scale(picture, scene.enlarged(1 - amount * WET_DARK * level), out=picture)
         return
     puddles, near = ground_noise(scene, "puddles", (0.75, 0.55), 5)
     puddle = smooth * smoothstep(cv2.resize(puddles, size) + 0.12 * amount, 0.48, 0.72)
     far = 1 - cv2.resize(near, (1, size[1]))
-    gloss = np.minimum(amount * (smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle), 1)
-    mirror = None
-    if float((gloss * level).max()) > 0.01:
-        mirror = scene.enlarged(scale(_mirror_image(shrink(picture, size), level), gloss))
-    kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
-    lost = scene.enlarged(1 - kept)
-    for box in patches(ground, 0.01):
-        scale(picture[box], 1 - ground[box] * lost[box], out=picture[box])
-        if mirror is not None:
-            add_scaled(picture[box], mirror[box], ground[box])
+    gloss = (amount * (smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle)).clip(0, 1)
+    trusted = shrink(1 - blur(doubted, 0.8), size)
+    if (wet := _enlarged_part(scene, level > 0.01)) is not None:
+        rows, enlarge = wet
+        part, ground, mirror = picture[rows], ground[rows], None
+        if float((gloss * level).max()) > 0.01:
+            mirror = enlarge(scale(_mirror_image(shrink(picture, size), level), trusted * gloss))
+        kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
+        lost = enlarge(trusted * (1 - kept))
+        for box in patches(ground, 0.01):
+            scale(part[box], 1 - ground[box] * lost[box], out=part[box])
+            if mirror is not None:
+                add_scaled(part[box], mirror[box], ground[box])
     if rings:
         pools = 0.3 * puddle * level
         if _has_water(scene):
             pools += 0.5 * shrink(scene.layers.of("water"), size)
-        if float(pools.max()) > 0.01:
-            particles.ripple_rings(picture, scene, amount, scene.enlarged(pools))
+        if (wet := _enlarged_part(scene, pools > 0.01)) is not None:
+            rows, enlarge = wet
+            particles.ripple_rings(picture[rows], scene, amount, enlarge(pools))
+
+
+def _enlarged_part(
+    scene: Scene, is_needed: np.ndarray
+) -> tuple[slice, Callable[[np.ndarray], np.ndarray]] | None:
+    """Return the rows of the picture from the first that a small field marks, and what enlarges such fields to these rows."""
+    if not (marked := is_needed.any(1)).any():
+        return None
+    height, width = scene.size
+    top = max(0, int(marked.argmax()) - 2)
+    first = round(top * height / len(marked))
+    return np.s_[first:], lambda field: cv2.resize(field[top:], (width, height - first))
 
 
 def _doubted(scene: Scene) -> np.ndarray:
@@ -89,18 +106,18 @@ def land(scene: Scene) -> np.ndarray:
 def _smoothness(scene: Scene, ground: np.ndarray) -> np.ndarray:
     """Return how well the ground mirrors when it is wet, in [0, 1], at the resolution of ``ground``."""
     size = ground.shape[::-1]
-    green = cv2.extractChannel(scene.filmed, 1)
+    green = cv2.extractChannel(scene.filmed[:: max(1, round(2 * scene.unit))], 1)
     colors = scene.layers.pyramid.shrunk(size)
-    mean = cv2.blur(np.ascontiguousarray(colors[..., 1]), (3, 3))
-    spread = np.maximum(cv2.blur(shrink(green * green, size), (3, 3)) - mean * mean, 0)
+    mean, square = (cv2.blur(shrink(each, size), (2, 2)) for each in (green, green * green))
+    spread = (square - mean * mean).clip(0, 1)
     # Ignore people's edges.
     front = scene.coarse_parts(*FOREGROUND)
     free = 1.001 - cv2.resize(cv2.dilate(front, np.ones((3, 3), np.uint8)), size)
-    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (13, 13))
-    rough /= cv2.blur(free, (13, 13))
+    rough = cv2.blur(free * np.sqrt(spread) / np.maximum(mean, 0.1), (9, 9))
+    rough /= cv2.blur(free, (9, 9))
     smooth = 1 - smoothstep(rough, *SMOOTH)
     grass = colors[..., 1] - np.maximum(colors[..., 0], colors[..., 2])
-    smooth *= 1 - smoothstep(cv2.blur(grass, (7, 7)), *GRASS)
+    smooth *= 1 - smoothstep(cv2.blur(grass, (5, 5)), *GRASS)
     # Slopes and meadows are rough nearly everywhere. What is smooth on them, such as a rock, is not a mirror.
     flat = float((smooth * ground).sum() / max(float(ground.sum()), 1))
     return smooth * float(np.clip(2.8 * flat - 1, 0, 1))
@@ -110,7 +127,7 @@ def _mirror_image(picture: np.ndarray, ground: np.ndarray) -> np.ndarray:
     """Return the blurred image that wet ground shows of what stands on it."""
     columns = np.broadcast_to(np.arange(ground.shape[1], dtype=np.float32), ground.shape)
     image = warp(picture, mirrored_rows(ground), columns)
-    return cv2.GaussianBlur(image, (0, 0), 1, sigmaY=1.4)
+    return cv2.GaussianBlur(image, (3, 5), 0.55, sigmaY=0.8)
 
 
 def settled(

@@ -44,6 +44,8 @@ CHANGED = 0.16
 """Difference in log brightness from which the frame before is not trusted."""
 DIMMED = 0.15
 """Contrast that the scene keeps while the flow of a thing is found. Otherwise it would drag thin limbs along."""
+STRIDE = 16
+"""Pixels of the grid around a thing in which that flow is found."""
 SKIN_HUES = (0.04, 0.1)
 """Logarithms of the ratio of red to green between which a colour becomes that of skin, of any tone."""
 STRIKING = (0.85, 1.35)
@@ -166,7 +168,7 @@ class Follower:
         if self._before is not None:
             before, earlier_figure, _ = self._before
             core = cv2.erode(inside, np.ones((3, 3))) + 0.01 * inside
-            flow = _within(estimate_flow(figure, earlier_figure, "rough"), core, 0.012 * unit)
+            flow = _within(_flow_around(inside, figure, earlier_figure), core, 0.012 * unit)
             back = _indices(GRID) + flow
             skin += _relaxed(_moved(before.skin, back) - skin, inside, unit)
             form += MEMORY * (_moved(before.form, back) - form)
@@ -463,6 +465,14 @@ def _within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:
     total = blur(weight, sigma)
     mean = _times(blur(_times(field, weight), sigma), 1 / (total + 1e-12))
     return _filled(mean, np.minimum(20 * total, 1))
+
+
+def _flow_around(inside: np.ndarray, figure: np.ndarray, earlier: np.ndarray) -> np.ndarray:
+    """Return the flow from a figure to the frame before. It is 0 far from the figure."""
+    flow = np.zeros((GRID, GRID, 2), np.float32)
+    box = box_above(inside, 0, STRIDE) or np.s_[:, :]
+    flow[box] = estimate_flow(figure[box], earlier[box], "rough")
+    return flow
 
 
 def _steadied(own: np.ndarray, earlier: np.ndarray) -> np.ndarray:

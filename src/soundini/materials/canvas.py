@@ -38,7 +38,7 @@ class Tile:
 
     Args:
         sharp: red, green and blue in [0, 1], and the order in which texels are covered, 1 first and 0 last.
-        blurred: the colours for places that are far away.
+        blurred: the same for places that are far away.
         fine: the ratio of the two in brightness, less 1.
         light: the colour of the light that it gives off, in which its bright texels count most.
     """
@@ -56,7 +56,7 @@ class Tile:
         order = sigmoid(1.7 * (brightness - brightness.mean()) / (brightness.std() + 1e-4))
         fine = (colours.mean(0) + 0.1) / (brightness + 0.1) - 1
         light = np.cbrt((blurred**3).mean((1, 2)))
-        return cls(np.dstack([*colours, order]), np.dstack([*blurred]), fine, light)
+        return cls(np.dstack([*colours, order]), np.dstack([*blurred, order]), fine, light)
 
     def towards(self, other: Tile, share: float) -> Tile:
         ours, theirs = vars(self), vars(other)
@@ -117,16 +117,16 @@ def _texels(
     lead = patch - number - 0.5 + 0.35 * (following[..., 3] - this[..., 3])
     share = (0.5 + 8 * lead).clip(0, 1)
     texels = blend(this, following, share)
+    order, footprint = texels[..., 3], side * footprint
+    if (far := (footprint / 3 - 0.6).clip(0, 1)).any():
+        this, following = (read(tile.blurred, *at, tiled=True) for at in places)
+        texels = blend(texels, blend(this, following, share), far)
     colours = cv2.cvtColor(texels, cv2.COLOR_RGBA2RGB)
-    footprint = side * footprint
     # Where its texels would show, the tile adds its own fine structure at a smaller scale.
     if (weight := (1.5 - DETAIL_SCALE * footprint).clip(0, DETAIL)).any():
         fine = read(tile.fine, *place(DETAIL_SCALE * u, DETAIL_SCALE * v), tiled=True)
         colours = scale(colours, 1 + weight * fine)
-    if (far := (footprint / 3 - 0.6).clip(0, 1)).any():
-        this, following = (read(tile.blurred, *at, tiled=True) for at in places)
-        colours = blend(colours, blend(this, following, share), far)
-    return colours, texels[..., 3]
+    return colours, order
 
 
 def _fields(

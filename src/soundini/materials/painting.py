@@ -2,28 +2,26 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import cache
-from itertools import count, pairwise
+from functools import cache, partial
+from itertools import pairwise
 
 import cv2
 import numpy as np
 
 from soundini.base.pixels import lerp
-from soundini.base.threads import one_thread
 from soundini.cues.sheet import Cues
 from soundini.drawing.backdrop import Backdrop
-from soundini.drawing.stream import Frame, Stream
+from soundini.drawing.stream import Frame, Stream, edit_in_threads
 from soundini.hearing.table import Look
-from soundini.materials.body import Body, Follower, outlines_thing
+from soundini.materials.body import Body, Follower, Pose, outlines_thing
 from soundini.materials.canvas import Tile
 from soundini.materials.coat import coated, lit, ripple
 from soundini.materials.course import MaterialCourse
 from soundini.materials.looks import is_sky, is_water
 from soundini.materials.shader import Material, shade
-from soundini.materials.surface import Tiling, render_surface
+from soundini.materials.surface import Tiling, begin_surface
 from soundini.placement.placement import Placement, Placements, RegionTest
 from soundini.scene.stock import exposure_of
 
@@ -81,7 +79,7 @@ class Painting:
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None
     ) -> Stream:
-        """Paint the frames.
+        """Paint the frames. While one is shaded, its thing is followed into the next.
 
         Args:
             spent: called with the seconds that each frame takes.
@@ -89,24 +87,27 @@ class Painting:
         is_followed, borders = self._is_followed(), set(self._borders(cues))
         tiles = cache(lambda name, grain: Tile.of(self.materials[name].texture.colours(grain)))
         follower = None
-        rows = count()
-        with one_thread():  # on small grids, OpenCV's threads cost more than they save
-            for item in stream:
-                if isinstance(item, Frame) and is_followed[row := next(rows)]:
-                    began = time.perf_counter()
-                    at = Backdrop(
-                        item, cues[[row]], self.placements.of_frame(int(cues.frames[row]))
-                    )
-                    if row in borders:
-                        follower = Follower() if at.placement.is_a(self.is_thing) else None
-                    item = self._coat(at, row, follower) if follower else self._tile(at, row, tiles)
-                    if spent is not None:
-                        spent(time.perf_counter() - began)
-                yield item
 
-    def _tile(self, at: Backdrop, row: int, tiles: Callable[[str, float], Tile]) -> Frame:
+        def begin(frame: Frame, row: int) -> Callable[[], Frame]:
+            nonlocal follower
+            if not is_followed[row]:
+                return lambda: frame
+            at = Backdrop(frame, cues[[row]], self.placements.of_frame(int(cues.frames[row])))
+            if row in borders:
+                follower = Follower() if at.placement.is_a(self.is_thing) else None
+            if follower is None:
+                return self._begin_tiles(at, row, tiles)
+            is_clear = any(material.finish.is_clear for material in self.materials.values())
+            pose = follower(frame.seen, frame.source, frame.mask, is_clear=is_clear)
+            return partial(self._coat, at, row, pose, _find_occluders(at.placement))
+
+        return edit_in_threads(stream, len(cues), begin, 1, spent)
+
+    def _begin_tiles(
+        self, at: Backdrop, row: int, tiles: Callable[[str, float], Tile]
+    ) -> Callable[[], Frame]:
         if not (strength := float(self.course.strength[row])):
-            return at.frame
+            return lambda: at.frame
         grain = at.placement.choose_facing(self.look.parts).grain
         old, new, turned = self.course.turns[row]
         tile = (
@@ -116,15 +117,12 @@ class Painting:
         )
         before, after = (float(self.materials[name].finish.glows) for name in (old, new))
         glow = float(lerp(before, after, turned))
-        return render_surface(
+        return begin_surface(
             at, Tiling(tile, self.look, self.course.flowing[row], strength, strength, glow)
         )
 
-    def _coat(self, at: Backdrop, row: int, follower: Follower) -> Frame:
-        """Follow a thing into the next frame, and shade it."""
+    def _coat(self, at: Backdrop, row: int, pose: Pose | None, occluders: tuple[str, ...]) -> Frame:
         frame, course, spills = at.frame, self.course, at.placement.spills
-        is_clear = any(material.finish.is_clear for material in self.materials.values())
-        pose = follower(frame.seen, frame.source, frame.mask, is_clear=is_clear)
         if pose is None or not (cover := float(course.cover[row])):
             return frame
         old, new, turned = course.turns[row]
@@ -147,7 +145,7 @@ class Painting:
             edited = (
                 shining if spills else cv2.blendLinear(shining, edited, frame.mask, 1 - frame.mask)
             )
-        return at.with_opaque(edited, _find_occluders(at.placement))
+        return at.with_opaque(edited, occluders)
 
     def _is_followed(self) -> np.ndarray:
         is_shown = (self.course.strength > 0).view(np.uint8)[None]

@@ -6,19 +6,32 @@ A solid takes the shapes of what it covers. Water hides them, lets figures wade 
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 
 import cv2
 import numpy as np
 
-from soundini.base.pixels import blend, blur, decontaminate, grey, lerp, scale, smoothstep, tint
+from soundini.base.pixels import (
+    add_scaled,
+    blend,
+    blur,
+    box_above,
+    decontaminate,
+    grey,
+    lerp,
+    scale,
+    smoothstep,
+    tint,
+)
 from soundini.base.resize import shrink
 from soundini.drawing.backdrop import Backdrop
 from soundini.drawing.stream import Frame
 from soundini.hearing.table import Look
-from soundini.kit.mirror import mirror_image, seen_in_waves
+from soundini.kit.mirror import SPACING, mirror_image, seen_in_waves
 from soundini.kit.scene import Scene
-from soundini.kit.water import Basin, covered, daylight, sunlight
+from soundini.kit.water import Basin, covered, daylight, pour, sunlight
 from soundini.materials.canvas import Tile, coarse_grid, lay_tiles, reveal
 from soundini.materials.looks import Flowing, is_sky, is_water
 from soundini.placement.plane import CEILING, FLOOR, Facing, region_size
@@ -76,18 +89,26 @@ class Tiling:
 
 def render_surface(at: Backdrop, tiling: Tiling) -> Frame:
     """Return a frame with tiles on the plane of its region."""
+    return begin_surface(at, tiling)()
+
+
+def begin_surface(at: Backdrop, tiling: Tiling) -> Callable[[], Frame]:
+    """Ask the placement, which reads masks, and return the rest of :func:`render_surface`. Any thread can do that."""
     if not (tiling.cover and at.frame.mask.any()):
-        return at.frame
+        return lambda: at.frame
     facing = at.placement.choose_facing(tiling.look.parts)
-    plane = at.placement.find_plane(facing, at.number)
+    render = partial(_render_solid, facing)
     if facing is FLOOR and is_water(tiling.look):
-        return _render_water(at, tiling, plane)
-    if facing is CEILING and is_sky(tiling.look):
-        return _render_sky(at, tiling, plane)
-    return _render_solid(at, tiling, plane, facing)
+        render = _render_water
+    elif facing is CEILING and is_sky(tiling.look):
+        render = _render_sky
+    plane = at.placement.find_plane(facing, at.number)
+    return partial(render, at, tiling, plane, at.placement.occluders)
 
 
-def _render_solid(at: Backdrop, tiling: Tiling, plane: np.ndarray, facing: Facing) -> Frame:
+def _render_solid(
+    facing: Facing, at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+) -> Frame:
     source, mask, placement = at.frame.source, at.frame.mask, at.placement
     exposure = float(lerp(exposure_of(*map(at.stage.inside, (source, mask))), 1, tiling.glow))
     if placement.spills:
@@ -108,10 +129,12 @@ def _render_solid(at: Backdrop, tiling: Tiling, plane: np.ndarray, facing: Facin
         shade = shades.take(_sum_channels(source[box]))
         mixed = blend(painted[box].astype(np.float32), scale(colours, shade), alpha)
         cv2.convertScaleAbs(mixed, painted[box])
-    return at.with_opaque(painted, () if placement.is_outlined else placement.occluders)
+    return at.with_opaque(painted, () if placement.is_outlined else occluders)
 
 
-def _render_sky(at: Backdrop, tiling: Tiling, plane: np.ndarray) -> Frame:
+def _render_sky(
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+) -> Frame:
     """Composite a sky. If light may spill, the land gets as dark as the sky does."""
     scene, spills = at.scene, at.placement.spills
     sky, order = _lay(at, tiling.tile, plane, tiling.flowing, scene.matte)
@@ -122,27 +145,32 @@ def _render_sky(at: Backdrop, tiling: Tiling, plane: np.ndarray) -> Frame:
         new, old = (np.average(scene.coarse(x), (0, 1), weights) for x in (sky, picture))
         picture *= lerp(1, (new / (old + 0.01)).clip(0.3, 1), AMBIENT * tiling.cover)
     alpha = reveal(order, tiling.cover * scene.matte) * (1 - _remains(scene))
-    alpha *= 1 - scene.layers.hiding(0, at.placement.occluders)
+    alpha *= 1 - scene.layers.hiding(0, occluders)
     decontaminate(picture, 1 - scene.matte, alpha)
     return at.with_scene(blend(picture, sky, alpha), None if spills else scene.matte)
 
 
-def _render_water(at: Backdrop, tiling: Tiling, plane: np.ndarray) -> Frame:
+def _render_water(
+    at: Backdrop, tiling: Tiling, plane: np.ndarray, occluders: tuple[str, ...]
+) -> Frame:
+    """Composite water. All its fields begin at the first row that it reaches."""
     scene = at.scene
     reach = _below_figures(scene) if at.placement.spills else scene.matte
-    rough = float(smoothstep(tiling.level, *CALM))
+    first = min(int((reach.max(1) > 0).argmax()), max(0, len(reach) - 2))
+    reach, rough = reach[first:], float(smoothstep(tiling.level, *CALM))
     if tiling.calm is None:
         water, order = _lay(at, tiling.tile, plane, tiling.flowing, reach)
     else:
         water, order = _lay_waves(at, tiling, tiling.calm, plane, reach, rough)
     near = _nearness(plane, at)
-    front = scene.layers.hiding(0, at.placement.occluders)
-    depth = near * lerp(*WADING, rough) * (0.6 + 0.8 * order)
-    alpha = _wade(scene, reveal(order, tiling.cover * reach), front, depth)
-    water = _mirror(scene, _light_water(scene, water, near), alpha, near, rough)
-    behind = scene.picture.copy()
-    decontaminate(behind, front, alpha)
-    return at.with_scene(blend(behind, water, alpha), reach)
+    basin = Basin(first, near[first:, 0])
+    front = scene.layers.hiding(0, occluders)[first:]
+    depth = near[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
+    alpha = _wade(scene, basin, reveal(order, tiling.cover * reach), front, depth)
+    water = _mirror(scene, basin, _light_water(scene, water, near), alpha, rough)
+    picture = scene.picture[first:].copy()
+    pour(scene, picture, water, alpha)
+    return at.with_scene(picture, reach)
 
 
 def _lay_waves(
@@ -164,13 +192,15 @@ def _lay_waves(
 def _lay(
     at: Backdrop, tile: Tile, plane: np.ndarray, flowing: Flowing, reach: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the colour of the tiles in each pixel between the bars, and the order in which they appear."""
-    mask = np.zeros_like(at.frame.mask)
-    at.stage.inside(mask)[:] = reach
-    colours, order = tint(np.ones_like(mask), tile.light), np.zeros_like(mask)
+    """Return the colour of the tiles and the order in which they appear, in the lowest rows that ``reach`` covers."""
+    size, rows = at.frame.mask.shape, np.s_[-len(reach) :]
+    mask, order = np.zeros((2, *size), np.float32)
+    colours = np.empty((*size, 3), np.float32)
+    at.stage.inside(mask)[rows] = reach
+    at.stage.inside(colours)[rows] = np.tile(tile.light, (reach.shape[1], 1))
     for box, *found in lay_tiles(tile, plane, flowing, mask):
         colours[box], order[box] = found
-    return np.ascontiguousarray(at.stage.inside(colours)), at.stage.inside(order)
+    return np.ascontiguousarray(at.stage.inside(colours)[rows]), at.stage.inside(order)[rows]
 
 
 def _nearness(plane: np.ndarray, at: Backdrop) -> np.ndarray:
@@ -215,38 +245,50 @@ def _spill(mask: np.ndarray) -> np.ndarray:
 def _below_figures(scene: Scene) -> np.ndarray:
     """Return the matte, continued over the feet of whoever stands on it, and over the ground between them."""
     side = round(2 * WADING[1] * scene.size[0]) | 1
-    near = cv2.dilate(scene.matte, np.ones((side, side), np.uint8))
-    solid = cv2.dilate(scene.layers.front, np.ones((5, 5)))  # a doubtful figure would drown
-    between = scene.ground * (cv2.dilate(solid, np.ones((side, side), np.uint8)) > 0.5)
-    return np.maximum(scene.matte, near * np.maximum(smoothstep(solid, 0.5, 0.9), between))
+    square, reach = np.ones((side, side), np.uint8), scene.matte.copy()
+    if (ground := box_above(reach, 0, side)) is None:
+        return reach
+    front, matte = scene.layers.front[ground], reach[ground]
+    if box := box_above(front, 0.5, side):
+        near = cv2.dilate(cv2.convertScaleAbs(matte[box], alpha=255), square) / np.float32(255)
+        solid = cv2.dilate(front[box], np.ones((5, 5)))  # a doubtful figure would drown
+        between = scene.ground[ground][box] * cv2.dilate((solid > 0.5).view(np.uint8), square)
+        matte[box] = cv2.max(matte[box], near * cv2.max(smoothstep(solid, 0.5, 0.9), between))
+    return reach
 
 
-def _wade(scene: Scene, wet: np.ndarray, front: np.ndarray, depth: np.ndarray) -> np.ndarray:
+def _wade(
+    scene: Scene, basin: Basin, wet: np.ndarray, front: np.ndarray, depth: np.ndarray
+) -> np.ndarray:
     """Return the alpha of water in which figures stand, given its depth in picture heights."""
-    if not front.any():
+    if (box := box_above(front, 0)) is None:
         return wet
     columns = np.s_[:, :: scene.layers.step]
     rows = np.arange(len(wet), dtype=np.float32)[:, None]
-    seen = rows + len(wet) * cv2.blur(depth, (9, 5))[columns]
-    legs = covered(scene, Basin(0, depth[:, 0]), seen, wet[columns])
-    return np.minimum(lerp(wet, legs, np.minimum(1.5 * front, 1)), wet)
+    seen = rows + scene.size[0] * cv2.blur(depth, (9, 5))[columns]
+    legs = covered(scene, basin, seen, wet[columns])[box]
+    wet[box] = cv2.min(lerp(wet[box], legs, (1.5 * front[box]).clip(0, 1)), wet[box])
+    return wet
 
 
 def _mirror(
-    scene: Scene, water: np.ndarray, cover: np.ndarray, near: np.ndarray, rough: float
+    scene: Scene, basin: Basin, water: np.ndarray, cover: np.ndarray, rough: float
 ) -> np.ndarray:
     """Let water mirror the scene, broken up by its own waves. Foam mirrors nothing."""
-    sky = daylight(scene)
+    sky, size = daylight(scene), scene.grid_size(SPACING)
     # Hide the old ground, or the water would mirror it.
-    flooded = replace(scene, picture=blend(scene.picture, sky, cover))
-    image = mirror_image(flooded, Basin(0, near[:, 0]), cover, sky**2, 0.2 + 0.5 * rough)
-    first = int(cover.any(1).argmax())
-    light, near = grey(water[first:]), near[first:]
+    hidden = shrink(np.pad(cover, ((basin.first, 0), (0, 0))), size)
+    flooded = replace(scene, picture=blend(scene.shrunk(size), sky, hidden))
+    image = mirror_image(flooded, basin, cover, sky**2, 0.2 + 0.5 * rough)
+    dry = int((cover.max(1) > 0).argmax())
+    light, near = grey(water[dry:]), basin.near[dry:, None]
     waves = near * (light - cv2.blur(light, (1, round(20 * scene.unit) | 1)))
-    mirrored = seen_in_waves(np.sqrt(image), first / len(cover), 0.5 * waves, 0.25 * waves)
-    mean = float(np.average(light[::4, ::4], weights=cover[first::4, ::4] + 1e-6))
+    first = (basin.first + dry) / scene.size[0]
+    mirrored = seen_in_waves(np.sqrt(image), first, 0.5 * waves, 0.25 * waves)
+    mean = float(np.average(light[::4, ::4], weights=cover[dry::4, ::4] + 1e-6))
     gloss = lerp(*GLOSS, rough) * (1.25 - 0.5 * near) * smoothstep(light - mean, 0.35, 0.1)
-    water[first:] = blend(water[first:], scale(mirrored, 0.5 + 0.5 * light / (mean + 0.01)), gloss)
+    kept = scale(water[dry:], 1 - gloss, out=water[dry:])
+    add_scaled(kept, mirrored, gloss * (0.5 + 0.5 / (mean + 0.01) * light))
     return water
 
 
@@ -259,8 +301,11 @@ def _light_water(scene: Scene, water: np.ndarray, near: np.ndarray) -> np.ndarra
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)
     shade = brightness * np.exp(SHADING * blur(shadows, 0.8)).clip(0, 1.1)
     haze = cv2.resize(HAZE * smoothstep(near, 0.8, 0.1) ** 2, shade.shape[::-1])
-    kept = scene.enlarged(tint(shade * (1 - haze), light / (light.max() + 1e-6)))
-    return cv2.accumulateProduct(water, kept, scene.enlarged(tint(haze, 0.8 * brightness * light)))
+    kept = tint(shade * (1 - haze), light / (light.max() + 1e-6))
+    kept, added = (
+        scene.enlarged(x)[-len(water) :] for x in (kept, tint(haze, 0.8 * brightness * light))
+    )
+    return cv2.accumulateProduct(water, kept, added)
 
 
 def _spread(values: np.ndarray, weight: np.ndarray) -> np.ndarray:

@@ -1,8 +1,9 @@
 """Measure time and peak memory of whole edits, print the table, and write it to docs/measured.md.
 
-    python bench/edit.py [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
+    python bench/edit.py [--only effect material] [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
 
 It needs an idle machine for about a quarter of an hour on two cores, and: soundini weights fetch paper-small objects
+With --only, it measures the rows whose way begins with one of these words, and only prints them.
 """
 
 from __future__ import annotations
@@ -92,17 +93,16 @@ def write_case(case: Case, shot: list[Image.Image], path: Path) -> None:
             film.mux(packet)
 
 
-def measure(case: Case, shot: list[Image.Image]) -> Usage:
+def measure(case: Case, clip: Path, environment: dict[str, str] | None = None) -> Usage:
     """Run the command on a clip and a synthetic sound, which it has to recognise."""
     with tempfile.TemporaryDirectory() as name:
-        clip, sound, job, output = (Path(name, f) for f in ("in.mp4", "take.wav", "job", "out.mp4"))
-        write_case(case, shot, clip)
+        sound, job, output = (Path(name, f) for f in ("take.wav", "job", "out.mp4"))
         command = [sys.executable, "-m", "soundini", "edit", str(clip), *case.options.split()]
         if case.sound:
             write_wav(sound, SYNTHETIC[case.sound](max(case.seconds, 4.0)))
             command += ["--sound", str(sound)]
         command += ["--job", str(job), "-o", str(output)]
-        return run_measured(command, with_empty_store(Path(name)))
+        return run_measured(command, with_empty_store(Path(name)) | (environment or {}))
 
 
 def row(case: Case, usage: Usage) -> str:
@@ -127,16 +127,24 @@ The effect is rain, and what is sampled is a sea.*
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", nargs="+", default=[], help="beginnings of ways, such as effect")
     parser.add_argument("--clip", type=Path, help="its first second is used; by default the demo's")
     parser.add_argument("--scale", type=float, default=1.0, help="factor on all sizes and lengths")
     parser.add_argument("--output", type=Path, default=Path("docs/measured.md"))
     options = parser.parse_args()
     shot = shot_of(options.clip)
     rows = []
-    for case in (case.scaled(options.scale) for case in CASES):
-        rows.append(row(case, measure(case, shot)))
-        print(rows[-1], file=sys.stderr, flush=True)
-    write_section(options.output, report(rows))
+    with tempfile.TemporaryDirectory() as folder:
+        clip = Path(folder, "in.mp4")
+        for case in (case.scaled(options.scale) for case in CASES):
+            if case.label.startswith(tuple(options.only) or ""):
+                write_case(case, shot, clip)
+                rows.append(row(case, measure(case, clip)))
+                print(rows[-1], file=sys.stderr, flush=True)
+    if options.only:
+        print(report(rows))
+    else:
+        write_section(options.output, report(rows))
 
 
 if __name__ == "__main__":

@@ -14,9 +14,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import torch
-
 from soundini.base.files import HOME_VARIABLE, home_folder
+from soundini.base.threads import thread_count
 
 
 @dataclass(frozen=True)
@@ -73,6 +72,6 @@ def machine() -> str:
     facts = Path("/proc/cpuinfo")
     named = re.search(r"model name\s*: (.+)", facts.read_text()) if facts.exists() else None
     processor = named[1] if named else platform.processor()
-    threads = torch.get_num_threads()
+    threads = thread_count()
     limited = f", {threads} of them used" if threads != os.cpu_count() else ""
     return f"{os.cpu_count()} cores of {processor}{limited}"

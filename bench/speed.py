@@ -1,18 +1,26 @@
 """Measure how fast effects are made, beside x264, and write it to build/bench.md.
 
     python bench/speed.py [--only fire rain] [--frames 96] [--clip clip.mp4] [--output build/bench.md]
+    python bench/speed.py --beside COMMIT [--rounds 2]
+    python bench/speed.py --longer 10
 
 Processor time is compared with what x264 takes for the same frames at the same time, because machines differ,
 and the speed of a shared one varies within seconds. It needs: soundini weights fetch objects
+
+--beside compares three whole edits with those of an earlier commit on the clock, so it needs an idle machine.
+--longer compares their peak memory with that for a clip that is so many times as long.
 """
 
 from __future__ import annotations
 
 import argparse
+import subprocess
 import sys
 import tempfile
+import zipfile
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from itertools import chain, cycle, islice
@@ -21,7 +29,7 @@ from statistics import fmean
 
 import av
 import cv2
-from edit import Case, shot_of, write_case
+from edit import CASES, Case, measure, shot_of, write_case
 from measuring import Usage, machine, run_measured, with_empty_store, write_section
 
 from soundini.effects.registry import ENTRY_POINTS
@@ -46,6 +54,9 @@ def trivial(scene, canvas):
 }
 """The files of a package with that effect."""
 UPRIGHT = Case("upright", (1080, 1920), 1)
+COMPARED = CASES[0], CASES[1], CASES[3]
+"""An effect with quick and with fine mattes, and a material with fine ones."""
+ROOT = Path(__file__).resolve().parents[1]
 SOUNDINI = """
 import atexit, os, pathlib, runpy, time
 atexit.register(lambda: pathlib.Path(os.environ["MAIN_SECONDS"]).write_text(str(time.thread_time())))
@@ -83,8 +94,9 @@ def write_resized(source: Path, path: Path, frames: int) -> None:
 
 def write_repeated(source: Path, path: Path, times: int) -> None:
     """Write a clip several times in a row, each time a little brighter, so that no frame is known from before."""
+    rate = read_info(source).frame_rate
     with av.open(str(path), "w") as out:
-        stream = out.add_stream("libx264", FRAME_RATE, {"crf": "14", "preset": "veryfast"})
+        stream = out.add_stream("libx264", rate, {"crf": "14", "preset": "veryfast"})
         stream.width, stream.height = SIZE
         for turn in range(times):
             with av.open(str(source)) as clip:
@@ -213,15 +225,79 @@ each command runs. `{TRIVIAL}` only darkens the picture: it shows what every eff
 """
 
 
+def compare_commits(source: Path | None, commit: str, rounds: int, folder: Path) -> str:
+    """Run each edit with the source of a commit and with today's in turn. The quickest round counts."""
+    archive = ["git", "-C", ROOT, "archive", "-o", folder / "old.zip", commit, "src"]
+    subprocess.run(archive, check=True)
+    with zipfile.ZipFile(folder / "old.zip") as packed:
+        packed.extractall(folder)
+    # Both keep their bytecode, as an installation does.
+    cached = {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": str(folder / "bytecode")}
+    sides = [cached | {"PYTHONPATH": str(root / "src")} for root in (folder, ROOT)]
+    clip, short, shot = folder / "clip.mp4", folder / "short.mp4", shot_of(source)
+    write_case(COMPARED[0], shot, clip)
+    write_case(replace(COMPARED[0], seconds=0.1), shot, short)
+
+    def row(case: Case) -> str:
+        for side in sides:
+            measure(case, short, side)
+        runs = [[measure(case, clip, side) for side in sides] for _ in range(rounds)]
+        old, new = (min(each, key=lambda run: run.seconds) for each in zip(*runs, strict=True))
+        figures = (
+            f"{old.seconds:.1f} → {new.seconds:.1f} | {new.seconds / old.seconds:.2f} | "
+            f"{old.cpu_seconds:.1f} → {new.cpu_seconds:.1f} | {old.peak_gb:.2f} → {new.peak_gb:.2f}"
+        )
+        return f"| {case.label} | `{case.options}` | {figures} |"
+
+    return f"""## Beside an earlier commit
+
+| way | options | seconds on the clock | ratio | processor seconds | peak memory, GiB |
+|---|---|---:|---:|---:|---:|
+{table(map(row, COMPARED))}
+
+*By `python bench/speed.py --beside {commit} --rounds {rounds}`, on {machine()}: 4 s of 540p with an empty store.*
+"""
+
+
+def compare_lengths(source: Path | None, times: int, folder: Path) -> str:
+    clip, longer = folder / "clip.mp4", folder / "longer.mp4"
+    write_case(COMPARED[0], shot_of(source), clip)
+    write_repeated(clip, longer, times)
+
+    def row(case: Case) -> str:
+        short = measure(case, clip).peak_gb
+        long = measure(replace(case, seconds=times * case.seconds), longer).peak_gb
+        return (
+            f"| {case.label} | `{case.options}` | {short:.2f} | {long:.2f} | {long / short:.2f} |"
+        )
+
+    return f"""## Memory of a longer clip
+
+| way | options | peak memory, GiB | for {times} times the length | ratio |
+|---|---|---:|---:|---:|
+{table(map(row, COMPARED))}
+
+*By `python bench/speed.py --longer {times}`, on {machine()}: 4 s of 540p, repeated, with an empty store.*
+"""
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=SYNTHETIC, default=list(SYNTHETIC))
     parser.add_argument("--frames", type=int, default=96)
     parser.add_argument("--clip", type=Path, default=None, help="by default the demo's")
     parser.add_argument("--output", type=Path, default=Path("build/bench.md"))
+    parser.add_argument("--beside", metavar="COMMIT")
+    parser.add_argument("--rounds", type=int, default=2)
+    parser.add_argument("--longer", type=int, metavar="TIMES")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        text = report(options.clip, options.only, options.frames, Path(folder))
+        if options.beside:
+            text = compare_commits(options.clip, options.beside, options.rounds, Path(folder))
+        elif options.longer:
+            text = compare_lengths(options.clip, options.longer, Path(folder))
+        else:
+            text = report(options.clip, options.only, options.frames, Path(folder))
     write_section(options.output, text)
 
 

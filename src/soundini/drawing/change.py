@@ -26,8 +26,9 @@ def change_of(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
 
 
 def measured(picture: np.ndarray) -> np.ndarray:
-    height, width = (-(-side // PIXEL_STEP) for side in picture.shape[:2])
-    return cv2.resize(picture, (width, height), interpolation=cv2.INTER_NEAREST)
+    rows = picture[::PIXEL_STEP]
+    size = -(-picture.shape[1] // PIXEL_STEP), len(rows)
+    return cv2.resize(rows, size, interpolation=cv2.INTER_NEAREST)
 
 
 def mean_size(change: np.ndarray, weight: np.ndarray) -> float:

@@ -3,8 +3,8 @@
     python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
-`turning`, `sampled` and `losses` leave the choice to hearing. Only `worst` is chosen. `sampled` and `losses` need CLIP, and
-take most of the time.
+`turning` and the sampled pictures leave the choice to hearing. Only `worst` is chosen. `sampled`, `canvases` and `losses` need
+CLIP, and take most of the time.
 """
 
 from __future__ import annotations
@@ -14,20 +14,23 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Annotated
+from unittest.mock import patch
 
+import cv2
 import numpy as np
 import tyro
 from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 import soundini
-from soundini import Sound, SoundEditor, load_preset
+from soundini import Sound, SoundEditor, SoundiniPipeline, load_preset
 from soundini.base.resize import fit_within
 from soundini.config.presets import override
 from soundini.hearing.listener import NO_EFFECT
 from soundini.media.synthetic.sounds import RATE
 from soundini.media.synthetic.synthetic import SYNTHETIC
 from soundini.media.video import Video
+from soundini.paper.sampling.canvas_store import StoredCanvas
 from soundini_lab.data import CLASSES
 
 STREET = "01_dog.mp4"
@@ -184,15 +187,6 @@ def seed(looks: Looks) -> None:
     looks.save("seed", tiles, (360, 202), 3)
 
 
-def weather(looks: Looks) -> None:
-    """Show what fills the whole scene."""
-    tiles: list[Tile] = []
-    for effect in ("rain", "snow_wind", "underwater"):
-        after = looks.edit(STREET, effect, 9, STEADY)
-        tiles.append((effect, after[1][-1]))
-    looks.save("weather", tiles, (360, 202), 3)
-
-
 def lightning(looks: Looks) -> None:
     """Show the frames around the loudest moment of a storm."""
     frames, rate = read_clip(looks.clips / PALMS, 30)
@@ -243,24 +237,55 @@ def sampled(looks: Looks) -> None:
     looks.save("sampled", tiles, (640, 360), 2)
 
 
-def losses(looks: Looks) -> None:
-    """Show three keyframes of paper-small with all losses, and without one."""
+def canvases(looks: Looks) -> None:
+    """Show what paper-small samples apart from the video, beside a quiet and a loud frame of the edit."""
     editor = SoundEditor.from_pretrained("paper-small")
-    frames, rate = read_clip(looks.clips / STREET, 11, every=1, side=640)
-    waves = SYNTHETIC["sea"](SOUND_SECONDS)
-    ways = {
-        "all losses": [],
-        "without L_SG": ["guidance.lambda_sound=0"],
-        "without L_flow": ["guidance.lambda_flow=0"],
-    }
+    frames, rate = read_clip(looks.clips / STREET, 10, side=640)
+    growing = "sound.envelope=0s:0.3,0.2s:0.3,0.4s:1"
+    edits = (("tile", "sea", "ground", []), ("plate", "fire", None, [ON_THE_PATH]))
     tiles: list[Tile] = []
-    for name, settings in ways.items():
-        recipe = override(
-            load_preset("paper-small"), [STEADY, "window.stride=5", "effect.look=2", *settings]
+    for canvas, effect, region, settings in edits:
+        recipe = override(load_preset("paper-small"), [growing, *settings])
+        sound = SYNTHETIC[effect](SOUND_SECONDS)
+        with (
+            patch.object(StoredCanvas, "load_window", return_value=None),
+            patch.object(StoredCanvas, "save_window") as save,
+        ):
+            edited = editor(frames, sound, region=region, frame_rate=rate, recipe=recipe).frames
+        picture = (127.5 * (save.call_args_list[0].args[0].result[0] + 1)).astype(np.uint8)
+        padded = ImageOps.pad(
+            Image.fromarray(picture.transpose(1, 2, 0)), (640, 360), color="white"
         )
-        edited = editor(frames, waves, region="ground", frame_rate=rate, recipe=recipe).frames
-        tiles += [(f"{name}, frame {i}", edited[i]) for i in (0, 5, 10)]
-    looks.save("losses", tiles, (426, 240), 3)
+        tiles.append((f"the sampled {canvas}", np.asarray(padded)))
+        tiles += [("a quiet frame", edited[2]), ("a loud frame", edited[-1])]
+    looks.save("canvases", tiles, (384, 216), 3)
+
+
+def losses(looks: Looks) -> None:
+    """Show the published loop with all losses, and without each. The sound turns from fire to water."""
+    frames, _ = read_clip(looks.clips / STREET, 4, side=342)
+    video = np.ascontiguousarray(frames[:, :96, 186:314])
+    oval = cv2.ellipse(
+        np.zeros((96, 128), np.float32), (68, 64), (54, 54), 0, 0, 360, 1, cv2.FILLED
+    )
+    mask = cv2.GaussianBlur(oval, (0, 0), 3)
+    fire, water = (
+        SYNTHETIC[name](SOUND_SECONDS).samples[0, : 2 * RATE] for name in ("fire", "river")
+    )
+    sound = np.concatenate([fire, 0.3 * water])
+    ways = {
+        "all four losses": {},
+        "without L_SG": {"lambda_sound": 0},
+        "without L_DSG": {"lambda_directional": 0},
+        "without L_flow": {"lambda_flow": 0},
+        "without L_back": {"lambda_background": 0},
+    }
+    pipe = SoundiniPipeline.from_pretrained("paper-small")
+    tiles = [("the source; the sound is fire, fire, water, water", np.hstack(list(video)))]
+    for name, weights in ways.items():
+        edited = pipe(video, sound, mask, sample_rate=RATE, fps=1, **weights).frames
+        tiles.append((name, np.hstack(list(edited))))
+    looks.save("losses", tiles, (512, 96), 2)
 
 
 PICTURES: dict[str, Callable[[Looks], None]] = {
@@ -272,12 +297,12 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
         amount,
         region,
         seed,
-        weather,
         lightning,
         loudness,
         turning,
         layer,
         sampled,
+        canvases,
         losses,
     )
 }

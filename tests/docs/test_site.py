@@ -104,12 +104,26 @@ def test_every_public_name_is_in_the_reference():
         assert name.startswith("_") or f"\n### {name}\n" in page, name
 
 
-@pytest.mark.parametrize("page", markdown_files(), ids=lambda page: page.name)
+def anchors_of(page):
+    titles = re.findall(r"^#+ (.+)", page.read_text(), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
+
+
+@pytest.mark.parametrize(
+    "page", sorted({*markdown_files(), *ROOT.glob("*.md")}), ids=lambda page: page.name
+)
 def test_links_into_the_repository_lead_somewhere(page):
-    """Includes the README and the model cards, which are not pages of the site."""
+    """Includes the README, the changelog and the model cards, which are not pages of the site."""
     for token in MarkdownIt().enable("table").parse(page.read_text()):
         for child in token.children or ():
-            address = child.attrs.get("href") or child.attrs.get("src")
-            if address and not urlsplit(str(address)).netloc:
-                path = unquote(urlsplit(str(address)).path)
-                assert (page.parent / path).exists(), f"{page.name} links to {address}"
+            address = urlsplit(str(child.attrs.get("href") or child.attrs.get("src") or ""))
+            if not address.netloc:
+                target = page.parent / unquote(address.path) if address.path else page
+                assert target.exists(), address.geturl()
+                assert not address.fragment or address.fragment in anchors_of(target)
+
+
+def test_the_manual_is_short():
+    written = (ROOT / "README.md", ROOT / "ARCHITECTURE.md", *(ROOT / "docs").glob("*.md"))
+    text = "\n".join(page.read_text() for page in written)
+    assert len(re.sub(r"(?s)<!-- generated: .*?<!-- end -->", "", text).split()) <= 18_000

@@ -1,6 +1,7 @@
 """Keyframes as the jobs of releases 0.10 to 0.12 sample them (``effect.look`` 2 and 3).
 
 With 2, a surface fills its box in the frame. With 3, it has a tile with any prior, and every keyframe of a fire is a plate.
+Their windows are planned and composited as they were, so that finished ones still fit. The others get today's noise and targets.
 """
 
 from dataclasses import dataclass, replace
@@ -33,9 +34,9 @@ from soundini.paper.sampling.blending import (
     stands,
     surface_settings,
 )
-from soundini.paper.sampling.canvas_chain import FIREBALL, CanvasChain
+from soundini.paper.sampling.canvas_chain import CanvasChain
 from soundini.paper.sampling.canvases import CanvasSampler
-from soundini.paper.sampling.chain import ChainSampler, ChainWindow
+from soundini.paper.sampling.chain import ChainWindow
 from soundini.paper.sampling.finite import check_finite
 from soundini.paper.sampling.paste import SHARPENING
 from soundini.paper.sampling.plan import Window
@@ -65,17 +66,6 @@ class EarlierSampler(CanvasSampler):
     @property
     def _is_regular(self) -> bool:
         return False
-
-    def _number(self, window: Window) -> int:
-        return ChainSampler._number(self, window)
-
-    def noise_indices(self, window: Window, rows: list[int]) -> list[int]:
-        return self.cues.frames[rows].tolist()
-
-    def variant(self, phrase: str, rows: list[int]) -> Tensor:
-        if phrase == FIREBALL and self.recipe.guidance.words:
-            return self.steady[rows]
-        return self._target_of(phrase, rows)
 
     def _fills(self, look: Look, recipe: Recipe) -> bool:
         fill = recipe.region.fill
@@ -107,15 +97,6 @@ class _PlateChain(CanvasChain):
         super()._begin(sampled)
         if self._is_plate:
             self._compositor = _PlateCopies(bursts=self._bursts)
-
-    def _draft(self, window: Window) -> Tensor:
-        if not self._bursts:
-            return super()._draft(window)
-        if self._sampler.dynamics.is_hit[window.stop - 1]:
-            return self._origin.flip(-1) if window.index % 2 else self._origin
-        before, now = self._sampler.dynamics.smoke[[window.start, window.stop - 1]].tolist()
-        lost = min(max((now - before) / (1.001 - before), 0), 1)
-        return torch.lerp(self.last, self.last.mean(1, keepdim=True), lost)
 
 
 class _PlateCopies(elements.PlateCompositor):

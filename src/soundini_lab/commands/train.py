@@ -15,7 +15,7 @@ from soundini.base.files import file_hash, home_folder
 from soundini.cli.files import strip, write_png
 from soundini.cli.options import print_warning
 from soundini.config.presets import override
-from soundini.errors import ConfigError
+from soundini.errors import ConfigError, first_few
 from soundini.models.store import ready_weights
 
 if TYPE_CHECKING:
@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     from soundini_lab.sound_encoder import ClipTargets
 
 MANIFEST = "vggsound.csv"
-_MAX_NAMES = 5
-"""Clips that are named in a message. Further ones are counted."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -286,17 +284,12 @@ class TrainSoundEncoder(RunOptions):
 def _print_ignored(missing: Sequence[str], damaged: Mapping[str, str]) -> None:
     parts = []
     if missing:
-        parts.append(f"{len(missing)} missing ({_shortened(missing)})")
+        parts.append(f"{len(missing)} missing ({first_few(missing)})")
     if damaged:
         first = next(iter(damaged.values()))
-        parts.append(f"{len(damaged)} damaged ({_shortened([*damaged])}; the first: {first})")
+        parts.append(f"{len(damaged)} damaged ({first_few(damaged)}; the first: {first})")
     if parts:
         print(f"soundini: clips left out: {', '.join(parts)}", file=sys.stderr)
-
-
-def _shortened(names: Sequence[str]) -> str:
-    more = [f"and {len(names) - _MAX_NAMES} more"] if len(names) > _MAX_NAMES else []
-    return ", ".join([*names[:_MAX_NAMES], *more])
 
 
 What = (

@@ -450,12 +450,11 @@ def import_open_clip() -> Any:
 
 
 _ENCODERS = {
-    "swin_audio": (SwinSoundEncoder, None),
-    "resnet18_audio": (ResNetSoundEncoder, None),
+    "swin_audio": (SwinSoundEncoder, PAPER_FRONT_END),
+    "resnet18_audio": (ResNetSoundEncoder, PAPER_FRONT_END),
     "vipant_audio": (VipAntSoundEncoder, VIPANT_FRONT_END),
     "wav2clip_audio": (Wav2ClipSoundEncoder, WAV2CLIP_FRONT_END),
 }
-"""The sound encoders by name, each with its front end, or None for :data:`PAPER_FRONT_END`."""
 
 _WEIGHTS_FILE = "model.safetensors"
 _BATCH_SIZE = 16
@@ -489,19 +488,18 @@ class PaperJointSpace(ClipSpace):
 
     Args:
         sound_encoder: ``[B, bands, window_columns]`` -> ``[B, dim]``.
-        front_end: computes the encoder's spectrogram. None for :data:`PAPER_FRONT_END`.
     """
 
     def __init__(
         self,
         clip: ClipTowers,
         sound_encoder: nn.Module,
-        front_end: FrontEnd | None = None,
+        front_end: FrontEnd = PAPER_FRONT_END,
         sound_name: str = "",
     ) -> None:
         super().__init__(clip.eval().requires_grad_(False))
         self.sound_encoder = sound_encoder.eval().requires_grad_(False)
-        self.front_end = front_end or PAPER_FRONT_END
+        self.front_end = front_end
         self.sound_name = sound_name
         self.sample_rate = self.front_end.sample_rate
         self.window_seconds = self.front_end.window_columns / self.front_end.columns_per_second

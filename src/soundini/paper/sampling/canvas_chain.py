@@ -215,7 +215,7 @@ class CanvasChain:
             black = torch.full_like(source, _BLACK)
             source, drafts = black, torch.lerp(black, source, (1.3 * core).clamp(max=1))
         if sampler.renewal(window) < ANEW:
-            drafts = self._draft(window)
+            drafts = held(torch.lerp(self.last, self._origin, RETURN), self._origin).clamp(-1, 1)
         paired = self._everywhere * (not self._is_plate)
         pairs = FlowPairs.still(paired.expand(len(rows) - 1 + goes_on, -1, -1, -1))
         inputs = WindowInputs(
@@ -268,10 +268,6 @@ class CanvasChain:
         smoke = torch.from_numpy(sampler.dynamics.smoke[rows]).float()[:, None]
         hot, cold = (sampler.variant(phrase, rows) for phrase in (FIREBALL, SMOKE))
         return torch.nn.functional.normalize(torch.lerp(hot, cold, smoke))
-
-    def _draft(self, window: Window) -> Tensor:
-        """Return the picture that a window's keyframe starts from."""
-        return held(torch.lerp(self.last, self._origin, RETURN), self._origin).clamp(-1, 1)
 
 
 def _round(values: Tensor) -> Tensor:

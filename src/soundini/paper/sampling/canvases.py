@@ -242,12 +242,6 @@ class CanvasSampler(ChainSampler):
     def _number(self, window: Window) -> int:
         return self._ordinals[window.index] if self.canvas_of(window) else super()._number(window)
 
-    def noise_indices(self, window: Window, rows: list[int]) -> list[int]:
-        """Return numbers for the keyframes on a canvas, whatever frames they fall on. A user's loss gets the frames'."""
-        if self.terms:
-            return self.cues.frames[rows].tolist()
-        return [self._number(window) * self.recipe.window.frames + i for i in range(len(rows))]
-
     def variant(self, phrase: str, rows: list[int]) -> Tensor:
         """Shift the targets of some frames to another state of what they show, such as from surf to calm water.
 
@@ -255,15 +249,18 @@ class CanvasSampler(ChainSampler):
         """
         if not self.pack.has_looks:
             return self.steady[rows]
-        added = self.steady[rows] - shipped_targets(self.pack, self.dynamics[rows])
-        return F.normalize(self._target_of(phrase, rows) + added)
-
-    def _target_of(self, phrase: str, rows: list[int]) -> Tensor:
         looks = self.pack.looks
         targets = looks.targets(looks.embed_words(phrase).expand(len(rows), -1))
-        return (
-            looks.without_land(targets, self.dynamics.look[rows]) if phrase == CLOUDS else targets
-        )
+        if phrase == CLOUDS:
+            targets = looks.without_land(targets, self.dynamics.look[rows])
+        added = self.steady[rows] - shipped_targets(self.pack, self.dynamics[rows])
+        return F.normalize(targets + added)
+
+    def noise_indices(self, window: Window, rows: list[int]) -> list[int]:
+        """Return numbers for the keyframes on a canvas, whatever frames they fall on. A user's loss gets the frames'."""
+        if self.terms:
+            return self.cues.frames[rows].tolist()
+        return [self._number(window) * self.recipe.window.frames + i for i in range(len(rows))]
 
     def is_draft(self, window: Window) -> bool:
         """Return whether a window only samples what the next one starts from."""

@@ -56,7 +56,8 @@ class FrameSampler(Sampler):
         return plan_windows(spans, bounds, self.frame_size, self.recipe.region, stride)
 
     def sampled_frames(self, window: Window) -> int:
-        return _heard_keyframes(window, self.strength(window))
+        strength = self.strength(window)
+        return int((strength[_loudest_served(window, strength)] > 0).sum())
 
     def editor(self, steps: Steps) -> WindowEditor:
         return lambda batch: FrameWindow(self, steps, batch).run()
@@ -199,11 +200,6 @@ def _loudest_served(window: Window, strength: Tensor) -> list[int]:
         max(served, key=lambda i, own=keyframe: (levels[i], i == own))
         for keyframe, served in zip(window.sampled, window.served, strict=True)
     ]
-
-
-def _heard_keyframes(window: Window, strength: Tensor) -> int:
-    """Count the keyframes of a window that are sampled: those used by an audible frame."""
-    return int((strength[_loudest_served(window, strength)] > 0).sum())
 
 
 def _at_keyframes(inputs: WindowInputs, window: Window, flow: FlowEstimator) -> WindowInputs:

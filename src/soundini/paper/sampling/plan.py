@@ -122,7 +122,9 @@ def by_stride(count: int, config: WindowConfig) -> Iterator[Span]:
     """
     keyframes = place_keyframes(count, config.stride)
     for first, stop in split_frames(len(keyframes), config):
-        yield *_span(keyframes, first, stop, config.overlap), keyframes[first:stop]
+        is_apart = config.overlap == 0 and stop < len(keyframes)
+        end = keyframes[stop] if is_apart else keyframes[stop - 1] + 1
+        yield keyframes[first], end, keyframes[first:stop]
 
 
 def within_shots(borders: Sequence[int], config: WindowConfig) -> Iterator[Span]:
@@ -177,12 +179,6 @@ def one_by_one(spans: Iterable[Span]) -> Iterator[Span]:
             yield start, start + 1, [start]
         yield from ((a, b + 1, [a, b]) for a, b in pairwise(keyframes))
         last = keyframes[-1]
-
-
-def _span(keyframes: Sequence[int], first: int, stop: int, overlap: int) -> tuple[int, int]:
-    """Return the frames ``(start, stop)`` of the window with keyframes ``first`` to ``stop - 1``."""
-    apart = overlap == 0 and stop < len(keyframes)
-    return keyframes[first], keyframes[stop] if apart else keyframes[stop - 1] + 1
 
 
 def _union(boxes: Sequence[Box | None]) -> Box | None:

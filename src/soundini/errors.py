@@ -56,7 +56,6 @@ class Message(str):
     values: Mapping[str, Any] = field(default_factory=dict)
 
     def __new__(cls, template: str, values: Mapping[str, Any] | None = None) -> Self:
-        """Fill the values into the template."""
         return super().__new__(cls, _fill(template, values or {}, str))
 
     def text(self, option: Callable[[Option], str]) -> str:

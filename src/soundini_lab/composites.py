@@ -186,7 +186,6 @@ class CompositeBatch:
 
     @classmethod
     def of(cls, composites: Sequence[Composite]) -> CompositeBatch:
-        """Stack composites of the same size."""
         target, source, region, condition = (
             torch.from_numpy(np.stack([getattr(c, name) for c in composites]).astype(np.float32))
             for name in ("target", "source", "region", "condition")
@@ -200,8 +199,6 @@ class CompositeBatch:
 
 @dataclass(frozen=True)
 class CompositeCrops:
-    """Draws random composites."""
-
     photographs: LabelledImages
     directions: Mapping[str, Tensor]
     """Unit vector of each class."""
@@ -257,7 +254,6 @@ class CompositeCrops:
         *,
         whole: bool = False,
     ) -> CompositeBatch:
-        """Draw several composites, one for each effect and amount."""
         pairs = zip(effects, amounts, strict=True)
         return CompositeBatch.of(
             [
@@ -379,7 +375,6 @@ def draw_batches(
 
 
 def pick_size(recipe: PriorRecipe, step: int, rng: np.random.Generator) -> int:
-    """Draw the side of a step's crops."""
     late = step >= recipe.steps * (1 - recipe.late)
     shares: Mapping[int, float] = recipe.late_sizes if late else recipe.sizes
     weights = np.array(list(shares.values()))

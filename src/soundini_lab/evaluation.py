@@ -439,7 +439,6 @@ def _classify(data: Path, joint: EmbeddedJointSpace, kind: str) -> Figures:
 
 
 def _sounds(data: Path, joint: EmbeddedJointSpace, side: Side) -> tuple[Tensor, Tensor, list[str]]:
-    """Return the embeddings, classes and sources of sounds."""
     recordings = load_recordings(data, joint.mel, side=side)
     sounds = sound_features(recordings, joint)
     sources = [recordings[number].source for number in sounds.recording.tolist()]

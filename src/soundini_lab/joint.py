@@ -216,7 +216,6 @@ def attack(
     Args:
         directions: direction of each class, ``[classes, D]``.
         judge: function that maps pictures in [-1, 1] to class probabilities.
-        batches: number of batches.
         batch: pictures in a batch.
         size: side of the pictures in pixels.
     """

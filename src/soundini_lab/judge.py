@@ -115,7 +115,6 @@ class Judge(nn.Module):
         return self.likeness(region_crops(frames, masks, _SIDE))
 
     def probabilities(self, likeness: Tensor) -> Tensor:
-        """Convert cosines to probabilities over the classes."""
         return (self.scale * likeness).softmax(-1)
 
     def forward(self, pictures: Tensor) -> Tensor:
@@ -136,7 +135,6 @@ def class_columns(sound: str) -> list[int]:
 
 
 def _image_tower(state: Mapping[str, Tensor]) -> nn.Module:
-    """Build the image tower from the published weights."""
     import timm  # slow to import
 
     converted: dict[str, Tensor] = {}

@@ -334,7 +334,6 @@ def unet_of(pack: ModelPack) -> UNetDenoiser:
 
 
 def write_prior(pack: ModelPack, output: Path) -> None:
-    """Write a pack with a trained prior and its condition embedding."""
     folder = _copy_pack(pack, output)
     denoiser = unet_of(pack)
     assert denoiser.condition is not None
@@ -346,7 +345,6 @@ def write_prior(pack: ModelPack, output: Path) -> None:
 
 
 def write_joint(joint: EmbeddedJointSpace, start: ModelPack, output: Path) -> None:
-    """Write a trained joint space into a copy of its initial pack."""
     folder = _copy_pack(start, output) / "joint"
     for name in ("sound_network", "sound_head", "image_tower"):
         write_half(joint.get_submodule(name).state_dict(), folder / f"{name}.safetensors")

@@ -139,7 +139,6 @@ class EditMeasures:
 
     @property
     def peaks_align(self) -> float | None:
-        """See :func:`.metrics.peak_alignment`."""
         return peak_alignment(np.array(self.loudness), np.array(self.change))
 
 
@@ -174,7 +173,6 @@ def measure_edit(
 
     @cache
     def load() -> Encoders:
-        """Load the models except for their prior."""
         return encoders or load_encoders(
             request.models,
             device=pick_device(compute.device),
@@ -205,7 +203,6 @@ def measure_edit(
 def _compare(
     edit: FileEdit, number: int, edited: Path, meter: _Figures
 ) -> Generator[PicturesSeen, None, None]:
-    """Pass all frames of the source and the edit to the meter."""
     with Video(edit.request.video) as before, Video(edited) as after:
         was, now = (f"{r.info.width}x{r.info.height}" for r in (before, after))
         if was != now:

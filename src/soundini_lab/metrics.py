@@ -333,7 +333,6 @@ class Confusion:
     def of(
         cls, classes: Sequence[str], truth: Sequence[int], predicted: Sequence[int]
     ) -> Confusion:
-        """Count pairs of class indices."""
         counts = np.zeros((len(classes), len(classes)), int)
         np.add.at(counts, (np.asarray(truth, int), np.asarray(predicted, int)), 1)
         return cls(tuple(classes), counts)

@@ -102,7 +102,6 @@ class LabelledImages:
         return pictures[generator.choice(len(pictures), p=self.chances[label])]
 
     def has(self, *labels: str) -> bool:
-        """Return whether there is a picture with one of the labels."""
         return any(self.by_label.get(label) for label in labels)
 
     def view(
@@ -142,7 +141,6 @@ def _random_square(picture: np.ndarray, side: int, generator: np.random.Generato
 
 
 def _probabilities(sources: list[str], evenness: float) -> np.ndarray:
-    """Compute the probability of each picture from its source."""
     _, source, counts = np.unique(sources, return_inverse=True, return_counts=True)
     weight = counts[source] ** -float(evenness)
     return weight / weight.sum()

@@ -184,7 +184,6 @@ class HeldOutComposites:
 
     @classmethod
     def draw(cls, crops: CompositeCrops, size: int, seed: int = 0) -> HeldOutComposites:
-        """Draw composites with a side of ``size`` pixels."""
         effects = list(crops.effects)
         batches = {}
         for number, effect in enumerate(effects):

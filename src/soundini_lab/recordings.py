@@ -58,7 +58,6 @@ class Recording:
 
 
 def load_recordings(folder: Path, mel: MelConfig, *, side: Side = "train") -> list[Recording]:
-    """Load all recordings of one side of a data folder."""
     rows = [r for r in read_manifest(folder / "sounds.csv") if r["label"] in SOUND_CLASS]
     recordings = []
     for row, row_side in zip(rows, sides(rows, SOUND_SHARES), strict=True):
@@ -382,7 +381,6 @@ def _pools(recordings: Sequence[Recording]) -> dict[int, list[list[Recording]]]:
 
 
 def _draw_part(groups: list[list[Recording]], rng: np.random.Generator) -> DrawnSound:
-    """Draw a part of a random recording of a random group."""
     group = groups[rng.integers(len(groups))]
     recording = group[rng.integers(len(group))]
     first = int(rng.integers(max(1, recording.power.shape[1] - DRAWN_COLUMNS + 1)))

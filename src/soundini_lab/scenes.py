@@ -55,9 +55,6 @@ class SceneNetwork(nn.Module):
 
     The decoder adds up features of strides 32 to 4, from coarse to fine. The mean of the coarsest features over the picture gives
     each pixel the context of the scene. A narrow last stage corrects the outlines at stride 2.
-
-    Args:
-        parts: number of classes.
     """
 
     def __init__(self, parts: int) -> None:

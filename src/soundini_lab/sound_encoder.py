@@ -185,7 +185,6 @@ class ClipTargetCache:
         workers.wait()
 
     def read(self, clips: Sequence[VggSoundClip]) -> ClipTargets:
-        """Read the embeddings that :meth:`fill` computed."""
         embeds, errors = self._stored()
         keys = [(clip, self.key(clip)) for clip in clips]
         usable = [(clip, embeds[key]) for clip, key in keys if key in embeds]
@@ -285,7 +284,6 @@ class SoundWindows(Dataset[tuple[Tensor, Tensor]]):
         return len(self.paths)
 
     def __getitem__(self, clip: int) -> tuple[Tensor, Tensor]:
-        """Load the window of a file, and return it with the index."""
         sound = resample(load_sound(self.paths[clip]).mono(), PAPER_MEL.sample_rate)
         return training_window(torch.from_numpy(sound.samples[0])), torch.tensor(clip)
 
@@ -360,7 +358,6 @@ MAX_SCALE = math.log(100)
 
 
 def new_encoder(seed: int) -> SwinSoundEncoder:
-    """Build the encoder with random weights from a seed."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         return prepare(SwinSoundEncoder())

@@ -85,7 +85,6 @@ class Examples(NamedTuple):
 
 
 def listen_to(joint: EmbeddedJointSpace, recordings: Sequence[Recording]) -> list[SoundSteps]:
-    """Compute the features of recordings over time."""
     return [joint.listen(recording.power) for recording in recordings]
 
 
@@ -390,7 +389,6 @@ def fit_hidden_layer(
 
     Args:
         share: relative frequency of each example.
-        hidden: number of hidden units.
     """
     rms = features.square().mean().sqrt().clamp_min(1e-6)
     x = features / rms

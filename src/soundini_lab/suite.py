@@ -88,7 +88,6 @@ class EvaluationClip(Section):
         return Path(self.clip).stem
 
     def region(self, folder: Path) -> MaskRequest:
-        """Convert the region for an edit request."""
         paths = () if self.mask is None else (str(folder / self.mask),)
         return MaskRequest(box=self.box, ellipse=self.ellipse, paths=paths)
 
@@ -204,7 +203,6 @@ class Suite(Section):
 
     @property
     def points(self) -> list[tuple[float, str]]:
-        """Value and variant of each point of the sweep."""
         return [(value, name) for value, name, _ in self.swept]
 
     @cached_property
@@ -502,7 +500,6 @@ def evaluations_a_frame(recipe: Recipe, pack: Pack, frames: int) -> float:
 
 
 def write_turning(path: Path, files: Sequence[Path], video: Path, frames: int) -> None:
-    """Write a sound that changes from one file to another."""
     with Video(video) as reader:
         times = [float(time) for time in islice(reader.times(), frames)]
         seconds = times[-1] - times[0] + float(1 / reader.info.frame_rate)

@@ -169,7 +169,6 @@ def _sweep_plot(suite: Suite, jobs: Sequence[BenchmarkJob]) -> Figure | None:
 
 
 def _svg_of(figure: Figure) -> str:
-    """Convert a figure to reproducible SVG for a page."""
     from matplotlib import rc_context
 
     out = io.StringIO()

@@ -192,7 +192,6 @@ def _crops(
 
 
 def write_vqgan(vqgan: VQGAN, folder: Path) -> None:
-    """Write a VQGAN without its discriminator."""
     write_half(vqgan.state_dict(), folder / WEIGHTS_FILE)
     write_whole(folder / CONFIG_FILE, config_text(vqgan.config))
 

@@ -44,7 +44,6 @@ _GROUPS = {
 
 
 def commands_help(description: str, groups: Mapping[str, Mapping[str, type]]) -> str:
-    """Return the help of ``soundini``, from the commands under each heading."""
     lines = ["usage: soundini COMMAND [--help] | soundini --version", "", description]
     for heading, commands in groups.items():
         lines += ["", f"{heading}:"]

@@ -200,7 +200,6 @@ def _own_help(argv: Sequence[str]) -> str:
 
 
 def _commands(union: object) -> dict[str, Any]:
-    """Return the commands of a union by their names."""
     return {options.name: command for command, options in map(get_args, get_args(union))}
 
 

@@ -414,7 +414,6 @@ def shown(message: Message | str) -> str:
 
 
 def print_warning(message: Message | str, width: int = 12) -> None:
-    """Print a warning, indented to a column."""
     print(f"{'warning':{width}}{shown(message)}", flush=True)
 
 

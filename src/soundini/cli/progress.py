@@ -70,7 +70,6 @@ class _Bars:
         self._bar.stop()
 
     def _is_due(self) -> bool:
-        """Return whether it is time for a line."""
         now = time.perf_counter()
         if self._console.is_terminal or now - self._last_line < _SECONDS_BETWEEN_LINES:
             return False
@@ -79,8 +78,6 @@ class _Bars:
 
 
 class EditProgress(_Bars):
-    """Shows the events of an edit."""
-
     def __init__(self, console: Console) -> None:
         super().__init__(
             console,
@@ -100,7 +97,6 @@ class EditProgress(_Bars):
         """When the first step of this run was done, apart from fits, and the share of the work then."""
 
     def show(self, event: EditEvent) -> None:
-        """Show an event."""
         if isinstance(event, MasksReady):
             self._began = time.perf_counter()
             self._windows = event.windows
@@ -169,7 +165,6 @@ class BatchProgress(_Bars):
         """Rows that take no steps."""
 
     def show_check(self, row: Row, total: int) -> None:
-        """Show that a row was checked."""
         self._checked += 1
         self._bar.update(self._all, completed=self._checked, total=total, about=row.name)
 
@@ -179,7 +174,6 @@ class BatchProgress(_Bars):
         self._bar.reset(self._all, total=total, description="rows", about="")
 
     def show(self, row: Row, event: RowEvent) -> None:
-        """Show what happened to a row."""
         from soundini.batch.file import Outcome
 
         if isinstance(event, Begun):
@@ -225,7 +219,6 @@ class BatchProgress(_Bars):
 
 
 def counter() -> Progress:
-    """Make a progress bar with a count."""
     return Progress(TextColumn("{task.description}"), MofNCompleteColumn(), TimeRemainingColumn())
 
 
@@ -256,7 +249,6 @@ class PreviewFile:
 
 
 def format_losses(losses: Mapping[str, float]) -> str:
-    """Format losses as one line."""
     return ", ".join(f"{name} {value:.3g}" for name, value in losses.items())
 
 

@@ -17,7 +17,6 @@ class Settings:
     """The preset whose values are shown."""
 
     def run(self) -> int:
-        """Print the settings."""
         recipe = load_preset(self.preset)
         print(f"# preset {self.preset} (there are: {', '.join(preset_names())})")
         for title, settings in grouped_settings().items():

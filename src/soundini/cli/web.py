@@ -50,7 +50,6 @@ class Web:
     """Where to sample and to follow objects. auto is CUDA or the CPU; soundini doctor says whether to use mps on a Mac."""
 
     def run(self) -> int:
-        """Serve until Ctrl-C."""
         missing = [name for name in ("fastapi", "uvicorn") if find_spec(name) is None]
         if missing:
             raise ConfigError(

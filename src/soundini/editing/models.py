@@ -101,7 +101,6 @@ def _samples(request: EditRequest) -> bool:
 
 
 def weight_hashes(pack: Pack, *recipes: Recipe) -> dict[str, str]:
-    """Return the sha256 of every weight file that the recipes use."""
     others: dict[str, Path] = {}
     for recipe in recipes:
         if recipe.guidance.words and not pack.reads_texts:
@@ -127,7 +126,6 @@ class ModelCache:
         self._packs: dict[tuple[str, str, str, ComputeConfig, JointConfig], Pack] = {}
 
     def open(self, request: EditRequest) -> Pack:
-        """Return the models of an edit, and load them if needed."""
         # neither the memory bound nor the chunk changes what is loaded
         compute = request.recipe.compute.model_copy(update={"memory": "", "chunk": 0})
         key = request.models, request.prior, request.listener, compute, request.recipe.joint

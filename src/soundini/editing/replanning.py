@@ -55,7 +55,6 @@ class ReadEdit:
 
 
 def _shrunk(one: Pass, size: tuple[int, int]) -> Pass:
-    """Return the same pass over smaller frames."""
     if size == one.region.frame_size:
         return one
     masks = _ShrunkMasks(one.region, size)

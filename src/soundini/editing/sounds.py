@@ -53,7 +53,6 @@ def load_sounds(
 
 
 def driver_config(request: EditRequest) -> SoundConfig:
-    """Return the settings of the sound that a request is driven by."""
     changes: dict[str, object] = {"track": 0}
     if not are_one_recording(request):
         changes |= {"begin": "", "end": ""}

@@ -40,7 +40,6 @@ def stored_cues(cues: Cues, folder: Path, number: int) -> Cues:
 
 
 def pack_layouts(layouts: Sequence[ShotLayout]) -> tuple[dict[str, np.ndarray], dict[str, Any]]:
-    """Turn layouts into arrays and JSON values."""
     numbers: dict[SceneMap, int] = {}  # the frames of a shot share their maps
     frames = [
         {

@@ -116,7 +116,6 @@ class PlainBlock(nn.Module):
         self.conv2 = nn.Conv2d(channels, channels, 3, 1, 1)
 
     def forward(self, x: Tensor) -> Tensor:
-        """Apply the block to ``[B, C, H, W]``."""
         return F.relu(x + self.conv2(F.relu(self.conv1(x))))
 
 
@@ -301,11 +300,9 @@ class EmbeddedJointSpace(nn.Module):
 
     @property
     def device(self) -> torch.device:
-        """The device of the towers."""
         return next(self.sound_head.parameters()).device
 
     def embed_images(self, images: Tensor) -> Tensor:
-        """See :meth:`soundini.paper.joint.protocol.JointSpace.embed_images`."""
         return F.normalize(self.image_tower(images), dim=-1)
 
     def embed_sound(
@@ -371,7 +368,6 @@ class EmbeddedJointSpace(nn.Module):
 
     @property
     def sound_classes(self) -> tuple[str, ...]:
-        """See :class:`soundini.paper.joint.protocol.KnowsSoundClasses`."""
         return tuple(sorted(self.prototypes))
 
     def embed_shares(self, shares: Tensor) -> Tensor:
@@ -386,7 +382,6 @@ class EmbeddedJointSpace(nn.Module):
         return F.normalize((z + (rest / shares.shape[-1]).sqrt()) @ self._basis(shares), dim=-1)
 
     def typical_sounds(self, sound_embeds: Tensor) -> Tensor:
-        """See :class:`soundini.paper.joint.protocol.KnowsTypicalSounds`."""
         return F.normalize(self._shares(sound_embeds) @ self._basis(sound_embeds), dim=-1)
 
     def _shares(self, sound_embeds: Tensor) -> Tensor:
@@ -411,7 +406,6 @@ class EarlyJointSpace(EmbeddedJointSpace):
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        """See :meth:`soundini.paper.joint.protocol.JointSpace.embed_sound`."""
         columns = log_power(mel_power(waveform.to(self.device), self.mel))
         rate = self.sample_rate / self.mel.hop_length
         length = max(STRIDE, round((window_seconds or self.window_seconds) * rate))

@@ -72,7 +72,6 @@ class SoundSteps:
         return self.features.shape[-1]
 
     def part(self, start: int, stop: int) -> SoundSteps:
-        """Return the steps ``start`` to ``stop - 1``."""
         return SoundSteps(
             self.features[..., start:stop],
             self.levels[..., start:stop],

@@ -30,7 +30,6 @@ class MaskSpool:
             self.add(mask)
 
     def add(self, mask: np.ndarray) -> None:
-        """Add the mask of the next frame."""
         if mask is self._last:
             self._places.append(self._places[-1])
             self.bounds.append(self.bounds[-1])

@@ -113,12 +113,10 @@ def make_page_router() -> APIRouter:
 
     @router.get("/favicon.ico")
     def icon() -> Response:
-        """Return the icon for the browser's tab."""
         return Response(_assets()["icon.svg"], media_type=_TYPES[".svg"])
 
     @router.get("/page/{version}/{name}")
     def asset(version: str, name: str) -> Response:
-        """Return a file of the page."""
         content = _assets().get(name)
         if content is None:
             raise MissingError("there is no such file; reload the page")

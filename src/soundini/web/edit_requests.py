@@ -88,7 +88,6 @@ def check_masks(form: EditForm, files: Mapping[str, StoredFile], facts: VideoFac
 
 
 def preview_frames(form: EditForm, part: range) -> range:
-    """Return the frames of a part that the form of a preview shows."""
     if form.at not in part:
         raise ConfigError(
             "frame {frame} is not in the part that is edited, {first} to {last}; choose one of these",

@@ -43,11 +43,7 @@ _LOUD = 0.9
 
 
 class EffectPictures:
-    """Draws effects with their synthetic sounds on a frame that stands still. It does not wait for edits that are played.
-
-    Args:
-        folder: the server's folder.
-    """
+    """Draws effects with their synthetic sounds on a frame that stands still. It does not wait for edits that are played."""
 
     def __init__(self, folder: Path, models: str) -> None:
         self._folder = folder

@@ -132,7 +132,6 @@ def write_picture(source: Path, form: EditForm, play: Play, path: Path) -> None:
 
 
 def write_film(source: Path, form: EditForm, play: Play, path: Path) -> None:
-    """Write an example's edit as it is played."""
     with closing(play(form)) as pictures:
         _write_edit(source, (Image.open(io.BytesIO(jpeg)) for _, jpeg in pictures), path)
 

@@ -224,7 +224,6 @@ class EditForm(FurtherSound):
 
     @property
     def is_described(self) -> bool:
-        """Whether any of its sounds has a description."""
         return any(alone.description is not None for alone in (self, *self.also))
 
     @property

@@ -273,7 +273,6 @@ class Guard:
         await self._app(scope, self._counted(scope, receive), answer)
 
     def _refusal(self, request: HTTPConnection) -> tuple[int, Message] | None:
-        """Return the status and the message for a request that is refused, or None."""
         headers = request.headers
         host = headers.get("host", "")
         if self._credentials is None and not self._knows(host):

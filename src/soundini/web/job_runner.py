@@ -89,7 +89,6 @@ def _composited_windows(edit: FileEdit) -> set[int]:
 def preparing_preview(
     request: EditRequest, form: EditForm, models: ModelCache, side: int | None = None
 ) -> Generator[MaskMade, None, FileEdit]:
-    """Prepare the edit of the frames that the form of a preview shows."""
     overview = Overview.of(request)
     shown = preview_frames(form, overview.frames)
     reading = Reading(overview.around(shown), side)

@@ -62,7 +62,6 @@ _SECONDS_BETWEEN_MASKS = 0.25
 _RUNNING_FIELDS = {"masks", "preview_frame", "preview_box"}
 """Fields that a job only has while it runs."""
 _NOT_SAVED = {"id", "scope", "eta_seconds", "queue_place", *_RUNNING_FIELDS}
-"""Fields that are not saved."""
 TURN = 6.0
 """Seconds that an edit runs before a preview may overtake it."""
 _TIDY_SECONDS = 3600.0
@@ -121,7 +120,6 @@ class LiveJob:
     _events: deque[JobEvent] = field(default_factory=lambda: deque(maxlen=_MAX_EVENTS))
 
     def begin(self) -> None:
-        """Start or resume running."""
         self.preview = None
         self.summary = None
         self._place = None

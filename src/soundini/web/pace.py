@@ -89,7 +89,6 @@ class Pace:
         """Estimate the seconds of an edit, or return None before the models are loaded.
 
         Args:
-            frames: number of frames.
             pixels: of each frame.
             form: tells its sounds and their masks.
             unfollowed: number of its objects that are still to be followed.

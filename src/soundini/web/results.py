@@ -37,7 +37,6 @@ class JobResults(FilePictures):
         return shrink(frame.rgb, (max(1, round(height * full_width / full_height)), height))
 
     def result(self, owner: str, job_id: str) -> Result:
-        """Return the files of a job that is done."""
         job = self.queue.find(owner, job_id)
         if job.shown.state != "done":
             raise MissingError("this job is not done yet")

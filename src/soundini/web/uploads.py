@@ -320,7 +320,6 @@ def recipe_box(recipe: str) -> bytes:
 
 
 def film_with(path: Path, box: bytes) -> Iterator[bytes]:
-    """Yield the bytes of a film block by block, then a box."""
     with path.open("rb") as file:
         while block := file.read(_BLOCK):
             yield block

@@ -43,7 +43,6 @@ class Evaluate:
     """Replace a page that soundini did not write."""
 
     def run(self) -> int:
-        """Measure the requested parts and write the page."""
         from soundini.models.compute import pick_device
         from soundini.paper.arithmetic import pick_dtype
         from soundini.paper.packs.loading import load_pack

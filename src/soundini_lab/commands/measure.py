@@ -43,7 +43,6 @@ class Measure:
     """Replace a file that soundini did not write."""
 
     def run(self) -> int:
-        """Measure the edit and print the figures."""
         if self.json is not None and not self.force:
             keep_other_files([self.json])
 
@@ -93,7 +92,6 @@ class Measure:
     def _measure(
         self, request: EditRequest, number: int, sound: str | None, judge: Judge | None
     ) -> EditMeasures:
-        """Measure one of the edit's sounds, and show the progress."""
         from soundini_lab.measure import EditMeasures, measure_edit
 
         measures: EditMeasures | None = None

@@ -32,7 +32,6 @@ class Make:
     """Replace a page that soundini did not write."""
 
     def run(self) -> int:
-        """Write the page and its key."""
         from soundini_lab.study import key_path, write_study
         from soundini_lab.suite import load_suite, plan_jobs
 
@@ -57,7 +56,6 @@ class Tally:
     """The files that viewers saved."""
 
     def run(self) -> int:
-        """Print a line for each question and pair of variants."""
         from soundini_lab.study import read_votes, tally
 
         votes, warnings = read_votes(self.votes)
@@ -80,5 +78,4 @@ class Study:
     )
 
     def run(self) -> int:
-        """Run the chosen subcommand."""
         return self.what.run()

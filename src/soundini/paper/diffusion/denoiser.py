@@ -45,7 +45,6 @@ class ConditionEmbedding(nn.Module):
 
     @classmethod
     def from_folder(cls, folder: Path) -> ConditionEmbedding | None:
-        """Load a denoiser's embedding, or return None if it has none."""
         path = folder / CONDITION_FILE
         if not path.exists():
             return None

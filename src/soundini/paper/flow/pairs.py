@@ -48,7 +48,6 @@ class FlowPairs:
         return FlowPairs(*(field[pairs] for field in self._fields()))
 
     def followed_by(self, later: "FlowPairs") -> "FlowPairs":
-        """Append the pairs of the following frames."""
         fields = zip(self._fields(), later._fields(), strict=True)
         return FlowPairs(*(torch.cat(both) for both in fields))
 

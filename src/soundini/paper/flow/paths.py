@@ -65,7 +65,6 @@ def path(pairs: FlowPairs, start: int, end: int) -> Tensor:
 
 
 def keyframe_pairs(pairs: FlowPairs, keyframes: Sequence[int]) -> FlowPairs:
-    """Return the motion between successive keyframes."""
     each = (_unoccluded(path(pairs, a, b), path(pairs, b, a)) for a, b in pairwise(keyframes))
     return reduce(FlowPairs.followed_by, each, pairs.window(0, 1))
 

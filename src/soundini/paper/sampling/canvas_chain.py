@@ -166,7 +166,6 @@ class CanvasChain:
         )
 
     def render(self, frame: Frame, row: int, picture: Tensor) -> Frame:
-        """Return a frame with a picture composited into it."""
         at = self._backdrop(frame, row)
         if not at.held:
             return replace(frame, edited=frame.source)

@@ -457,7 +457,6 @@ class ChainWindow:
         return inbetween(keys, self._source, self._motion, self._sampler.pack.flow)
 
     def _pasted(self, i: int, picture: Tensor) -> Frame:
-        """Put a picture into its native frame."""
         frame = self._frames[i]
         opaque_from = FULL_FROM if self._sampler.is_composited else OPAQUE_FROM
         weight = np.float32(min(self._dynamics.level[i] / opaque_from, 1)) * frame.mask

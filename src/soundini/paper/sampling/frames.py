@@ -68,8 +68,6 @@ class FrameSampler(Sampler):
 
 @dataclass(frozen=True)
 class FrameWindow:
-    """One window of a :class:`FrameSampler`."""
-
     sampler: FrameSampler
     steps: Steps
     batch: WindowFrames

@@ -133,7 +133,6 @@ def sampling_plan(recipe: Recipe, pack: ModelPack, last_level: float = 0.0) -> l
 
 
 def count_steps(recipe: Recipe, pack: ModelPack, renewal: float = 1.0) -> int:
-    """Count the steps of :func:`sample_window`."""
     stages = stages_of(recipe, renewal)
     return sum(len(sampling_plan(each.recipe, pack, each.last_level)) for each in stages)
 
@@ -400,7 +399,6 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
 
 
 def _noise(inputs: WindowInputs, recipe: Recipe) -> Callable[[int], Tensor]:
-    """Return a function that draws the noise of a window."""
     config = recipe.sampling
     seed = recipe.seed
     frames = inputs.indices

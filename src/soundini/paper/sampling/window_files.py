@@ -49,7 +49,6 @@ class WindowFiles:
         (folder / WINDOWS).mkdir(exist_ok=True)
 
     def load(self, number: int) -> FinishedWindow | RunningWindow | None:
-        """Return a finished window, the state of a running one, or None."""
         if (stored := self._read(self._path(number), number)) is not None:
             arrays, facts = stored
             return FinishedWindow(

@@ -54,8 +54,6 @@ KEPT_TEXTS = 64
 
 
 class Looks:
-    """The table of looks in a joint space."""
-
     def __init__(self, space: EmbedsText) -> None:
         self._embedded = lru_cache(KEPT_TEXTS)(lambda *texts: space.embed_text(texts).cpu())
         phrases = [(i, text) for i, look in enumerate(LOOKS.values()) for text in look.phrases]

@@ -60,7 +60,6 @@ class MaterialDecoder:
 
     @property
     def size(self) -> tuple[int, int]:
-        """Height and width of a latent."""
         return self.side, self.side * 3 // 2
 
     def __call__(self, latents: Tensor) -> Tensor:

@@ -1,7 +1,5 @@
 """Estimate the time and memory of an edit, and choose settings that fit into the memory."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace

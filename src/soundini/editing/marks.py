@@ -1,7 +1,5 @@
 """Where and when the effects of a prepared edit are, for a program that lets its user move them."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Load no more of a model pack than an edit needs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Plan an edit again with other sounds and settings, without reading its video or making its masks again."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Load the sounds of an edit, and place them on the clock of its video."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import partial

@@ -1,7 +1,5 @@
 """Open the pictures of an edit: a video, or a photograph that lasts as long as the sounds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Read the marks by which a user names an object, and follow it through each shot that has some."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass
 

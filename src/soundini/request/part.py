@@ -1,7 +1,5 @@
 """The part of a video that is edited."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import takewhile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Paths that a request and its record name."""
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

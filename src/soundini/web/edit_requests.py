@@ -1,7 +1,5 @@
 """Turn a visitor's form into the request of an edit."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Draw a small picture of each effect and material on a visitor's frame, to choose from."""
 
-from __future__ import annotations
-
 import tempfile
 import threading
 from collections.abc import Callable, Sequence

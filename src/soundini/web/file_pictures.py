@@ -1,7 +1,5 @@
 """What visitors get of their files: frames, the parts and objects in them, effects on them, and sounds for these."""
 
-from __future__ import annotations
-
 import tempfile
 import threading
 from collections.abc import Sequence

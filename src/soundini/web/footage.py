@@ -1,7 +1,5 @@
 """Get the footage of a part without waiting: read it while a draft plays, or cut it out of a longer part."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice, repeat

@@ -1,7 +1,5 @@
 """The jobs of all visitors: stored on disk, and run in turn by one thread, which keeps the models loaded."""
 
-from __future__ import annotations
-
 import logging
 import secrets
 import threading

@@ -1,7 +1,5 @@
 """Estimate how long an edit takes, before it begins."""
 
-from __future__ import annotations
-
 import time
 
 import numpy as np

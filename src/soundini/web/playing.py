@@ -1,7 +1,5 @@
 """Draw an edit while it is played: small frames, in order, from any frame on."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import re

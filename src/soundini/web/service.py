@@ -1,7 +1,5 @@
 """Everything that the page and the HTTP API can do, as methods."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 import threading

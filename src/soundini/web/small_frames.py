@@ -1,7 +1,5 @@
 """Keep small copies of the frames of large videos. Decoding those takes as long as drawing, and more to get to a frame."""
 
-from __future__ import annotations
-
 import threading
 from collections import OrderedDict
 from collections.abc import Generator, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Stand sampled flames, an explosion or a bolt in the scene. It lights what is near."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import astuple, dataclass, replace
 

@@ -3,8 +3,6 @@
 A canvas knows nothing of the camera and the loudness, so neither calls for a new keyframe. ``compositing/`` adds both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

@@ -4,8 +4,6 @@ The crop that is sampled follows the fire. Each keyframe is cut out of it again,
 loudness of every frame, let it lick, light the scene by it, and put it behind nearer figures.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass, replace

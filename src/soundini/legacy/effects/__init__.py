@@ -1,7 +1,7 @@
 """The effects whose look has changed since release 0.4, as ``effect.look=1`` draws them.
 
 Unfinished jobs of that release stored only what sampling added to these drawings, which are made again when they resume. So
-flames, stones and waves must stay where they are. Mattes, grain and the key light are today's.
+flames, stones and waves must stay where they are. Mattes, grain, the key light, sparks and bolts are today's.
 """
 
 from dataclasses import replace

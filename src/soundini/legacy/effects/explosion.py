@@ -1,4 +1,4 @@
-"""An explosion in flat colours, with thick sparks."""
+"""An explosion in flat colours."""
 
 import cv2
 import numpy as np
@@ -10,12 +10,11 @@ from soundini.kit import (
     Canvas,
     Scene,
     blend,
-    blur,
     lerp,
     recolor,
 )
 from soundini.kit.flames import FIRE
-from soundini.kit.particles import thrown
+from soundini.kit.particles import debris
 from soundini.legacy.effects.fire import heat_color
 
 LIGHT = (1.0, 0.56, 0.2)  # that it throws
@@ -62,9 +61,8 @@ def explosion(scene: Scene[ExplosionSettings], canvas: Canvas) -> None:
         dusty = 0.15 + 0.55 * float(scene.picture.mean()) + 0.3 * burns * color
         canvas.paint(np.minimum(dust, 0.85 / strength), dusty, row=row)
     count = round(settings.sparks * float(lerp(*PIECES, scene.amount)))
-    canvas.light(
-        _debris(scene, burst.row, burst.column, burst.size, count), color, row=row, amount=1
-    )
+    sparks = debris(scene, burst.row, burst.column, burst.size, count)
+    canvas.light(sparks, color, row=row, amount=1)
     glare = (1.3 * flash + 0.16 * burns) * np.exp(-away / 0.9)
     canvas.light(glare, recolor(GLARE, FIRE, settings.color))
     canvas.shake(10 * settings.shake, fade=0.3)
@@ -85,23 +83,3 @@ def _draw_cloud(picture: np.ndarray, scene: Scene, burst: Burst, visible: np.nda
     # Enlarging twice, smoothly and then linearly, is much faster than warping smoothly.
     cloud = cv2.resize(cloud, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
     paste_cloud(picture, scene, burst, cloud, visible)
-
-
-def _debris(scene: Scene, row: float, column: float, size: float, count: int) -> np.ndarray:
-    """Draw burning pieces that fly in arcs from a burst of some size in pixels, since the last onset: ``[H, W]`` in [0, 1]."""
-    age = scene.moment.age
-    random = scene.draws("thrown", scene.moment.strike).rng.random((count, 4))
-    flight = (row, column), size, random[:, 0], 1.5 + 2.8 * random[:, 1]
-    starts, ends = (thrown(*flight, time)[:, ::-1] for time in (max(age - 0.05, 0), age))
-    glowing = np.minimum(255, 460 * np.exp(-age / (0.3 + 0.7 * random[:, 3])))
-    glowing *= ends[:, 1] < row + 0.3 * size * random[:, 2]  # until it lands
-    if not (glowing >= 1).any():
-        return np.zeros(scene.size, np.float32)
-    field = np.zeros(scene.size, np.uint8)
-    for number in np.flatnonzero(glowing >= 1):
-        start, end = np.round(8 * np.array([starts[number], ends[number]])).astype(int).tolist()
-        thick = max(1, round(0.008 * size * random[number, 2] ** 2))
-        cv2.line(field, start, end, int(glowing[number]), thick, cv2.LINE_AA, 3)
-    sparks = field.astype(np.float32) / 255
-    sparks += 1.5 * blur(sparks, 2.5 * scene.unit)
-    return np.clip(sparks, 0, 1, out=sparks)

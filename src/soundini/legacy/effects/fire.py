@@ -16,7 +16,7 @@ from soundini.effects.fire import (
     is_on_vehicle,
     mirrored_heat,
 )
-from soundini.kit import Canvas, Scene, blend, blur, dots, recolor, smoothstep
+from soundini.kit import Canvas, Scene, blend, blur, recolor, smoothstep
 from soundini.kit.exposure import color_ramp
 from soundini.kit.flames import (
     FIRE,
@@ -25,7 +25,7 @@ from soundini.kit.flames import (
     FLAME_ROWS,
     Flames,
     flame_at,
-    spark_points,
+    sparks_of,
 )
 from soundini.legacy.effects.props import draw_wood
 from soundini.scene.parts import FOREGROUND, LIVING
@@ -79,7 +79,7 @@ def fire(scene: Scene[FireSettings], canvas: Canvas) -> None:
             size = settings.size * height * site.height, height * (site.right - site.left)
             draw_wood(canvas.picture, scene, foot, size, number)
     _draw_flames(canvas.picture, scene, heat, settings.color)
-    canvas.light(_sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
+    canvas.light(sparks_of(scene, flames), settings.sparks * recolor(SPARK, FIRE, settings.color))
 
 
 def _light_scene(
@@ -179,16 +179,6 @@ def _draw_flames(picture: np.ndarray, scene: Scene, heat: np.ndarray, color: str
     half = shrink(cooled, (max(1, wide // 2), max(1, high // 2)))
     colors = cv2.resize(heat_color(0.3 + 0.75 * half**1.4, color), (wide, high))
     picture[box] = blend(picture[box], colors, 0.93 * smoothstep(heat[box], COOLEST, 0.55))
-
-
-def _sparks_of(scene: Scene, flames: Flames) -> np.ndarray:
-    """Draw glowing bits that rise from the flames, sway and go out: ``[H, W]``."""
-    age, points = spark_points(scene, Flames(flames.feet, flames.heights, flames.random))
-    light = 0.8 * (1 - age).ravel()
-    sparks = np.zeros(scene.size, np.float32)
-    dots(sparks, points, light, 0.8 * scene.unit)
-    dots(sparks, points, 0.1 * light, 2.6 * scene.unit)
-    return sparks
 
 
 def _rising_smoke(scene: Scene, source: np.ndarray) -> np.ndarray:

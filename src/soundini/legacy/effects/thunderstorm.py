@@ -4,6 +4,7 @@ import cv2
 import numpy as np
 
 from soundini.effects.thunderstorm import AIR, DROPS, GUST_BEND, UNSEEN_FLASH, WIND, StormSettings
+from soundini.effects.thunderstorm.bolts import draw_bolt
 from soundini.kit import (
     Canvas,
     Scene,
@@ -21,9 +22,6 @@ from soundini.kit.light import (
 from soundini.kit.volumes import clouds, steady
 
 LOW_CLOUDS = 0.42  # fraction of a picture without sky into which clouds hang down
-BOLT_WIDTH = 2.8  # units
-LEAN = 0.06  # deviation of its top from the column that it strikes, picture heights
-HALOS = ((0.9, 0.8), (1.8, 4.0))  # brightness, and width in coarse cells of a picture of 540 rows
 
 
 def thunderstorm(scene: Scene[StormSettings], canvas: Canvas) -> None:
@@ -112,62 +110,15 @@ def _strike(scene: Scene, backdrop: np.ndarray) -> tuple[np.ndarray, np.ndarray,
         the bolt and the glow around it, in [0, 1], and how far it lights the scene from its side; each ``[H, W]``.
     """
     height = scene.size[0]
-    rng = scene.draws("strike", scene.moment.strike).rng
-    column = strike_column(scene, rng)
+    column = strike_column(scene, scene.draws("strike", scene.moment.strike).rng)
     foot = max(scene.horizon, HIGHEST_FOOT * height)
-    bolt = np.zeros(scene.size, np.float32)
     visible = 1 - float(smoothstep(scene.moment.age, *BOLT_FADE))
-    if visible > 0:
-        top = complex(column + rng.normal(0, LEAN) * height, -0.05 * height)
-        canvas = np.zeros(scene.size, np.uint8)
-        _draw_bolt(canvas, top, complex(column, foot), max(1, BOLT_WIDTH * scene.unit), 255, rng)
-        bolt = _with_halo(scene, canvas * np.float32(visible / 255), backdrop)
+    bolt = visible * draw_bolt(scene, complex(column, foot), backdrop, 1.0)
     rows, columns = scene.coarse_grid
     below = np.clip(rows - foot, 0, None) / (0.45 * height)
     aside = (columns - column) / (0.24 * height)
     glow = np.exp(-(aside**2) / (1 + 2 * below) - below)
     return bolt, scene.enlarged(glow.astype(np.float32)), _side_light(scene, column)
-
-
-def _with_halo(scene: Scene, bolt: np.ndarray, backdrop: np.ndarray) -> np.ndarray:
-    """Hide a bolt behind things, and add its halo. The wide part of the halo shines over them."""
-    bolt *= backdrop
-    coarse = scene.coarse(bolt)
-    halo = sum(light * blur(coarse, sigma * scene.unit) for light, sigma in HALOS)
-    bolt *= 2
-    bolt += scene.enlarged(np.asarray(halo))
-    return bolt
-
-
-def _draw_bolt(
-    canvas: np.ndarray,
-    start: complex,
-    end: complex,
-    thickness: float,
-    light: float,
-    rng: np.random.Generator,
-    depth: int = 0,
-) -> None:
-    """Draw a jagged line and its branches, each thinner and dimmer than its parent. Points are column + i row."""
-    points = np.array([start, end])
-    way = end - start
-    for halving in range(6):
-        aside = rng.normal(0, 0.075 * 0.52**halving * abs(way), (2, len(points) - 1))
-        points = np.repeat(points, 2)[:-1]
-        points[1::2] = (points[:-1:2] + points[2::2]) / 2 + aside[0] + 1j * aside[1]
-    corners = np.round(8 * np.stack([np.real(points), np.imag(points)], 1)).astype(np.int32)
-    for part in range(0, len(points) - 1, 8):
-        taper = 1 - (0.75 if depth else 0.55) * part / len(points)
-        level = light * taper * min(1.0, thickness * taper)
-        width = max(1, round(thickness * taper))
-        cv2.polylines(canvas, [corners[part : part + 9]], False, level, width, cv2.LINE_AA, 3)
-    if depth == 2:
-        return
-    for _ in range(int(rng.integers(1, 3) if depth else rng.integers(3, 7))):
-        fork = complex(points[rng.integers(len(points) // 8, 7 * len(points) // 8)])
-        turn = rng.choice([-1, 1]) * rng.uniform(0.3, 0.9)
-        tip = fork + way * rng.uniform(0.15, 0.45) * complex(np.exp(1j * turn))
-        _draw_bolt(canvas, fork, tip, 0.6 * thickness, 0.85 * light, rng, depth + 1)
 
 
 def _side_light(scene: Scene, column: float) -> np.ndarray:

@@ -3,7 +3,9 @@
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, NamedTuple
+from functools import partial
+from itertools import repeat
+from typing import Any, Literal, NamedTuple
 
 import torch
 from torch import Tensor
@@ -184,23 +186,14 @@ class GuidedDenoiser:
 
     def _network(self, x: Tensor, t: int, condition: Tensor | None, seen: Tensor | None) -> Tensor:
         size = self.chunk or len(x)
-        output = self.denoiser.output
+        output: Callable[..., Any] = self.denoiser.output
         if size >= len(x):
             return output(x, t, condition, seen)
-        chunks = zip(
-            x.split(size),
-            _split(condition, size, len(x)),
-            _split(seen, size, len(x)),
-            strict=True,
-        )
-        if not torch.is_grad_enabled():
-            return torch.cat([output(part, t, label, view) for part, label, view in chunks])
-        return torch.cat(
-            [
-                checkpoint(output, part, t, label, view, use_reentrant=False)
-                for part, label, view in chunks
-            ]
-        )
+        if torch.is_grad_enabled():
+            output = partial(checkpoint, output, use_reentrant=False)
+        splits = (repeat(None) if each is None else each.split(size) for each in (condition, seen))
+        chunks = zip(x.split(size), *splits, strict=False)
+        return torch.cat([output(part, t, label, view) for part, label, view in chunks])
 
     def _context(
         self, x: Tensor, xstart: Tensor, t: int, generator: torch.Generator
@@ -257,7 +250,3 @@ def total_loss(
 
 def _rows(tensor: Tensor | None, rows: Tensor) -> Tensor | None:
     return None if tensor is None else tensor[rows.to(tensor.device)]
-
-
-def _split(tensor: Tensor | None, size: int, count: int) -> Sequence[Tensor | None]:
-    return [None] * -(-count // size) if tensor is None else tensor.split(size)

@@ -179,8 +179,8 @@ def _unfaded(frame: Frame) -> Frame:
 
 
 def _changed(source: np.ndarray, edited: np.ndarray) -> np.ndarray:
-    """Return 255 where two pictures differ, and 0 elsewhere."""
-    return cv2.bitwise_not(cv2.inRange(cv2.absdiff(source, edited), np.zeros(3), np.zeros(3)))
+    """Return a mask that is above 0 where two pictures differ."""
+    return grey(cv2.compare(source, edited, cv2.CMP_NE))
 
 
 def _blend(source: np.ndarray, edited: np.ndarray, weight: np.ndarray) -> np.ndarray:

@@ -10,7 +10,7 @@ from typing import Any, Generic, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from soundini.base.pixels import box_above, distance_inside, grey, patches, smoothstep, wrap
+from soundini.base.pixels import box_above, distance_inside, grey, smoothstep, wrap
 from soundini.base.resize import Pyramid, shrink
 from soundini.base.seeds import Draws
 from soundini.kit.layout import Shot, ShotLayout, View, close_up_of
@@ -259,13 +259,9 @@ class Scene(Generic[SettingsT]):
         seen = cv2.blur(self.coarse_parts("ground", "water"), around)
         hidden = cv2.blur(front, around)
         sure = smoothstep(seen / (1.001 - hidden), 0.5, 0.8) * np.clip(4 * hidden, 0, 1)
-        ground, sure = layers.ground.copy(), self.enlarged(sure)
-        for box in patches(cv2.max(sure, layers.front), 0):
-            free = 1 - layers.front[box]
-            # By its colour, a white dog on concrete is ground.
-            own = cv2.min(ground[box], free)
-            ground[box] = cv2.max(own, sure[box] * free)
-        return ground
+        # By its colour, a white dog on concrete is ground.
+        free, sure = 1 - layers.front, self.enlarged(sure)
+        return cv2.max(cv2.multiply(sure, free, sure), cv2.min(layers.ground, free, free), sure)
 
     @cached_property
     def contact(self) -> np.ndarray:

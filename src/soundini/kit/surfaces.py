@@ -24,6 +24,7 @@ from soundini.kit.ground import ground_noise
 from soundini.kit.scene import Scene
 from soundini.scene.parts import FOREGROUND, LIVING, total_share
 
+TRACE = 0.04  # share of ground below which its wetness is not seen
 WET_DARK = 0.22  # fraction of the light that wet ground absorbs
 PUDDLE_DARK = 0.15  # that puddles absorb in addition
 GLOSS = 0.16  # reflectance of smooth ground near the camera
@@ -53,14 +54,14 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
     far = 1 - cv2.resize(near, (1, size[1]))
     gloss = (amount * (smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle)).clip(0, 1)
     trusted = shrink(1 - blur(doubted, 0.8), size)
-    if (wet := _enlarged_part(scene, level > 0.01)) is not None:
+    if (wet := _enlarged_part(scene, level > TRACE)) is not None:
         rows, enlarge = wet
         part, ground, mirror = picture[rows], ground[rows], None
         if float((gloss * level).max()) > 0.01:
             mirror = enlarge(scale(_mirror_image(shrink(picture, size), level), trusted * gloss))
         kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
         lost = enlarge(trusted * (1 - kept))
-        for box in patches(ground, 0.01):
+        for box in patches(ground, TRACE):
             scale(part[box], 1 - ground[box] * lost[box], out=part[box])
             if mirror is not None:
                 add_scaled(part[box], mirror[box], ground[box])

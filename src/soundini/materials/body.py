@@ -9,9 +9,8 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box
-from soundini.base.pixels import blur, box_above, grey, scale, smoothstep
+from soundini.base.pixels import blur, box_above, grey, read, scale, smoothstep
 from soundini.base.resize import shrink
-from soundini.materials.patterns import interpolated
 from soundini.scene.flow import estimate_flow
 from soundini.scene.footage import Seen
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -176,7 +175,7 @@ class Follower:
             then = before.square.in_box(before.view)
             back = cv2.add((back + 0.5) * (then.side / GRID), (then.x - 0.5, then.y - 0.5, 0, 0))
             back = _warped(back, square.to_grid(view), (view.width, view.height))
-            own = _steadied(own, _moved(before.own.astype(np.float32), back, cubic=True))
+            own = _steadied(own, _moved(before.own, back, cubic=True))
         light = _light(square.in_box(view).cut(own, GRID), inside, unit)
         plate = self._behind(square.cut(source, PLATE), scene, inside) if is_clear else scene
         pose = Pose(
@@ -187,7 +186,7 @@ class Follower:
             skin,
             form,
             face,
-            own.astype(np.float16),
+            own,
             light,
             plate,
             255 * solid[top:bottom, left:right],
@@ -274,11 +273,15 @@ class Body:
         at = np.array([columns, rows], np.float32) * to_grid[0, 0] + to_grid[:, 2, None, None]
         # Masks are often a little too tight, and a rim of the old colour would give the edit away.
         edge = blur(pose.solid / np.float32(255), max(0.9, 0.006 * pixels)).take(points)
-        light = cv2.split(pose.light)
-        *blurs, contrast = interpolated(light, at)
+
+        def measured(fields: np.ndarray) -> np.ndarray:
+            """Read up to four fields of the grid, which takes as long as one."""
+            return np.array(cv2.split(read(fields, at[1], at[0])))
+
+        *blurs, contrast = measured(pose.light)
         # At the outline and beyond it, the picture shows the scene rather than the thing.
         contrast /= smoothstep(edge, 0.3, 0.95) + 1e-3
-        own = cv2.bilateralFilter(pose.own.astype(np.float32), 5, 0.12, 2)
+        own = cv2.bilateralFilter(pose.own, 5, 0.12, 2)
         bands = -np.diff([own.take(points), *blurs], axis=0) / contrast
 
         def slope(gradient: np.ndarray, blurred: float) -> np.ndarray:
@@ -292,7 +295,8 @@ class Body:
             for share in (0.4, 1)
         )
         # The gradient of an enlarged grid would show its cells.
-        middle, wide = (interpolated(_gradient(band), at) for band in light[:2])
+        slopes = [each for band in cv2.split(pose.light)[:2] for each in _gradient(band)]
+        middle, wide = np.split(measured(cv2.merge(slopes)), 2)
         cells = pixels * GRID / pose.square.side
         return cls(
             pose,
@@ -302,9 +306,9 @@ class Body:
             matte=smoothstep(edge, 0.08, 0.55),
             allowed=np.full_like(edge, mask[inside].max()) if spills else mask[inside].take(points),
             outside=outside.take(points) / pixels,
-            skin=interpolated(cv2.split(pose.skin), at),
-            form=interpolated(cv2.split(pose.form), at),
-            face=interpolated([pose.face], at)[0],
+            skin=measured(pose.skin),
+            form=measured(pose.form),
+            face=measured(pose.face)[0],
             bands=1.5 * np.tanh(bands / 1.5),
             fine_relief=slope(finest, sigma) + slope(fine, 1.5 * sigma),
             relief=slope(middle, BANDS[1] * cells) + slope(wide, BANDS[2] * cells),
@@ -416,9 +420,8 @@ def _warped(
 
 
 def _moved(field: np.ndarray, back: np.ndarray, *, cubic: bool = False) -> np.ndarray:
-    x, y = cv2.split(back)
     how = cv2.INTER_CUBIC if cubic else cv2.INTER_LINEAR
-    return cv2.remap(field, x, y, how, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(field, back, None, how, borderMode=cv2.BORDER_REPLICATE)  # pyright: ignore[reportCallIssue, reportArgumentType]
 
 
 def _gradient(field: np.ndarray) -> list[np.ndarray]:

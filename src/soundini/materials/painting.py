@@ -23,12 +23,13 @@ from soundini.materials.looks import is_sky, is_water
 from soundini.materials.shader import Material, shade
 from soundini.materials.surface import Tiling, begin_surface
 from soundini.placement.placement import Placement, Placements, RegionTest
+from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.stock import exposure_of
 
 BRIDGED = 9
 """Frames of a pause through which a region is still followed, so that a texture stays in place from beat to beat."""
-PARSED_STEP = 24
-"""Frames after which the parser is asked again whether a thing is a person."""
+PARSED_STEP = 4 * KEYFRAME_STEP
+"""Frames after which the parser is asked again whether a thing is a person. It has seen the keyframes for the region."""
 PAINTING_SECONDS = 0.2
 """Processor time to paint a frame of a million pixels. ``bench/edit.py`` measures it."""
 PAINTING_BYTES = 280
@@ -73,8 +74,8 @@ class Painting:
         )
         few = is_read & [in_all(self.placements.of_frame(frame)) for frame in cues.frames.tolist()]
         for start, stop in pairwise(self._borders(cues)):
-            few[start + np.flatnonzero(is_read[start:stop])[::PARSED_STEP]] = True
-        return few
+            few[start + np.flatnonzero(is_read[start:stop])[:1]] = True
+        return few | (is_read & (cues.frames % PARSED_STEP == PARSED_STEP - 1))
 
     def run(
         self, stream: Stream, cues: Cues, spent: Callable[[float], None] | None = None

@@ -6,7 +6,7 @@ Tables are ``float32 [C, h, w]``. Those that repeat are closed: their first row 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from functools import cache, lru_cache
 from itertools import product
 
@@ -43,7 +43,7 @@ def sigmoid(x: np.ndarray) -> np.ndarray:
     return 0.5 + 0.5 * np.tanh(0.5 * x)
 
 
-def interpolated(table: Sequence[np.ndarray] | np.ndarray, at: np.ndarray) -> np.ndarray:
+def interpolated(table: np.ndarray, at: np.ndarray) -> np.ndarray:
     """Read a table at columns and rows, ``[2, H, W]``. Beyond it, its border goes on."""
     values = np.empty((len(table), *at.shape[1:]), np.float32)
     for number, plane in enumerate(table):
@@ -68,7 +68,8 @@ def closed(tile: np.ndarray) -> np.ndarray:
 
 def texels_for(pixels: float) -> int:
     """Return the most texels of a tile that do not glitter when it is shown at some pixels a side."""
-    return max(4, round(1.2 * pixels))
+    step = 2 ** max(0, int(pixels).bit_length() - 5)  # so that the next frames find the same table
+    return max(4, step * round(1.2 * pixels / step))
 
 
 def shrunk(tile: np.ndarray, side: int) -> np.ndarray:

@@ -167,7 +167,10 @@ def _render_water(
     front = scene.layers.hiding(0, occluders)[first:]
     depth = near[first:] * lerp(*WADING, rough) * (0.6 + 0.8 * order)
     alpha = _wade(scene, basin, reveal(order, tiling.cover * reach), front, depth)
-    water = _mirror(scene, basin, _light_water(scene, water, near), alpha, rough)
+    sky = daylight(scene)
+    water = _mirror(
+        scene, basin, _light_water(scene, water, near, sunlight(sky)), alpha, sky, rough
+    )
     picture = scene.picture[first:].copy()
     pour(scene, picture, water, alpha)
     return at.with_scene(picture, reach)
@@ -272,30 +275,34 @@ def _wade(
 
 
 def _mirror(
-    scene: Scene, basin: Basin, water: np.ndarray, cover: np.ndarray, rough: float
+    scene: Scene, basin: Basin, water: np.ndarray, cover: np.ndarray, sky: np.ndarray, rough: float
 ) -> np.ndarray:
     """Let water mirror the scene, broken up by its own waves. Foam mirrors nothing."""
-    sky, size = daylight(scene), scene.grid_size(SPACING)
+    size = scene.grid_size(SPACING)
     # Hide the old ground, or the water would mirror it.
     hidden = shrink(np.pad(cover, ((basin.first, 0), (0, 0))), size)
     flooded = replace(scene, picture=blend(scene.shrunk(size), sky, hidden))
     image = mirror_image(flooded, basin, cover, sky**2, 0.2 + 0.5 * rough)
     dry = int((cover.max(1) > 0).argmax())
     light, near = grey(water[dry:]), basin.near[dry:, None]
-    waves = near * (light - cv2.blur(light, (1, round(20 * scene.unit) | 1)))
+    waves = np.ascontiguousarray(light[:, :: scene.layers.step])
+    waves = near * (waves - cv2.blur(waves, (1, round(20 * scene.unit) | 1)))
     first = (basin.first + dry) / scene.size[0]
     mirrored = seen_in_waves(np.sqrt(image), first, 0.5 * waves, 0.25 * waves)
     mean = float(np.average(light[::4, ::4], weights=cover[dry::4, ::4] + 1e-6))
     gloss = lerp(*GLOSS, rough) * (1.25 - 0.5 * near) * smoothstep(light - mean, 0.35, 0.1)
     kept = scale(water[dry:], 1 - gloss, out=water[dry:])
-    add_scaled(kept, mirrored, gloss * (0.5 + 0.5 / (mean + 0.01) * light))
+    add_scaled(
+        kept, shrink(mirrored, light.shape[::-1]), gloss * (0.5 + 0.5 / (mean + 0.01) * light)
+    )
     return water
 
 
-def _light_water(scene: Scene, water: np.ndarray, near: np.ndarray) -> np.ndarray:
+def _light_water(
+    scene: Scene, water: np.ndarray, near: np.ndarray, light: np.ndarray
+) -> np.ndarray:
     """Give water the light and the shadows of the old ground, and haze in the distance."""
     brightness = min(DIMMEST + scene.brightness, 1)
-    light = sunlight(daylight(scene))
     own = scene.coarse(scene.matte) ** 4 * (1 - scene.coarse_parts(*FOREGROUND)).clip(0, 1) ** 4
     levels = np.log(grey(scene.coarse(scene.picture)) + 0.06)
     shadows = _spread(levels, own) - np.average(levels, weights=own + 1e-9)

@@ -304,4 +304,4 @@ def _reached(before: np.ndarray, after: np.ndarray, layout: Layout) -> np.ndarra
     """Return a mask of the chroma samples that have a changed pixel, ``uint8 [h / down, w / across]``."""
     size = after.shape[1] // layout.across, len(after) // layout.down
     # One changed channel of one pixel still leaves a grey level of 7.
-    return grey(cv2.resize(cv2.compare(before, after, cv2.CMP_NE), size))
+    return cv2.resize(grey(cv2.compare(before, after, cv2.CMP_NE)), size)

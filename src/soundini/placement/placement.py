@@ -97,24 +97,19 @@ class Placement:
         """Whether the edit may reach beyond its region, and light what is around it."""
         return bool(self.region.chosen) or self.region.is_object or self.recipe.region.spread
 
-    @cached_property
-    def samples(self) -> list[tuple[np.ndarray, np.ndarray]]:
-        """The arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
+    def _samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Yield the arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
         shot, region = self.shot, self.region
         frames = dict.fromkeys([*pick_views(shot), *shot.copies])
         masked = (frame for frame in frames if region.bounds[shot.first + frame] is not None)
-        return [
-            (
-                self.footage.mattes.parts(shot.picture(frame)),
-                shot.stage(frame).inside(region.masks[shot.first + frame]),
-            )
-            for frame in islice(masked, SAMPLES)
-        ]
+        for frame in islice(masked, SAMPLES):
+            mask = shot.stage(frame).inside(region.masks[shot.first + frame])
+            yield self.footage.mattes.parts(shot.picture(frame)), mask
 
     def is_a(self, test: RegionTest) -> bool:
         """Return whether the region is an object, or passes a test in any sample. The parser loses a figure in some frames."""
         if test not in self._verdicts:
-            self._verdicts[test] = self.region.is_object or any(test(*x) for x in self.samples)
+            self._verdicts[test] = self.region.is_object or any(test(*x) for x in self._samples())
         return self._verdicts[test]
 
     @cached_property
@@ -123,9 +118,11 @@ class Placement:
         region = self.region
         if region.named:  # the parser can see something else in a small copy of the frame
             return next((zone for zone in ZONES if {*names_in(region.named)} <= {*zone}), ())
-        if region.is_object or region.masks[self.shot.first].min() > 0 or not self.samples:
+        if region.is_object or region.masks[self.shot.first].min() > 0:
             return ()
-        parts, mask = self.samples[0]
+        if (sample := next(self._samples(), None)) is None:
+            return ()
+        parts, mask = sample
         mask = shrink(mask, (parts.shape[2], parts.shape[1]))
         shares = (parts * mask).sum((1, 2)) / (mask.sum() + 1e-6)
         return next((zone for zone in ZONES if shares[np.isin(PARTS, zone)].sum() > MOSTLY), ())
@@ -136,7 +133,7 @@ class Placement:
         names = names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
-        if any(not bystanders(*sample) for sample in self.samples):
+        if any(not bystanders(*sample) for sample in self._samples()):
             return ()
         return FOREGROUND if self.spills and not names else LIVING
 
@@ -229,9 +226,9 @@ class Placement:
     @cached_property
     def _facing(self) -> tuple[Facing, bool]:
         """The facing that the parser sees, and whether water or clouds may overrule it."""
-        if not self.samples:
+        if (sample := next(self._samples(), None)) is None:
             return UPRIGHT, True
-        parts, mask = self.samples[0]
+        parts, mask = sample
         seen = FLOOR if "ground" in self.zone else find_facing(parts, mask)
         return seen, mask.mean() < MOSTLY and bool(self.zone or not self.region.named)
 

@@ -10,6 +10,7 @@ import numpy as np
 from soundini.base.pixels import (
     add_scaled,
     blur,
+    box_above,
     grey,
     mirrored_rows,
     patches,
@@ -78,11 +79,11 @@ def _enlarged_part(
     scene: Scene, is_needed: np.ndarray
 ) -> tuple[slice, Callable[[np.ndarray], np.ndarray]] | None:
     """Return the rows of the picture from the first that a small field marks, and what enlarges such fields to these rows."""
-    if not (marked := is_needed.any(1)).any():
+    if (box := box_above(is_needed, 0, margin=2)) is None:
         return None
     height, width = scene.size
-    top = max(0, int(marked.argmax()) - 2)
-    first = round(top * height / len(marked))
+    top = box[0].start
+    first = round(top * height / len(is_needed))
     return np.s_[first:], lambda field: cv2.resize(field[top:], (width, height - first))
 
 

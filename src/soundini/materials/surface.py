@@ -197,7 +197,7 @@ def _lay(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the colour of the tiles and the order in which they appear, in the lowest rows that ``reach`` covers."""
     size, rows = at.frame.mask.shape, np.s_[-len(reach) :]
-    mask, order = np.zeros((2, *size), np.float32)
+    mask, order = np.zeros(size, np.float32), np.zeros(size, np.float32)
     colours = np.empty((*size, 3), np.float32)
     at.stage.inside(mask)[rows] = reach
     at.stage.inside(colours)[rows] = np.tile(tile.light, (reach.shape[1], 1))

@@ -151,6 +151,9 @@ def _copied(unet: nn.Module, layout: torch.memory_format) -> nn.Module:
     return unet
 
 
+_RAFT_ITERATIONS = 20
+
+
 def load_pack(
     name: str | Path = "embedded",
     *,
@@ -323,7 +326,7 @@ def load_flow(name: str, folder: Path, device: torch.device | str) -> FlowEstima
     for variant in ("large", "small"):
         path = folder / "flow" / f"raft_{variant}.safetensors"
         if name != "dis" and path.exists():
-            return RAFTFlow.from_file(path, variant).to(device)
+            return RAFTFlow.from_file(path, variant, _RAFT_ITERATIONS).to(device)
     if name == "raft":
         raise ModelError(
             "there are no RAFT weights at {file}; put them there, or set compute.flow=dis",

@@ -1,7 +1,5 @@
 """A frame that materials or sampled pictures are composited into."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 

@@ -1,7 +1,5 @@
 """Measure how much an edit changes each frame, and how closely that follows the sound."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """Draw the effects of a cue sheet into a stream of frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -60,9 +58,7 @@ class Drawing:
         settings: of each effect, by its name.
         frame_size: height and width of the frames.
         region_size: height and width of the region in them, see :func:`region_size`. Effects move by its height.
-        is_cut_out: whether effects are drawn as without a mask, which then cuts holes into them.
-        is_object: whether the mask is the matte of one thing.
-        velocities: of that thing, see :func:`velocities_of`.
+        velocities: of the thing that the region is, if it is one, see :func:`velocities_of`.
         fades: how much of the drawing is shown, by the number of each frame in which that is less than all.
         placements: without them, each frame alone decides which figures stand in front of a region.
     """
@@ -71,8 +67,6 @@ class Drawing:
     settings: Mapping[str, Section]
     frame_size: tuple[int, int]
     region_size: tuple[int, int]
-    is_cut_out: bool = False
-    is_object: bool = False
     velocities: Mapping[int, tuple[float, float]] = field(default_factory=dict)
     fades: Mapping[int, float] = field(default_factory=dict)
     placements: Placements | None = None
@@ -93,7 +87,6 @@ class Drawing:
 
     @property
     def threads(self) -> int:
-        """Frames that are drawn in parallel."""
         height, width = self.size
         useful = min(height * width // THREAD_PIXELS, PIXELS_AT_ONCE // (height * width))
         return max(1, min(thread_count(), useful))
@@ -248,6 +241,7 @@ class _Pass:
             None if frame.added is None else stage.levelled(shrink(frame.added, mask.shape[::-1]))
         )
         velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
+        region = drawing.placements and drawing.placements.region
         self._effects = Composition(
             Seen(self._staged.picture, seen.mattes.levelled(stage)),
             mask,
@@ -255,8 +249,8 @@ class _Pass:
             seed=recipe.seed,
             spread=recipe.region.spread,
             layout=layout,
-            is_cut_out=drawing.is_cut_out,
-            thing=Thing(mask, velocity) if drawing.is_object else None,
+            is_cut_out=bool(region and region.only_leaves_out(recipe.region)),
+            thing=Thing(mask, velocity) if region and region.is_object else None,
             occluders=occluders,
             added=added,
             holds_still=frame.front is not None,

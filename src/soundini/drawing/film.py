@@ -1,7 +1,5 @@
 """Keep the colours of a monochrome film."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -3,8 +3,6 @@
 The cue sheet limits strikes and swings of the strength. But an effect's own flicker adds to them, which only its frames show.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 

@@ -9,7 +9,7 @@ from fractions import Fraction
 import numpy as np
 
 from soundini.drawing.change import change_in, loudness_correlation
-from soundini.drawing.stream import Frame, Stream
+from soundini.drawing.stream import Frame
 from soundini.editing.passes import Pass
 from soundini.editing.warnings import silences, surprises
 from soundini.errors import Message
@@ -43,9 +43,18 @@ def run_passes(
     """
     first = passes[0]
     progress = Progress(store, sum(one.steps for one in passes))
-    meter = _Meter(first)
+    seams = first.sampler and (None if first.painting else SeamMeter(first.sampler.windows))
+    changes: list[float] = []
+
+    def measure(item: Frame | EditEvent) -> Frame | EditEvent:
+        if isinstance(item, Frame):
+            if seams is not None:
+                seams.add(len(changes), item.source, item.edited, item.mask)
+            changes.append(change_in(item.source, item.edited, item.mask))
+        return item
+
     seen = first.seen(frames, np.any([one.needs_mattes for one in passes], 0))
-    stream = meter.watching(first.run(seen, progress, 0))
+    stream = map(measure, first.run(seen, progress, 0))
     windows = first.windows
     for one in passes[1:]:
         stream = one.run(stream, progress, windows)
@@ -66,27 +75,10 @@ def run_passes(
         progress.seconds,
         progress.warp.get(0, WarpSums()).figures(),
         progress.losses.get(0, {}),
-        meter.seams and meter.seams.figures(),
-        loudness_correlation(first.cues.strength, meter.changes),
+        seams and seams.figures(),
+        loudness_correlation(first.cues.strength, changes),
         progress.sampled,
     )
-
-
-class _Meter:
-    """Measures the results of a pass."""
-
-    def __init__(self, measured: Pass) -> None:
-        sampler = None if measured.painting else measured.sampler
-        self.seams = sampler and SeamMeter(sampler.windows)
-        self.changes: list[float] = []
-
-    def watching(self, stream: Stream) -> Stream:
-        for item in stream:
-            if isinstance(item, Frame):
-                if self.seams is not None:
-                    self.seams.add(len(self.changes), item.source, item.edited, item.mask)
-                self.changes.append(change_in(item.source, item.edited, item.mask))
-            yield item
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

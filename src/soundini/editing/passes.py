@@ -311,24 +311,11 @@ def plan_pass(
         painting = plan_ready(recipe, track, cues, driving, placements)
     if is_drawn:
         size = region_size(region.bounds, region.frame_size, recipe.region)
-        is_cut_out = region.only_leaves_out(recipe.region)
         settings = _settings(cues, recipe)
         shown = fades_along(driving, cues.times, list(cues.effects.values()), recipe)
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}
-        drawing = Drawing(
-            recipe,
-            settings,
-            region.frame_size,
-            size,
-            is_cut_out,
-            region.is_object,
-            fades=fades,
-            placements=placements,
-        )
-        if region.is_object:
-            drawing = replace(
-                drawing, velocities=velocities_of(region.bounds, region.frame_size, cues)
-            )
+        speeds = velocities_of(region.bounds, region.frame_size, cues) if region.is_object else {}
+        drawing = Drawing(recipe, settings, region.frame_size, size, speeds, fades, placements)
     return Pass(
         method=method,
         recipe=recipe,

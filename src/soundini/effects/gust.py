@@ -1,7 +1,5 @@
 """Gust: plants bend, and leaves and dust fly."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import numpy as np
@@ -28,8 +26,6 @@ SPEED = 1.25  # picture heights a second
 
 
 class GustSettings(Settings):
-    """Settings of a gust."""
-
     leaves: Factor = 1.0
     """Factor on the number of leaves."""
     dust: Factor = 1.0

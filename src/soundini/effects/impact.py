@@ -1,7 +1,5 @@
 """Impact: a flash, a shock wave and a jolt at every hit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np
@@ -40,8 +38,6 @@ STREAKS = 70
 
 
 class ImpactSettings(Settings):
-    """Settings of an impact."""
-
     size: Size = 1.0
     """Factor on how far the flash and the wave reach."""
     flash: Factor = 1.0

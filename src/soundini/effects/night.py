@@ -1,7 +1,5 @@
 """Night: moonlight, stars and fireflies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np
@@ -34,8 +32,6 @@ HALOS = ((3.5, 5), (5.0, 16))
 
 
 class NightSettings(Settings):
-    """Settings of the night."""
-
     stars: Factor = 1.0
     """Factor on the number of stars."""
     moon: Factor = 1.0

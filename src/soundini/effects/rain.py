@@ -1,7 +1,5 @@
 """Rain: a grey sky, wet ground, and drops."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from soundini.config.recipe import DriftConfig
@@ -17,8 +15,6 @@ DROPS = (
 
 
 class RainSettings(Settings):
-    """Settings of rain."""
-
     density: Factor = 1.0
     """Factor on the number of drops."""
     size: Size = 1.0

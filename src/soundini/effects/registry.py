@@ -1,7 +1,5 @@
 """All effects: the built-in ones, those of installed packages, and those that a program registers."""
 
-from __future__ import annotations
-
 import pkgutil
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """A river: it crosses the low ground, wets its banks and breaks over hidden stones."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2
@@ -74,8 +72,6 @@ STREAKS = (1.1, 0.04)  # and of a streak of foam
 
 
 class RiverSettings(Settings):
-    """Settings of a river."""
-
     size: Size = 1.0
     """Factor on the width of the river."""
     color: Color = WATER

@@ -4,8 +4,6 @@ Its surface has real heights. Fields are computed on a plane first, and then eac
 As in :mod:`soundini.kit.water`, ``[H, w]`` is a field with every :attr:`soundini.scene.layers.Layers.step`-th column.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 
@@ -79,8 +77,6 @@ DROPS = (Particles("spray", 4, 1.5, 0.55, speed=0.6), Particles("drops", 15, 3, 
 
 
 class SeaSettings(Settings):
-    """Settings of the sea."""
-
     size: Size = 1.0
     """Factor on the height of the waves."""
     color: Color = WATER

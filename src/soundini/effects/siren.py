@@ -1,7 +1,5 @@
 """Siren: the red and the blue light of beacons sweep over the scene."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated
 
@@ -28,8 +26,6 @@ LAMP_ROW = 0.3  # frame heights
 
 
 class SirenSettings(Settings):
-    """Settings of a siren."""
-
     color: Color = "#ff0a14"
     """Colour of the left beacon."""
     second_color: Color = "#0a3cff"

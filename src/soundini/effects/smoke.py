@@ -1,7 +1,5 @@
 """Smoke: banks of fog that thicken with distance, or a plume that rises from a region."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 
@@ -45,8 +43,6 @@ KEPT = 0.995  # fraction of a plume that rises from one row of its grid to the n
 
 
 class SmokeSettings(Settings):
-    """Settings of smoke."""
-
     size: Size = 1.0
     """Factor on the height of banks of fog, and on the width of smoke that rises from a point."""
     color: Color = "#e6eaef"

@@ -1,7 +1,5 @@
 """Snow: flakes in gusts, over ground that turns white."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from soundini.config.recipe import DriftConfig
@@ -33,8 +31,6 @@ FLAKES = (
 
 
 class SnowSettings(Settings):
-    """Settings of snow."""
-
     density: Factor = 1.0
     """Factor on the number of flakes."""
     size: Size = 1.0

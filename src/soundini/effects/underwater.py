@@ -1,7 +1,5 @@
 """Underwater: far things fade into the deep, and light from above wanders over near ones."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 
@@ -50,8 +48,6 @@ BUBBLE_RADIUS = (1.5, 2.4, 12.0)  # the smallest, the mean excess over it, and t
 
 
 class UnderwaterSettings(Settings):
-    """Settings of a scene under water."""
-
     color: Color = WATER
     """Colour of the water."""
     density: Factor = 1.0

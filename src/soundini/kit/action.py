@@ -1,7 +1,5 @@
 """Where a hit lands in a shot, and how hard. Rows and columns are in frame heights."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The canvas that an effect draws on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 

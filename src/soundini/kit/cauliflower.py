@@ -1,7 +1,5 @@
 """The fine shape of smoke and fireballs: round heads upon heads, as a tile that repeats."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import cv2

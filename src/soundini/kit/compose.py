@@ -1,7 +1,5 @@
 """Draw several effects into one picture."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Evening and night: a dark scene under a dark sky, with stars and a moon."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The declaration of an effect."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

@@ -1,7 +1,5 @@
 """Light as a camera records it. Linear light is the square of a picture's values, and 1 is white."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import ArrayLike

@@ -1,7 +1,5 @@
 """Flames and their sparks, from the film of one simulated flame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Flashes, as criterion 2.3.1 of WCAG 2.2 defines them: two opposite changes of the relative luminance of a large area."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

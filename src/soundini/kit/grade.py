@@ -1,7 +1,5 @@
 """The colour grade of a scene whose daylight changes."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Coloured light that falls on the scene, and the glow around its sources."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """Light that comes from somewhere: lightning, shafts, caustics, and a low sun."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

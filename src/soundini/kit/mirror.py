@@ -1,7 +1,5 @@
 """The image that level water shows of what stands on it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

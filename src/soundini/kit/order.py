@@ -1,7 +1,5 @@
 """Effects combine as light does: what covers is darkened with the scene, what shines is not, and the camera films it all."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal, Protocol, get_args
 

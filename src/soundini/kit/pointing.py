@@ -1,7 +1,5 @@
 """The place that the user has chosen for an effect."""
 
-from __future__ import annotations
-
 from soundini.kit.scene import Scene
 
 

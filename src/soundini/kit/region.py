@@ -1,7 +1,5 @@
 """A chosen region: what it says of the scene, and how an effect fades out towards its edge."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal

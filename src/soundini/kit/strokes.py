@@ -1,7 +1,5 @@
 """Thin lines that shine: trails of sparks and electric arcs. Points are complex numbers: column + i row."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.typing import ArrayLike

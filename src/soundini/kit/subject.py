@@ -4,8 +4,6 @@ An outline from the parser is a few pixels off and loses arms, and light that en
 the light is a wide pool, and the other half fades out inside the outline.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

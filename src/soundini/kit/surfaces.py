@@ -1,9 +1,5 @@
 """What weather does to surfaces: wet ground, and snow that settles."""
 
-from __future__ import annotations
-
-from collections.abc import Callable
-
 import cv2
 import numpy as np
 
@@ -55,36 +51,22 @@ def wet_ground(picture: np.ndarray, scene: Scene, amount: float, rings: bool) ->
     far = 1 - cv2.resize(near, (1, size[1]))
     gloss = (amount * (smooth * (GLOSS + FAR_GLOSS * far) + PUDDLE_GLOSS * puddle)).clip(0, 1)
     trusted = shrink(1 - blur(doubted, 0.8), size)
-    if (wet := _enlarged_part(scene, level > TRACE)) is not None:
-        rows, enlarge = wet
-        part, ground, mirror = picture[rows], ground[rows], None
-        if float((gloss * level).max()) > 0.01:
-            mirror = enlarge(scale(_mirror_image(shrink(picture, size), level), trusted * gloss))
-        kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
-        lost = enlarge(trusted * (1 - kept))
-        for box in patches(ground, TRACE):
-            scale(part[box], 1 - ground[box] * lost[box], out=part[box])
-            if mirror is not None:
-                add_scaled(part[box], mirror[box], ground[box])
+    mirror = None
+    if float((gloss * level).max()) > 0.01:
+        mirror = scene.enlarged(scale(_mirror_image(shrink(picture, size), level), trusted * gloss))
+    kept = (1 - min(amount, 2) * (WET_DARK + PUDDLE_DARK * puddle)) * (1 - gloss)
+    lost = scene.enlarged(trusted * (1 - kept))
+    for box in patches(ground, TRACE):
+        scale(picture[box], 1 - ground[box] * lost[box], out=picture[box])
+        if mirror is not None:
+            add_scaled(picture[box], mirror[box], ground[box])
     if rings:
         pools = 0.3 * puddle * level
         if _has_water(scene):
             pools += 0.5 * shrink(scene.layers.of("water"), size)
-        if (wet := _enlarged_part(scene, pools > 0.01)) is not None:
-            rows, enlarge = wet
-            particles.ripple_rings(picture[rows], scene, amount, enlarge(pools))
-
-
-def _enlarged_part(
-    scene: Scene, is_needed: np.ndarray
-) -> tuple[slice, Callable[[np.ndarray], np.ndarray]] | None:
-    """Return the rows of the picture from the first that a small field marks, and what enlarges such fields to these rows."""
-    if (box := box_above(is_needed, 0, margin=2)) is None:
-        return None
-    height, width = scene.size
-    top = box[0].start
-    first = round(top * height / len(is_needed))
-    return np.s_[first:], lambda field: cv2.resize(field[top:], (width, height - first))
+        if box := box_above(pools, 0.01, margin=2):
+            first = box[0].start * scene.size[0] // len(pools)
+            particles.ripple_rings(picture[first:], scene, amount, scene.enlarged(pools)[first:])
 
 
 def _doubted(scene: Scene) -> np.ndarray:

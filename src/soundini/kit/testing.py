@@ -1,7 +1,5 @@
 """The contract of every effect, for the tests of built-in effects and of plug-ins alike."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -168,7 +166,6 @@ def detailed_picture() -> np.ndarray:
 
 
 def _largest_settings(effect: Effect) -> dict[str, Any]:
-    """Return the maximum of each setting that has one."""
     schemas = effect.settings.model_json_schema()["properties"]
     return {name: schema["maximum"] for name, schema in schemas.items() if "maximum" in schema}
 

@@ -1,7 +1,5 @@
 """The one thing that the user has chosen for an effect."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

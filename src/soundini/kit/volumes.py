@@ -1,7 +1,5 @@
 """What fills the air: fog that thickens with distance, clouds, and smoke."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

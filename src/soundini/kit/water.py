@@ -5,8 +5,6 @@ Waves and reflections are wider than high, so they are computed at every second 
 ``[R, w]`` goes on below the picture, because waves can rise into it from there.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2

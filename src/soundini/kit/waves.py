@@ -3,8 +3,6 @@
 Each is a square tile that repeats without seams, ``[..., TILE, TILE]``. :func:`project_tile` repeats it over a level surface.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import cv2

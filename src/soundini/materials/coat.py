@@ -1,7 +1,5 @@
 """Put shaded things into their frames: the front at which a material spreads, ripples, and the light that falls around it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 A ready material names its finish. Other words get the one whose phrases, which a language model wrote, CLIP finds nearest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -64,7 +64,6 @@ class Painting:
         return replace(self, course=self.course[frames], is_continuous=neighbours)
 
     def needs_mattes(self, cues: Cues, is_masked: np.ndarray) -> np.ndarray:
-        """Return whether it reads the mattes of each frame."""
         is_read = is_masked & self._is_followed()
         if not self.is_continuous:
             return is_read

@@ -3,8 +3,6 @@
 Tables are ``float32 [C, h, w]``. Those that repeat are closed: their first row and column stand again at the end.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from functools import cache, lru_cache

@@ -1,7 +1,5 @@
 """Plan the painting of the materials that come with soundini."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

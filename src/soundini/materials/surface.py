@@ -3,8 +3,6 @@
 A solid takes the shapes of what it covers. Water hides them, lets figures wade and mirrors them, and a sky darkens the land.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The placement of one sound's edit in each shot: its camera, plane, sites and occluders."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property

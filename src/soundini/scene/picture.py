@@ -1,7 +1,5 @@
 """What was done to a shot after it was filmed: black bars, fades, and the loss of its colours."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import product
 

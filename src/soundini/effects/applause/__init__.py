@@ -1,7 +1,5 @@
 """Applause: confetti behind and in front of people, and the flashes of cameras."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import numpy as np
@@ -26,8 +24,6 @@ LIGHTING_CAMERA = 4  # only every fourth is near enough to light the scene, whic
 
 
 class ApplauseSettings(Settings):
-    """Settings of applause."""
-
     colors: Literal["party", "gold", "silver", "pink"] = "party"
     """Colours of the confetti."""
     density: Factor = 1.0

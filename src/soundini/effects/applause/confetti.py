@@ -1,7 +1,5 @@
 """Confetti that tumbles down and lands."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Birds: a flock crosses the morning sky, and more start up at loud calls."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from soundini.effects.birds.flock import draw_birds
@@ -36,8 +34,6 @@ STARTLED_SECONDS = 2.5
 
 
 class BirdSettings(Settings):
-    """Settings of birds."""
-
     density: Factor = 1.0
     """Factor on the number of birds."""
     size: Size = 1.0

@@ -1,7 +1,5 @@
 """Birds in flight, seen from the side and a little from below."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from soundini.kit.fragments import Sheet

@@ -1,7 +1,5 @@
 """Explosion: a burst from the ground that blinds, lights the scene, throws burning pieces and cools to smoke."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2
@@ -50,8 +48,6 @@ PIECES = (40, 260)  # that are thrown at the smallest and at the full amount
 
 
 class ExplosionSettings(Settings):
-    """Settings of an explosion."""
-
     size: Size = 1.0
     """Factor on the size of the fireball."""
     color: Color = FIRE

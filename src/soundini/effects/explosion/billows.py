@@ -1,7 +1,5 @@
 """The cloud of an explosion: billows of fire and smoke in space, and what is seen of them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

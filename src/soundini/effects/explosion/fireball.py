@@ -1,7 +1,5 @@
 """The picture of a burst: its coarse billows with fine ones on them, glowing in linear light."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

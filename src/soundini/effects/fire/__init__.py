@@ -1,7 +1,5 @@
 """Fire: flames on what burns in the scene, with their light, sparks and smoke."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import cv2
@@ -69,8 +67,6 @@ PLACED_WIDTH = 0.7  # relative to that height
 
 
 class FireSettings(Settings):
-    """Settings of fire."""
-
     size: Size = 1.0
     """Factor on the height of the flames."""
     color: Color = FIRE
@@ -256,7 +252,6 @@ def mirrored_heat(scene: Scene, flames: Flames, heat: np.ndarray) -> np.ndarray:
 
 
 def is_on_vehicle(scene: Scene) -> bool:
-    """Return whether a vehicle burns."""
     return not (scene.has_region or scene.thing) and scene.sites["vehicle"] is not None
 
 
@@ -279,7 +274,6 @@ def flames_of(scene: Scene, count: int) -> Flames:
 
 
 def _on_ground(scene: Scene, least: int) -> Flames:
-    """Return the flames of the sites on the ground."""
     height = scene.size[0]
     fires = []
     for number, site in enumerate(ground_sites(scene)):

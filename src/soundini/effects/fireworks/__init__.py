@@ -1,7 +1,5 @@
 """Fireworks: at dusk, each bang opens a shell behind the skyline."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 
@@ -51,8 +49,6 @@ HALOS = ((0.55, 4), (1.1, 26))
 
 
 class FireworksSettings(Settings):
-    """Settings of fireworks."""
-
     colors: Literal["mixed", "gold", "warm", "cold"] = "mixed"
     """Colours of the shells."""
     size: Size = 1.0

@@ -1,7 +1,5 @@
 """Shells of fireworks: stars that fly apart, slow down, sink and burn out."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Music: stage lights, a neon outline, a pulse or a glitch, on the beat and in the colours of the harmony."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import Literal
@@ -36,8 +34,6 @@ MOVES = {"lights": (0.022, 0), "neon": (0.022, 0), "pulse": (0.1, 11), "glitch":
 
 
 class MusicSettings(Settings):
-    """Settings of the effect for music."""
-
     style: Literal["auto", "lights", "neon", "pulse", "glitch"] = "auto"
     """Stage lights, a neon outline, a pulse or a glitch; ``auto`` chooses by drums and bass, or neon for an object."""
     palette: Literal["auto", "club", "violet", "sunset", "gold", "aurora", "ice"] = "auto"

@@ -1,7 +1,5 @@
 """What a lens or a broken signal does to the whole picture: zooms, colour fringes and tears."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Neon: the outlines of figures as glowing tubes, with trails that fly off them to the music."""
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -1,7 +1,5 @@
 """Stage lights: beams that sweep through haze to the music, and pool on the ground."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

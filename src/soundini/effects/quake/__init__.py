@@ -1,7 +1,5 @@
 """Quake: the camera shakes, dust and rubble fall, and the ground cracks."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 
@@ -32,8 +30,6 @@ GRIT = (Particles("grit", 17, 2.5, 0.55, speed=0.6, opacity=0.6, hidden=0.6),)
 
 
 class QuakeSettings(Settings):
-    """Settings of an earthquake."""
-
     shake: Factor = 1.0
     """How hard the camera shakes. Under a mask it does not."""
     cracks: Factor = 1.0

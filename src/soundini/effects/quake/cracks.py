@@ -1,7 +1,5 @@
 """Cracks in the ground and in walls. Points are complex numbers: right + i away, or right + i down."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Dust and rubble: they pour from spouts above the picture, and the dust billows up below. Points are column + i row."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

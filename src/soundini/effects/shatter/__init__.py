@@ -1,7 +1,5 @@
 """Shatter: the picture cracks like a pane of glass, and its shards fall."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from soundini.base.seeds import Draws
@@ -20,8 +18,6 @@ OVER = 2.5  # seconds after which all shards have fallen
 
 
 class ShatterSettings(Settings):
-    """Settings of breaking glass."""
-
     size: Size = 1.0
     """Factor on the size of the shards."""
     refraction: Factor = 1.0

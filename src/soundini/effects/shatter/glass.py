@@ -1,7 +1,5 @@
 """A pane of glass that breaks into shards. Points are complex numbers: column + i row."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

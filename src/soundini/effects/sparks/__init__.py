@@ -1,7 +1,5 @@
 """Sparks: showers that bounce off the ground, and electric arcs along outlines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2
@@ -24,8 +22,6 @@ THICK = 0.04  # and of those that pass close to the camera
 
 
 class SparksSettings(Settings):
-    """Settings of sparks."""
-
     density: Factor = 1.0
     """Factor on the number of sparks."""
     color: Color = "#ff9a38"

@@ -1,7 +1,5 @@
 """Sparks that fly in arcs and bounce off the ground. Points are complex numbers: column + i row."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from soundini.kit.scene import Scene

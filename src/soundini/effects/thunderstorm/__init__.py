@@ -1,7 +1,5 @@
 """Thunderstorm: heavy clouds, driven rain, and a bolt of lightning with every clap."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2
@@ -66,8 +64,6 @@ UNSEEN_FLASH = 0.02  # brightness below which a strike is over
 
 
 class StormSettings(Settings):
-    """Settings of a thunderstorm."""
-
     size: Size = 1.0
     """Factor on the width of the bolts and of their branches."""
     density: Factor = 1.0

@@ -1,7 +1,5 @@
 """Bolts of lightning. Points are column + i row."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

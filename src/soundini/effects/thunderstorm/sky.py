@@ -1,7 +1,5 @@
 """The sky of a storm: banks of black clouds over a blazing horizon. Lightning lights them from behind."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,18 +1,13 @@
 """A synthetic sound for each built-in effect, for people who have no recording at hand."""
 
-from collections.abc import Sequence
-from typing import Protocol
+from collections.abc import Callable, Sequence
+from inspect import signature
 
 from soundini.media.sound import Sound, fit_sound
 from soundini.media.synthetic import ambiences, hits, sounds
 from soundini.media.synthetic.music import music
 
-
-class Synthesiser(Protocol):
-    def __call__(self, seconds: float, *, seed: int = 0) -> Sound: ...
-
-
-SYNTHETIC: dict[str, Synthesiser] = {
+SYNTHETIC: dict[str, Callable[..., Sound]] = {
     "fire": sounds.crackle,
     "explosion": hits.explosion,
     "thunderstorm": sounds.thunder,
@@ -36,25 +31,16 @@ SYNTHETIC: dict[str, Synthesiser] = {
 }
 
 
-_HITTING = {
-    "explosion": hits.explosion,
-    "thunderstorm": sounds.thunder,
-    "fireworks": ambiences.fireworks,
-    "impact": hits.impact,
-    "music": music,
-    "shatter": hits.shatter,
-}
 _LONGEST = 30.0
 """Seconds after which a sound without hits repeats."""
 
 
 def sound_of(effect: str, seconds: float, times: Sequence[float], seed: int) -> Sound:
     """Synthesise the sound of an effect. If it is one that hits, it does so at some seconds."""
-    if effect in _HITTING:
-        return _HITTING[effect](max(seconds, 1.0), seed, times)
-    return fit_sound(
-        SYNTHETIC[effect](min(max(seconds, 1.0), _LONGEST), seed=seed), seconds, loop=True
-    )
+    synthesise, length = SYNTHETIC[effect], max(seconds, 1.0)
+    if "hits" in signature(synthesise).parameters:
+        return synthesise(length, seed=seed, hits=times)
+    return fit_sound(synthesise(min(length, _LONGEST), seed=seed), seconds, loop=True)
 
 
 def file_name(effect: str) -> str:

@@ -63,8 +63,8 @@ SHOTS = (
         "01_dog.mp4",
         "waves.ogg",
         2,
-        "Waves swell and die\n(the paper's method)",
-        "--region ground --keep 0.35,0.52,0.2,0.25 --models paper-small",
+        "Waves swell and die\n(sampled, then composited)",
+        "--region ground --keep animal --models paper-small",
         shown=4,
         swells=True,
     ),
@@ -72,7 +72,7 @@ SHOTS = (
         "05_default_juggle.mp4",
         "Kevin_MacLeod_-_Vibe_Ace.ogg",
         14,
-        "Flames burn to a song\n(an effect)",
+        "Flames burn to a song\n(drawn by --effect fire)",
         "--effect fire",
         start=4,
     ),
@@ -110,6 +110,7 @@ def edit(shot: Shot, sound: Sound, media: Path, folder: Path) -> tuple[Path, Pat
         write_excerpt(media / shot.clip, shot.start, source)
         write_wav(take, sound)
         command = [sys.executable, "-m", "soundini", "edit", str(source), "--sound", str(take)]
+        command += ["--end", str(shot.shown * FRAME_RATE)]
         subprocess.run([*command, *shot.options.split(), "-o", str(edited)], check=True)
     return source, edited
 

@@ -254,7 +254,7 @@ def canvases(looks: Looks) -> None:
             edited = editor(frames, sound, region=region, frame_rate=rate, recipe=recipe).frames
         picture = (127.5 * (save.call_args_list[0].args[0].result[0] + 1)).astype(np.uint8)
         padded = ImageOps.pad(
-            Image.fromarray(picture.transpose(1, 2, 0)), (640, 360), color="white"
+            Image.fromarray(picture.transpose(1, 2, 0)), (640, 360), color="white", centering=(0, 0)
         )
         tiles.append((f"the sampled {canvas}", np.asarray(padded)))
         tiles += [("a quiet frame", edited[2]), ("a loud frame", edited[-1])]

@@ -4,8 +4,26 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 
+def best_path(gains: np.ndarray, costs: np.ndarray) -> np.ndarray:
+    """Return the states with the largest total gain (Viterbi).
+
+    Shape:
+        ``gains``: ``[steps, states]``; ``costs``: ``[to, from]``; returns ``[steps]``.
+    """
+    total = gains[0]
+    sources = np.zeros(gains.shape, np.int16)
+    for step in range(1, len(gains)):
+        ways = total - costs
+        sources[step] = ways.argmax(1)
+        total = ways.max(1) + gains[step]
+    path = [int(total.argmax())]
+    for source in sources[:0:-1]:
+        path.append(int(source[path[-1]]))
+    return np.array(path[::-1])
+
+
 def segment_steps(log_shares: np.ndarray, penalty: float) -> list[int]:
-    """Cut a sound where its class changes (Viterbi algorithm).
+    """Cut a sound where its class changes.
 
     Args:
         log_shares: log probability of each class in a short window around each step. A constant may be added to each step.
@@ -14,19 +32,8 @@ def segment_steps(log_shares: np.ndarray, penalty: float) -> list[int]:
     Shape:
         ``log_shares``: ``[steps, classes]``; returns the first step of each segment, beginning with 0.
     """
-    score = log_shares[0].astype(np.float64)
-    classes = np.arange(len(score))
-    predecessors = []
-    for row in log_shares[1:]:
-        best = score.argmax()
-        after_change = score[best] - penalty
-        predecessors.append(np.where(score >= after_change, classes, best))
-        score = np.maximum(score, after_change) + row
-    path = [score.argmax()]
-    for predecessor in reversed(predecessors):
-        path.append(predecessor[path[-1]])
-    path.reverse()
-    return [0, *(i for i in range(1, len(path)) if path[i] != path[i - 1])]
+    path = best_path(log_shares, penalty * (1 - np.eye(log_shares.shape[1])))
+    return [0, *(np.flatnonzero(np.diff(path)) + 1).tolist()]
 
 
 def sharpen(features: np.ndarray, segments: list[int], reach: int) -> list[int]:

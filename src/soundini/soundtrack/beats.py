@@ -3,6 +3,8 @@
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
+from soundini.hearing.segments import best_path
+
 RATE = 100
 """Values of an onset curve in a second."""
 
@@ -45,24 +47,6 @@ def span_means(values: np.ndarray, starts: np.ndarray, stops: np.ndarray) -> np.
     sums = np.concatenate([np.zeros_like(values[:1]), np.cumsum(values, 0, dtype=float)])
     starts, stops = (np.clip(ends, 0, len(values)).astype(int) for ends in (starts, stops))
     return ((sums[stops] - sums[starts]).T / np.maximum(stops - starts, 1)).T
-
-
-def best_path(gains: np.ndarray, costs: np.ndarray) -> np.ndarray:
-    """Return the states with the largest total gain (Viterbi).
-
-    Shape:
-        ``gains``: ``[steps, states]``; ``costs``: ``[to, from]``; returns ``[steps]``.
-    """
-    total = gains[0]
-    sources = np.zeros(gains.shape, np.int16)
-    for step in range(1, len(gains)):
-        ways = total - costs
-        sources[step] = ways.argmax(1)
-        total = ways.max(1) + gains[step]
-    path = [int(total.argmax())]
-    for source in sources[:0:-1]:
-        path.append(int(source[path[-1]]))
-    return np.array(path[::-1])
 
 
 def _repeats(rises: np.ndarray) -> np.ndarray:

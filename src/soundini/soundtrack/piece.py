@@ -8,7 +8,8 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from soundini.hearing.mel import MelConfig, mel_filterbank, mel_spectrogram
-from soundini.soundtrack.beats import RATE, best_path, find_beats, moving_mean, span_means
+from soundini.hearing.segments import best_path
+from soundini.soundtrack.beats import RATE, find_beats, moving_mean, span_means
 
 SAMPLE_RATE = 16_000
 SPECTRUM = MelConfig(SAMPLE_RATE, 768, SAMPLE_RATE // RATE, 48, 20.0, 8000.0, "htk", None)

@@ -52,6 +52,8 @@ NEW = (
 )
 WATERY = {"Drip", "Pour", "Toilet flush", "Splash, splatter", "Boiling", "Whale vocalization"}
 """Classes that are sampled, but are not unrelated to water."""
+VOICES = 4
+"""Voices that are laid over each recording in turn. With one, the figure moves by eight points with the order of the files."""
 
 Judge = Callable[[Clip], str]
 
@@ -236,7 +238,7 @@ def main() -> None:
     clips = [clip for clip in clips if clip.split == args.split and clip.labels]
     judges = {str(path): tagger_judge(path) for path in args.weights}
     judges |= {str(folder): joint_judge(folder) for folder in args.joint}
-    others = {"YAMNet": teacher_judge}
+    others: dict[str, Judge] = {"YAMNet": teacher_judge}
     if args.listener:
         origins = {clip.origin for clip in clips}
         sources = [each for each in read_sources(args.sources) if each.repository in origins]
@@ -244,8 +246,13 @@ def main() -> None:
     figures = Figures(judges | others, clips)
     speech = figures.of([NO_EFFECT])
     kinds = figures.of(KINDS) if speech else []
-    mixed = Figures(judges, [talked_over(c, speech[i % len(speech)]) for i, c in enumerate(kinds)])
-    mixed.right = dict(zip(mixed.right, map(figures.right.__getitem__, kinds), strict=True))
+    mixtures = {
+        talked_over(clip, speech[(i + turn * len(speech) // VOICES) % len(speech)]): clip
+        for i, clip in enumerate(kinds)
+        for turn in range(VOICES)
+    }
+    mixed = Figures(judges, list(mixtures))
+    mixed.right = {mixture: figures.right[clip] for mixture, clip in mixtures.items()}
     claps = [clip for clip, right in figures.right.items() if right == ["thunderstorm"]]
     rains = [clip for clip, right in figures.right.items() if right == ["rain"]]
     storms = Figures(judges, list(map(with_clap, rains, cycle(claps))))

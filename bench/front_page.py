@@ -64,7 +64,7 @@ SHOTS = (
         "waves.ogg",
         2,
         "Waves swell and die\n(sampled, then composited)",
-        "--region ground --keep animal --models paper-small",
+        "--region ground --keep 0.35,0.52,0.2,0.25 --models paper-small",
         shown=4,
         swells=True,
     ),

@@ -175,9 +175,10 @@ class Graph:
         return self._layer("Reshape", [x.name, shape], width)
 
     def concat(self, values: Sequence[Value]) -> Value:
-        """Add the channels of some tokens side by side."""
+        """Add the channels of some values side by side."""
         channels = sum(value.channels for value in values)
-        return self._layer("Concat", [value.name for value in values], channels, axis=2)
+        axis = 2 if self._tokens else 1
+        return self._layer("Concat", [value.name for value in values], channels, axis=axis)
 
     def add(self, x: Value, y: Value) -> Value:
         """Add the sum of two values of the same shape."""
@@ -200,14 +201,14 @@ class Graph:
             "Resize", inputs, x.channels, mode="linear", coordinate_transformation_mode="half_pixel"
         )
 
-    def onnx(self, output: Value) -> bytes:
+    def onnx(self, *outputs: Value) -> bytes:
         """Serialise the graph as an ONNX model."""
         graph = _message(
             *((1, node) for node in self._nodes),
             (2, "soundini"),
             *((5, constant) for constant in self._constants),
             (11, self._value_info(self.input)),
-            (12, self._value_info(output)),
+            *((12, self._value_info(output)) for output in outputs),
         )
         return _message((1, _IR_VERSION), (7, graph), (8, _message((2, _OPSET))))
 
@@ -245,17 +246,22 @@ class Graph:
 class Network:
     """A finished graph. Threads may share it: their calls take turns."""
 
-    def __init__(self, graph: Graph, output: Value) -> None:
-        self._net = cv2.dnn.readNetFromONNX(np.frombuffer(graph.onnx(output), np.uint8))
+    def __init__(self, graph: Graph, *outputs: Value) -> None:
+        self._net = cv2.dnn.readNetFromONNX(np.frombuffer(graph.onnx(*outputs), np.uint8))
+        self._names = [output.name for output in outputs]
         self._lock = threading.Lock()
 
     def __call__(self, image: np.ndarray) -> np.ndarray:
-        """Compute the output: ``[C, H, W]`` -> ``float32 [C', H', W']``, or for tokens ``[N, C]`` -> ``[N, C']``."""
+        """Compute the first output: ``[C, H, W]`` -> ``float32 [C', H', W']``, or for tokens ``[N, C]`` -> ``[N, C']``."""
+        return self.run(image)[0]
+
+    def run(self, image: np.ndarray) -> list[np.ndarray]:
+        """Compute all outputs."""
         # A plain array of three dimensions would be taken for a picture with channels.
         batch = cv2.Mat(np.ascontiguousarray(image[None], np.float32), wrap_channels=False)
         with self._lock:
             self._net.setInput(batch)
-            return self._net.forward()[0].copy()
+            return [output[0].copy() for output in self._net.forward(self._names)]
 
 
 def softmax(logits: np.ndarray, axis: int) -> np.ndarray:
@@ -266,6 +272,15 @@ def softmax(logits: np.ndarray, axis: int) -> np.ndarray:
 
 def log_softmax(logits: np.ndarray, axis: int) -> np.ndarray:
     return logits - np.logaddexp.reduce(logits, axis, keepdims=True)
+
+
+def sigmoid(logits: np.ndarray) -> np.ndarray:
+    return 0.5 + 0.5 * np.tanh(logits / 2)
+
+
+def logit(probability: np.ndarray, doubt: float) -> np.ndarray:
+    """Invert :func:`sigmoid`. The doubt is added to the probability and to its complement, and so bounds the result."""
+    return np.log((probability + doubt) / (1 - probability + doubt))
 
 
 def _attribute(name: str, value: _Attribute) -> bytes:

@@ -75,8 +75,8 @@ class FigureTracker:
             found.append(Figure(known, alpha, self._feet[known]))
         self._recency *= REMEMBERED
         for figure in found:
-            self._ids[figure.alpha > 0] = figure.id
-            self._recency[figure.alpha > 0] = 1
+            inside = figure.alpha > 0
+            self._ids[inside], self._recency[inside] = figure.id, 1
         return tuple(found)
 
     def _known(self, inside: np.ndarray, taken: list[int]) -> int:

@@ -1,20 +1,27 @@
 """Mattes by the large parser, which looks at each shot before it parses a frame."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
 
 import numpy as np
 
+from soundini.base.dnn import logit
+from soundini.base.resize import shrink
+from soundini.scene.crops import AdaptedParser, crop_figures, paste_logits, surround
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage
 from soundini.scene.large_parser import LargeParser
-from soundini.scene.mattes import KEYFRAME_STEP, Mattes, ParsedMattes
+from soundini.scene.mattes import KEYFRAME_STEP, Correct, Frame, Mattes, ParsedMattes
+from soundini.scene.parts import FOREGROUND, total_share, with_front
+from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
 from soundini.scene.store import StoredClip
 
 GLIMPSES = 3
 """Pictures of a shot by which the large parser decides, at most."""
+LARGE_CROP = 120
+"""Side of a crop, in cells, below which the whole frame counts less and less. It shows small figures as blobs."""
 
 
 class FineMattes:
@@ -30,7 +37,7 @@ class FineMattes:
         self._source = lru_cache(2)(self._new_source)
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
-        return self._source(None).parts(picture)
+        return self._source(None, is_rough=True).parts(picture)
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
@@ -39,7 +46,60 @@ class FineMattes:
         is_one_picture = self._footage.is_still or len(shot) <= KEYFRAME_STEP
         return self._source(None if is_one_picture else shot).follow(pictures, first, tracker)
 
-    def _new_source(self, shot: ShotFootage | None) -> ParsedMattes:
+    def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> ParsedMattes:
         glimpses = [shot.picture(frame) for frame in shot.glimpses(GLIMPSES)] if shot else []
-        parser = LargeParser(self.parser, glimpses)
-        return ParsedMattes(parser, self._video and StoredClip(self._video, parser.fingerprint))
+        parser = LargeParser(self.parser, glimpses, is_rough=is_rough)
+        return CroppingMattes(parser, self._video and StoredClip(self._video, parser.fingerprint))
+
+
+class CroppingMattes(ParsedMattes[LargeParser]):
+    """Parses half as many keyframes, and crops around their figures. Between them, it parses only crops."""
+
+    step = 2 * KEYFRAME_STEP
+    agreement = 0.85
+    least_gap = 1
+
+    def keyframe(self, frame: Frame, before: Carried | None = None) -> np.ndarray:
+        front = _front(self.parse(frame))
+        carried = _front(before.matte) if before else front
+
+        def refine() -> np.ndarray:
+            suspected = front * (1 + 5 * surround(carried))  # faint, but where a figure was
+            crops = crop_figures(suspected, frame.source, self.parser.small)
+            crops = [crop for crop in crops if crop.area < front.size / 2]  # others show no more
+            logits = [shrink(logit(crop.front, 0.03), crop.size) for crop in crops]
+            for number, (crop, own) in enumerate(zip(crops, logits, strict=True)):
+                own += min(1, crop.area**0.5 / LARGE_CROP) * logit(front[crop.cells], 0.005)
+                if number < 2:
+                    own += shrink(self.parser.figure_logits(crop.picture), crop.size)
+            return paste_logits(front, crops, logits, [carried])
+
+        refined = self.once([frame.picture, np.array(frame.source.shape), carried], refine)
+        return with_front(super().keyframe(frame, before), refined)
+
+    def corrector(self, *ends: tuple[Frame, np.ndarray]) -> Correct:
+        known = [_front(parts) for _, parts in ends]
+        adapted = AdaptedParser(
+            (crop, front)
+            for (frame, _), front in zip(ends, known, strict=True)
+            for crop in crop_figures(front, frame.source, self.parser.small)
+        )
+
+        def correct(frame: Frame, mixed: np.ndarray, guesses: Sequence[Carried]) -> np.ndarray:
+            front = _front(mixed)
+
+            def refine() -> np.ndarray:
+                crops = crop_figures(1.5 * front, frame.source, self.parser.small)
+                # The flow loses limbs, so it says nothing against what is beside a figure.
+                prior = logit(np.maximum(front, surround(front) / 2), 0.02) / 2
+                logits = [adapted(crop) + prior[crop.cells] for crop in crops]
+                return paste_logits(front, crops, logits, [_front(x.matte) for x in guesses])
+
+            inputs = [frame.picture, np.array(frame.source.shape), front, *known]
+            return with_front(mixed, self.once(inputs, refine))
+
+        return correct
+
+
+def _front(parts: np.ndarray) -> np.ndarray:
+    return total_share(parts, *FOREGROUND)

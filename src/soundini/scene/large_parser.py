@@ -10,7 +10,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from soundini.base.dnn import softmax
+from soundini.base.dnn import logit, softmax
 from soundini.base.files import file_hash
 from soundini.base.pixels import smoothstep
 from soundini.base.resize import shrink
@@ -18,7 +18,14 @@ from soundini.media.file_cache import once_per_file
 from soundini.models.config import embedded_folder
 from soundini.models.store import LARGE_PARSER, converted_file
 from soundini.scene.figures import SMALLEST, pieces
-from soundini.scene.large_network import CLASSES, IS_FIGURE, Backbone, LargeNetwork, Patches
+from soundini.scene.large_network import (
+    CLASSES,
+    IS_FIGURE,
+    PATCHES,
+    Backbone,
+    LargeNetwork,
+    Patches,
+)
 from soundini.scene.parser import Parser, input_size
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
 
@@ -28,6 +35,8 @@ GROUND, PERSON, OTHER, TABLE, PORTABLE = map(
 HEAD_FILE = embedded_folder().with_name("large_parser.safetensors")
 
 INPUT_PIXELS = 512 * 288
+FEW_PATCHES = 256
+"""Patches of a crop, and of a picture that only has to say what a shot shows. They take a third of the time."""
 OUTLINE_WEIGHT = 0.7
 DOUBT = 0.05
 """Added to the small parser's probabilities. So its logit is bounded, and decides only where DINOv2 is unsure: along outlines."""
@@ -52,13 +61,22 @@ class LargeParser(Parser):
 
     Args:
         glimpses: some pictures of the shot, by which it decides once for all frames. Without any, each decides for itself.
+        is_rough: whether pictures get :data:`FEW_PATCHES`.
     """
 
-    def __init__(self, small: Parser, glimpses: Sequence[np.ndarray] = ()) -> None:
-        self._small = small
+    def __init__(
+        self, small: Parser, glimpses: Sequence[np.ndarray] = (), *, is_rough: bool = False
+    ) -> None:
+        self.small = small
         self._glimpses = glimpses
+        self._patches = FEW_PATCHES if is_rough else PATCHES
         self._weights = converted_file(LARGE_PARSER)
-        made_of = small.fingerprint, file_hash(HEAD_FILE), self._weights.stat().st_size
+        made_of = (
+            small.fingerprint,
+            file_hash(HEAD_FILE),
+            self._weights.stat().st_size,
+            self._patches,
+        )
         digest = hashlib.blake2b(repr(made_of).encode(), digest_size=12)
         for picture in glimpses:
             digest.update(picture.tobytes())
@@ -69,22 +87,28 @@ class LargeParser(Parser):
 
     def parse_resized(self, picture: np.ndarray) -> np.ndarray:
         network = _network(self._weights)
-        own = network.encode(picture)
-        front = total_share(self._small.parse_resized(picture), *FOREGROUND)
+        own = network.encode(picture, self._patches)
+        front = total_share(self.small.parse_resized(picture), *FOREGROUND)
         coarse = network.logits(own, self._shot)
         logits = np.stack([cv2.resize(each, front.shape[::-1]) for each in coarse])
-        outlines = np.log((front + DOUBT) / (1 - front + DOUBT))
+        outlines = logit(front, DOUBT)
         logits[IS_FIGURE] += OUTLINE_WEIGHT * outlines
         logits[GROUND] += GROUND_BIAS - GROUND_YIELDS * np.maximum(outlines, 0)
         seen = [_with_tables(np.exp(each.logits)).argmax(0) for each in self._shot or [own]]
         areas = np.bincount(np.concatenate(seen, None), minlength=len(CLASSES))
         return as_parts(_with_tables(softmax(logits, 0)), areas / areas.sum())
 
+    def figure_logits(self, crop: np.ndarray) -> np.ndarray:
+        """Return the logit of all figures together in a crop, by DINOv2 alone."""
+        network = _network(self._weights)
+        logits = network.logits(network.encode(crop, FEW_PATCHES), None)
+        return np.logaddexp.reduce(logits[IS_FIGURE]) - np.logaddexp.reduce(logits[~IS_FIGURE])
+
     @cached_property
     def _shot(self) -> list[Patches]:
         # At this size the network knows them again when they are parsed one by one.
         pictures = (shrink(each, self.input_size(each)) for each in self._glimpses)
-        return [_network(self._weights).encode(picture) for picture in pictures]
+        return [_network(self._weights).encode(picture, FEW_PATCHES) for picture in pictures]
 
 
 def _with_tables(classes: np.ndarray) -> np.ndarray:

@@ -10,7 +10,7 @@ from functools import cache
 from itertools import islice, pairwise
 from pathlib import Path
 from threading import Lock
-from typing import Protocol, TypeVar
+from typing import Generic, Protocol, TypeVar
 
 import cv2
 import numpy as np
@@ -26,7 +26,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
-from soundini.scene.propagation import Carried, Guesses, carry, propagate
+from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
 
@@ -34,7 +34,7 @@ KEYFRAME_STEP = 6
 """Distance in frames between those that are parsed. The others are interpolated."""
 
 READ_AHEAD = 2 * KEYFRAME_STEP
-"""Most pictures that are read before the mattes of the first of them are given."""
+"""Most pictures that are read before the mattes of the first of them are given. Fine mattes read twice as many."""
 
 MAX_DIFFERENCE = 0.08
 """Difference in luminance along the optical flow, in [0, 1], at which the confidence in the flow is 0.5."""
@@ -51,15 +51,13 @@ SMALL_FIGURES = 0.2
 MEMORY = 0.55
 """Weight of the keyframe before in a keyframe's probabilities, where the flow is trusted. It bridges the parser's lapses."""
 
-AGREEMENT = 0.6
-"""Overlap of the figures that the flow carries from two keyframes to their middle, below which that is parsed too."""
-
 FEW_CELLS = 150
-"""Added to both sides of that overlap, so that specks cost no parsing."""
+"""Added to both sides of the overlap of figures, so that specks cost no parsing."""
 
-KEPT_ARRAYS = 96
-"""Parsed frames and flows between them that stay in memory, so that a region and its edit find them once without a store."""
+KEPT_BYTES = 48 * 2**20
+"""Of parsed frames and flows that stay in memory, so that a region and its edit find them once without a store."""
 
+ParserT = TypeVar("ParserT", bound=Parser)
 FrameT = TypeVar("FrameT")
 _Found = tuple[np.ndarray, np.ndarray | None]
 """The parts and the flow of :class:`Mattes`."""
@@ -152,28 +150,41 @@ class MatteSource(Protocol):
 
 
 @dataclass(frozen=True)
-class _Frame:
-    """A frame at the size of the network's input, and its luminance at the size of the output. Both are ``uint8``."""
+class Frame:
+    """A frame as it was read and at the size of the network's input, and its luminance at the size of the output; ``uint8``."""
 
+    source: np.ndarray
     picture: np.ndarray
     light: np.ndarray
 
 
-class ParsedMattes:
+Correct = Callable[[Frame, np.ndarray, Sequence[Carried]], np.ndarray]
+"""Returns the parts of a frame between keyframes, given the mix of what is carried there from both, and each of these."""
+
+
+class ParsedMattes(Generic[ParserT]):
     """The default :class:`MatteSource`, which needs no torch.
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
     their probabilities to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
+
+    Attributes:
+        agreement: overlap of the figures that are carried from two keyframes to their middle, below which that is corrected.
+        least_gap: frames that have to lie between the two for that.
     """
 
-    def __init__(self, parser: Parser, stored: StoredClip | None = None) -> None:
+    step = KEYFRAME_STEP
+    agreement = 0.6
+    least_gap = 3
+
+    def __init__(self, parser: ParserT, stored: StoredClip | None = None) -> None:
         self.parser = parser
         self._stored = stored
         self._known: dict[bytes, np.ndarray] = {}
         self._lock = Lock()
 
     def parts(self, picture: np.ndarray) -> np.ndarray:
-        return self._parse(self._frame(picture))
+        return self.parse(self._frame(picture))
 
     def follow(
         self, pictures: Iterable[np.ndarray], first: int = 0, tracker: FigureTracker | None = None
@@ -182,15 +193,20 @@ class ParsedMattes:
             figures = tracker and tracker.figures(total_share(parts, *FOREGROUND))
             yield Mattes(parts, figures, flow=flow)
 
-    def _frame(self, picture: np.ndarray) -> _Frame:
-        small = shrink(picture, self.parser.input_size(picture))
-        return _Frame(small, grey(shrink(small, self.parser.output_size(picture))))
-
-    def _parse(self, frame: _Frame) -> np.ndarray:
+    def parse(self, frame: Frame) -> np.ndarray:
         with self._lock:
-            return self._once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
+            return self.once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
 
-    def _once(self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]) -> np.ndarray:
+    def keyframe(self, frame: Frame, before: Carried | None = None) -> np.ndarray:
+        """Return the parts of a keyframe, given what is carried there from the one before."""
+        parsed = self.parse(frame)
+        return lerp(parsed, before.matte, MEMORY * before.confidence) if before else parsed
+
+    def corrector(self, *ends: tuple[Frame, np.ndarray]) -> Correct:
+        """Return what corrects the frames between two keyframes, which come with their parts."""
+        return lambda frame, _, guesses: self.keyframe(frame, guesses[0])
+
+    def once(self, inputs: Sequence[np.ndarray], compute: Callable[[], np.ndarray]) -> np.ndarray:
         """Compute an array, unless it is known for the same inputs. It is rounded to half precision either way."""
         digest = hashlib.blake2b()
         for each in inputs:
@@ -203,97 +219,88 @@ class ParsedMattes:
                 values = compute().astype(np.float16)
                 if self._stored:
                     self._stored.save(key, {"values": values})
-            self._known = dict([*self._known.items(), (key, values)][-KEPT_ARRAYS:])
+            known = [*self._known.items(), (key, values)]
+            later = np.cumsum([each.nbytes for _, each in known[::-1]])
+            self._known = dict(known[np.count_nonzero(later > KEPT_BYTES) :])
         return values.astype(np.float32)
+
+    def _frame(self, picture: np.ndarray) -> Frame:
+        small = shrink(picture, self.parser.input_size(picture))
+        return Frame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
 
     def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[_Found]:
         """Work on one group of frames in other threads, while the caller works on the group before."""
         with one_thread(), ThreadPoolExecutor(thread_count()) as pool:
-            groups = groups_of(map(self._frame, pictures), first)
+            groups = groups_of(map(self._frame, pictures), first, self.step)
             if not (frames := next(groups, None)):
                 return
-            parsed = pool.submit(self._parse, frames[0])
-            yield (parts := parsed.result()), None
+            yield (parts := self.keyframe(frames[0])), None
             begun: Future[list[_Found]] | None = None
             for group in groups:
                 frames = [frames[-1], *group]
-                before, parsed = parsed, pool.submit(self._parse, frames[-1])
-                flows = pool.submit(self._flows, frames, before, parsed)
-                ready = begun.result() if begun else []
-                parts = ready[-1][0] if ready else parts
-                begun = pool.submit(self._after, parts, frames, parsed, flows)
-                yield from ready
+                reached = pool.submit(self._reach, parts, frames)
+                yield from begun.result() if begun else ()
+                parts, between = reached.result()
+                begun = pool.submit(between)
             yield from begun.result() if begun else ()
 
-    def _flows(self, frames: list[_Frame], *keyframes: Future[np.ndarray]) -> np.ndarray | None:
-        """Return the flow from each frame to the one before; None if all are the same, as in the film of a photograph."""
-        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
-            return None
-        lights = [frame.light for frame in frames]
-        figures = np.any([total_share(each.result(), *FOREGROUND) > 0.5 for each in keyframes], 0)
-        return self._once([*lights, figures], lambda: _flows(lights, figures))
+    def _reach(
+        self, first: np.ndarray, frames: list[Frame]
+    ) -> tuple[np.ndarray, Callable[[], list[_Found]]]:
+        """Go from one keyframe to the next, which begin and end some frames.
 
-    def _after(
-        self,
-        first: np.ndarray,
-        frames: list[_Frame],
-        parsed: Future[np.ndarray],
-        flowing: Future[np.ndarray | None],
-    ) -> list[_Found]:
-        """Return what is found in the frames after one keyframe, up to and including the next.
-
-        Args:
-            frames: begin and end with the two.
+        Returns:
+            The parts of the last, and the work that is left: to find what is in all frames after the first.
         """
-        if (flows := flowing.result()) is None:
-            return [(first, None)] * (len(frames) - 1)
+        if all(np.array_equal(each.picture, frames[0].picture) for each in frames):
+            return first, lambda: [(first, None)] * (len(frames) - 1)
+        lights = [frame.light for frame in frames]
+        ends = (total_share(self.parse(frames[end]), *FOREGROUND) > 0.5 for end in (0, -1))
+        figures = np.logical_or(*ends)
+        flows = self.once([*lights, figures], lambda: _flows(lights, figures))
 
         @cache
         def warp(here: int, there: int) -> _Warp:
             flow = flows[here] if there > here else inverse_flow(flows[there])
-            return _Warp(frames[here].light, frames[there].light, flow)
+            return _Warp(lights[here], lights[there], flow)
 
         def move(carried: Carried, here: int, there: int) -> Carried:
             return warp(here, there)(carried)
 
         def find_keyframe(rows: Sequence[int], guesses: Guesses) -> tuple[int, np.ndarray] | None:
-            place = _doubtful(guesses)
-            parts = self._parse(frames[rows[place]]) if place else None
-            return None if parts is None else (place, _remembering(parts, guesses[place - 1][0]))
+            """Parse a frame that resembles neither keyframe, or correct the middle if the flow has lost heads and legs."""
+            for place, (earlier, later) in enumerate(guesses, 1):
+                if not np.all(earlier.confidence + later.confidence):
+                    return place, self.keyframe(frames[rows[place]], earlier)
+            place = len(guesses) // 2 + 1
+            both = guesses[place - 1]
+            if len(guesses) < self.least_gap or _overlap(*both) >= self.agreement:
+                return None
+            return place, correct(frames[rows[place]], mix(*both, place / (len(rows) - 1)), both)
 
         rows = range(len(frames))
         forwards = list(carry(first, rows, move))
-        last = _remembering(parsed.result(), forwards[-1])
+        last = self.keyframe(frames[-1], forwards[-1])
+        correct = self.corrector((frames[0], first), (frames[-1], last))
         between = propagate(forwards, last, rows, move, find_keyframe)
-        return list(zip([*between, last], flows, strict=True))
+        return last, lambda: list(zip([*between, last], flows, strict=True))
 
 
-def groups_of(frames: Iterable[FrameT], first: int) -> Iterator[list[FrameT]]:
+def groups_of(
+    frames: Iterable[FrameT], first: int, step: int = KEYFRAME_STEP
+) -> Iterator[list[FrameT]]:
     """Split frames into groups that end with a keyframe, given the number of the first."""
     stream = iter(frames)
     count = 1
     while group := list(islice(stream, count)):
         yield group
         first += len(group)
-        count = KEYFRAME_STEP - first % KEYFRAME_STEP
+        count = step - first % step
 
 
-def _remembering(parsed: np.ndarray, known: Carried) -> np.ndarray:
-    return lerp(parsed, known.matte, MEMORY * known.confidence)
-
-
-def _doubtful(guesses: Guesses) -> int:
-    """Return the place of a frame between two keyframes that has to be parsed too, or 0.
-
-    That is one which resembles neither, or else the middle one if the flow has lost heads and legs on its ways there.
-    """
-    for place, (earlier, later) in enumerate(guesses, 1):
-        if not np.all(earlier.confidence + later.confidence):
-            return place
-    middle = len(guesses) // 2
-    one, other = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses[middle])
-    agree = (one & other).sum() + FEW_CELLS >= AGREEMENT * ((one | other).sum() + FEW_CELLS)
-    return 0 if agree or len(guesses) < 3 else middle + 1
+def _overlap(*guesses: Carried) -> float:
+    one, other = (total_share(each.matte, *FOREGROUND) > 0.5 for each in guesses)
+    return ((one & other).sum() + FEW_CELLS) / ((one | other).sum() + FEW_CELLS)
 
 
 def _flows(lights: Sequence[np.ndarray], figures: np.ndarray) -> np.ndarray:
@@ -320,11 +327,12 @@ class _Warp:
         self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * (match.mean() > SAME_SHOT)
 
     def __call__(self, carried: Carried) -> Carried:
-        fields = [np.full_like(self._confidence, carried.confidence), *carried.matte]
-        # OpenCV warps four channels nearly as fast as one.
+        confidence = np.full_like(self._confidence, carried.confidence)
+        # OpenCV warps four channels nearly as fast as one, and faster than three.
+        fields = [confidence, *carried.matte, confidence]
         packs = (cv2.merge(fields[start : start + 4]) for start in range(0, len(fields), 4))
         moved = [field for pack in packs for field in cv2.split(read(pack, *self._places))]
-        return Carried(np.stack(moved[1:]), moved[0] * self._confidence)
+        return Carried(np.stack(moved[1:-1]), moved[0] * self._confidence)
 
 
 def matte_source(models: str = EMBEDDED, video: Path | None = None) -> ParsedMattes:

@@ -50,6 +50,10 @@ class Parser(Protocol):
         """Parse a picture that has its :meth:`input_size`."""
         ...
 
+    def parse_with_features(self, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Parse a picture whose sides are multiples of 32, and also return maps of what it is told by, of any size."""
+        return (parts := self.parse_resized(picture)), parts
+
     def __call__(self, picture: np.ndarray) -> np.ndarray:
         """Return the probability of each part at each place, as ``float32 [10, h, w]``."""
         return self.parse_resized(shrink(picture, self.input_size(picture)))
@@ -67,18 +71,22 @@ class SceneParser(Parser):
         """Load a parser from a folder with ``scene.safetensors``."""
         with reading_weights(folder / WEIGHTS_FILE, "the scene parser") as weights:
             graph = Graph(weights, channels=3)
-            logits = _decoder(graph, _backbone(graph))
+            logits, features = _decoder(graph, _backbone(graph))
             if logits.channels != len(PARTS):
                 raise ValueError(f"it does not have {len(PARTS)} classes")
         digest = hashlib.blake2b((folder / WEIGHTS_FILE).read_bytes(), digest_size=12)
-        return cls(Network(graph, logits), digest.hexdigest())
+        return cls(Network(graph, logits, features), digest.hexdigest())
 
     def input_size(self, picture: np.ndarray) -> tuple[int, int]:
         return input_size(picture)
 
     def parse_resized(self, picture: np.ndarray) -> np.ndarray:
+        return self.parse_with_features(picture)[0]
+
+    def parse_with_features(self, picture: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         frame = picture.transpose(2, 0, 1).astype(np.float32, order="C") / 127.5 - 1
-        return softmax(CERTAINTY * self._network(frame), 0)
+        logits, features = self._network.run(frame)
+        return softmax(CERTAINTY * logits, 0), features
 
 
 def _backbone(graph: Graph) -> list[Value]:
@@ -117,19 +125,21 @@ def _normed(graph: Graph, x: Value, name: str, norm: str, stride: int) -> Value:
     )
 
 
-def _decoder(graph: Graph, stages: list[Value]) -> Value:
-    """Add up the stages from coarse to fine, and return logits at stride 2."""
+def _decoder(graph: Graph, stages: list[Value]) -> tuple[Value, Value]:
+    """Add up the stages from coarse to fine, and return logits at stride 2 and features at stride 4."""
     top = graph.relu(graph.conv(stages[-1], "top.0", norm="top.1"))
     x = graph.add(top, graph.conv(graph.mean(stages[-1]), "context"))
     for level, stage in reversed(list(enumerate(_SKIP_STAGES))):
         x = graph.add(graph.upsample(x), graph.conv(stages[stage], f"skips.{level}"))
         x = _separable(graph, x, f"mixes.{level}")
     logits = graph.upsample(graph.conv(x, "last"))
+    features = graph.concat([x, stages[1], graph.upsample(stages[2])])
     if "outline.last.weight" not in graph.weights:  # trained by release 0.4.0 or earlier
-        return logits
+        return logits, features
     finest = graph.relu(graph.conv(stages[0], "outline.skip.0", norm="outline.skip.1"))
     x = graph.add(graph.upsample(graph.conv(x, "outline.narrow")), finest)
-    return graph.add(logits, graph.conv(_separable(graph, x, "outline.mix"), "outline.last"))
+    outlines = graph.conv(_separable(graph, x, "outline.mix"), "outline.last")
+    return graph.add(logits, outlines), features
 
 
 def _separable(graph: Graph, x: Value, name: str) -> Value:

@@ -1,5 +1,6 @@
 """The parts into which a scene is parsed."""
 
+import cv2
 import numpy as np
 
 PARTS = (
@@ -21,7 +22,20 @@ LIVING = ("person", "animal")
 FOREGROUND = (*LIVING, "vehicle")
 """Parts that move by themselves, and stand in front of effects."""
 
+IS_FIGURE = np.isin(PARTS, FOREGROUND)
+
 
 def total_share(shares: np.ndarray, *names: str) -> np.ndarray:
     """Add up some parts, ``[10, h, w]`` -> ``float32 [h, w]``."""
-    return shares[[PARTS.index(name) for name in names]].sum(0, np.float32)
+    total = np.zeros(shares.shape[1:], np.float32)
+    for name in names:
+        total += shares[PARTS.index(name)]
+    return total
+
+
+def with_front(shares: np.ndarray, front: np.ndarray) -> np.ndarray:
+    """Give the figures another total share, and the scenery the rest. Each is split into its parts as it is there or nearby."""
+    result = np.stack([cv2.scaleAdd(cv2.blur(x, (15, 15)), 0.1, x) + 1e-6 for x in shares])
+    for kinds, total in ((IS_FIGURE, front), (~IS_FIGURE, 1 - front)):
+        result[kinds] *= total / result[kinds].sum(0)
+    return result

@@ -64,6 +64,11 @@ def propagate(
             yield from propagate(carry(middle, tail, move), last, tail, move, find_keyframe)
             return
     for place, (earlier, later) in enumerate(guesses, 1):
-        early = (len(frames) - 1 - place) * (earlier.confidence + _LEAST_WEIGHT)
-        late = place * (later.confidence + _LEAST_WEIGHT)
-        yield lerp(earlier.matte, later.matte, late / (early + late))
+        yield mix(earlier, later, place / (len(frames) - 1))
+
+
+def mix(earlier: Carried, later: Carried, way: float) -> np.ndarray:
+    """Mix what is carried to a frame from both sides, given the fraction of the way to the later keyframe."""
+    early = (1 - way) * (earlier.confidence + _LEAST_WEIGHT)
+    late = way * (later.confidence + _LEAST_WEIGHT)
+    return lerp(earlier.matte, later.matte, late / (early + late))

@@ -27,7 +27,7 @@ from soundini.scene.objects.following import (
 )
 from soundini.scene.objects.prompts import Prompt, subjects
 from soundini.scene.parser import Parser
-from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.parts import FOREGROUND, IS_FIGURE, PARTS, with_front
 from soundini.scene.shot import ShotFootage, spread_evenly
 
 GLIMPSES = 5
@@ -46,8 +46,6 @@ ONE_KIND = 0.7
 
 Begun = Callable[[range, Followed], None]
 """Gets the rows of a shot, and the mattes of an object in it while they are still being stored."""
-
-_IS_FIGURE = np.isin(PARTS, FOREGROUND)
 
 
 @dataclass(frozen=True, eq=False)
@@ -177,7 +175,7 @@ def _with_exact(
 ) -> Mattes:
     """Put exact figures in the place of the parser's. What it sees beside them stays, unless that is a rim or a scrap."""
     size = parts.shape[2], parts.shape[1]
-    front = parts[_IS_FIGURE].sum(0)
+    front = parts[IS_FIGURE].sum(0)
     if close_up:
         alphas = [np.maximum(alpha, close_up * _core(alpha, front)) for alpha in alphas]
     seen = [(-number, alpha) for number, alpha in enumerate(alphas, 1) if alpha.max() > 0.5]
@@ -189,15 +187,10 @@ def _with_exact(
     rest = np.where(is_near, cv2.morphologyEx(rest, cv2.MORPH_OPEN, RIM), rest)
     if close_up:
         rest *= 1 - close_up * _scraps(rest, covered, is_near)
-    # The scenery gets what the figures give up, in the proportions that it has nearby.
-    scenery = np.stack([cv2.blur(share, (9, 9)) for share in parts[~_IS_FIGURE]]) + 1e-6
-    scenery = parts[~_IS_FIGURE] + np.maximum(front - rest, 0) * scenery / scenery.sum(0)
-    shares = np.empty_like(parts)
-    shares[_IS_FIGURE] = parts[_IS_FIGURE] * rest / (front + 1e-6)
-    shares[~_IS_FIGURE] = scenery * np.maximum(1 - rest - covered, 0) / (scenery.sum(0) + 1e-6)
+    shares = with_front(parts, rest / np.maximum(1 - covered, rest + 1e-6)) * (1 - covered)
     figures = []
     for number, alpha, small in exact:
-        kind = FOREGROUND[int((parts[_IS_FIGURE] * small).sum((1, 2)).argmax())]
+        kind = FOREGROUND[int((parts[IS_FIGURE] * small).sum((1, 2)).argmax())]
         shares[PARTS.index(kind)] += small
         figures.append(Figure(number, alpha, lowest_row(alpha), exact_part=kind))
     return Mattes(shares.clip(0, 1), (*figures, *(tracker.figures(rest) if tracker else ())))
@@ -205,7 +198,7 @@ def _with_exact(
 
 def _is_one_figure(alpha: np.ndarray, parts: np.ndarray) -> bool:
     """Check an exact matte against the parser. It may have slipped onto the scenery, or joined a rider and a horse."""
-    kinds = (parts[_IS_FIGURE] * alpha).sum((1, 2))
+    kinds = (parts[IS_FIGURE] * alpha).sum((1, 2))
     return kinds.sum() > CONFIRMED * alpha.sum() and kinds.max() > ONE_KIND * kinds.sum()
 
 

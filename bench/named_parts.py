@@ -1,6 +1,6 @@
 """Measure the masks that `soundini mask export --region` writes, against published ones, by intersection over union.
 
-    python bench/named_parts.py --mattes quick|fine [--rooms PICTURES LABELS] [--davis DAVIS]
+    python bench/named_parts.py --mattes quick|fine [--rooms PICTURES LABELS] [--davis DAVIS [--held-out]]
 
 PICTURES has NYU Depth v2 as 00000.jpg and so on (data/nyu_datasets of github.com/pippy360/depthEstimationNN1), and LABELS its
 test labels in 13 classes (github.com/ankurhanda/nyuv2-meta-data). Of the rooms with 5 % of floor, every twelfth is measured, on
@@ -31,6 +31,15 @@ CLIPS = {
     "parkour": "person",
 }
 """Clips without bystanders in their first frames, and the names of their figures."""
+HELD_OUT = {
+    "blackswan": "animal",
+    "bmx-trees": "person,vehicle",
+    "drift-straight": "vehicle",
+    "goat": "animal",
+    "kite-surf": "person",
+    "soapbox": "person,vehicle",
+}
+"""Clips by which no rule of the crops was chosen. Bystanders in them count as errors."""
 
 
 def exported(video: Path, region: str, mattes: str) -> list[np.ndarray]:
@@ -57,9 +66,9 @@ def floors(pictures: Path, labels: Path, mattes: str) -> None:
     print(f"floors: {sum(scores) / len(rooms):.3f} in {len(rooms)} rooms, {refused} refused")
 
 
-def figures(davis: Path, mattes: str) -> None:
+def figures(davis: Path, clips: dict[str, str], mattes: str) -> None:
     rows = []
-    for clip, region in CLIPS.items():
+    for clip, region in clips.items():
         with tempfile.TemporaryDirectory() as folder:
             video = Path(folder) / "clip.mp4"
             source = ["-i", davis / "JPEGImages/480p" / clip / "%05d.jpg", "-frames", str(FRAMES)]
@@ -79,11 +88,12 @@ def main() -> None:
     parser.add_argument("--mattes", choices=("quick", "fine"), required=True)
     parser.add_argument("--rooms", type=Path, nargs=2, metavar=("PICTURES", "LABELS"))
     parser.add_argument("--davis", type=Path)
+    parser.add_argument("--held-out", action="store_true")
     given = parser.parse_args()
     if given.rooms:
         floors(*given.rooms, given.mattes)
     if given.davis:
-        figures(given.davis, given.mattes)
+        figures(given.davis, HELD_OUT if given.held_out else CLIPS, given.mattes)
 
 
 if __name__ == "__main__":

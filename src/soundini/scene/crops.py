@@ -31,7 +31,7 @@ FAINT = 0.65
 RIDGE = 0.003
 
 
-class Crop:
+class ParsedCrop:
     """What the small parser sees in a box of a picture, whose cells have some shape, at about so many pixels."""
 
     def __init__(
@@ -59,7 +59,7 @@ def _feather(start: int, stop: int, side: int) -> np.ndarray:
     return (inside / (0.1 * (stop - start))).clip(0, 1)
 
 
-def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list[Crop]:
+def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list[ParsedCrop]:
     """Parse crops around the figures of a picture, the largest crop first."""
 
     def pad(box: Box) -> Box:
@@ -81,7 +81,7 @@ def crop_figures(front: np.ndarray, picture: np.ndarray, parser: Parser) -> list
     boxes.sort(key=area, reverse=True)
     shares = np.sqrt([area(box) for box in boxes])
     return [
-        Crop(pad(box), picture, front.shape, parser, int(pixels))
+        ParsedCrop(pad(box), picture, front.shape, parser, int(pixels))
         for box, pixels in zip(boxes, PIXELS * shares / np.linalg.norm(shares), strict=True)
     ]
 
@@ -93,10 +93,10 @@ class AdaptedParser:
         examples: each crop with the front of its frame. They are read when the first crop is parsed.
     """
 
-    def __init__(self, examples: Iterable[tuple[Crop, np.ndarray]]) -> None:
+    def __init__(self, examples: Iterable[tuple[ParsedCrop, np.ndarray]]) -> None:
         self._examples = examples
 
-    def __call__(self, crop: Crop) -> np.ndarray:
+    def __call__(self, crop: ParsedCrop) -> np.ndarray:
         """Return the logit of the figures in each cell of a crop."""
         slopes, bias = self._fitted
         learned = np.tensordot(slopes, crop.features[: len(slopes)], 1) + bias
@@ -131,7 +131,7 @@ def surround(front: np.ndarray) -> np.ndarray:
 
 def paste_logits(
     front: np.ndarray,
-    crops: Sequence[Crop],
+    crops: Sequence[ParsedCrop],
     logits: Sequence[np.ndarray],
     carried: Sequence[np.ndarray],
 ) -> np.ndarray:

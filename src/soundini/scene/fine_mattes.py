@@ -12,7 +12,7 @@ from soundini.scene.crops import AdaptedParser, crop_figures, paste_logits, surr
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage
 from soundini.scene.large_parser import LargeParser
-from soundini.scene.mattes import KEYFRAME_STEP, Correct, Frame, Mattes, ParsedMattes
+from soundini.scene.mattes import KEYFRAME_STEP, Correct, Mattes, ParsedMattes, SizedFrame
 from soundini.scene.parts import FOREGROUND, total_share, with_front
 from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
@@ -59,7 +59,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
     agreement = 0.85
     least_gap = 1
 
-    def keyframe(self, frame: Frame, before: Carried | None = None) -> np.ndarray:
+    def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
         front = _front(self.parse(frame))
         carried = _front(before.matte) if before else front
 
@@ -77,7 +77,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
         refined = self.once([frame.picture, np.array(frame.source.shape), carried], refine)
         return with_front(super().keyframe(frame, before), refined)
 
-    def corrector(self, *ends: tuple[Frame, np.ndarray]) -> Correct:
+    def corrector(self, *ends: tuple[SizedFrame, np.ndarray]) -> Correct:
         known = [_front(parts) for _, parts in ends]
         adapted = AdaptedParser(
             (crop, front)
@@ -85,7 +85,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
             for crop in crop_figures(front, frame.source, self.parser.small)
         )
 
-        def correct(frame: Frame, mixed: np.ndarray, guesses: Sequence[Carried]) -> np.ndarray:
+        def correct(frame: SizedFrame, mixed: np.ndarray, guesses: Sequence[Carried]) -> np.ndarray:
             front = _front(mixed)
 
             def refine() -> np.ndarray:

@@ -150,7 +150,7 @@ class MatteSource(Protocol):
 
 
 @dataclass(frozen=True)
-class Frame:
+class SizedFrame:
     """A frame as it was read and at the size of the network's input, and its luminance at the size of the output; ``uint8``."""
 
     source: np.ndarray
@@ -158,7 +158,7 @@ class Frame:
     light: np.ndarray
 
 
-Correct = Callable[[Frame, np.ndarray, Sequence[Carried]], np.ndarray]
+Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
 """Returns the parts of a frame between keyframes, given the mix of what is carried there from both, and each of these."""
 
 
@@ -193,16 +193,16 @@ class ParsedMattes(Generic[ParserT]):
             figures = tracker and tracker.figures(total_share(parts, *FOREGROUND))
             yield Mattes(parts, figures, flow=flow)
 
-    def parse(self, frame: Frame) -> np.ndarray:
+    def parse(self, frame: SizedFrame) -> np.ndarray:
         with self._lock:
             return self.once([frame.picture], lambda: self.parser.parse_resized(frame.picture))
 
-    def keyframe(self, frame: Frame, before: Carried | None = None) -> np.ndarray:
+    def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
         """Return the parts of a keyframe, given what is carried there from the one before."""
         parsed = self.parse(frame)
         return lerp(parsed, before.matte, MEMORY * before.confidence) if before else parsed
 
-    def corrector(self, *ends: tuple[Frame, np.ndarray]) -> Correct:
+    def corrector(self, *ends: tuple[SizedFrame, np.ndarray]) -> Correct:
         """Return what corrects the frames between two keyframes, which come with their parts."""
         return lambda frame, _, guesses: self.keyframe(frame, guesses[0])
 
@@ -224,9 +224,9 @@ class ParsedMattes(Generic[ParserT]):
             self._known = dict(known[np.count_nonzero(later > KEPT_BYTES) :])
         return values.astype(np.float32)
 
-    def _frame(self, picture: np.ndarray) -> Frame:
+    def _frame(self, picture: np.ndarray) -> SizedFrame:
         small = shrink(picture, self.parser.input_size(picture))
-        return Frame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
+        return SizedFrame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
 
     def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[_Found]:
         """Work on one group of frames in other threads, while the caller works on the group before."""
@@ -245,7 +245,7 @@ class ParsedMattes(Generic[ParserT]):
             yield from begun.result() if begun else ()
 
     def _reach(
-        self, first: np.ndarray, frames: list[Frame]
+        self, first: np.ndarray, frames: list[SizedFrame]
     ) -> tuple[np.ndarray, Callable[[], list[_Found]]]:
         """Go from one keyframe to the next, which begin and end some frames.
 

@@ -32,12 +32,12 @@ CLIPS = {
 }
 """Clips without bystanders in their first frames, and the names of their figures."""
 HELD_OUT = {
-    "blackswan": "animal",
-    "bmx-trees": "person,vehicle",
-    "drift-straight": "vehicle",
-    "goat": "animal",
-    "kite-surf": "person",
-    "soapbox": "person,vehicle",
+    "car-roundabout": "vehicle",
+    "car-shadow": "vehicle",
+    "cows": "animal",
+    "drift-chicane": "vehicle",
+    "paragliding-launch": "person",
+    "scooter-black": "person,vehicle",
 }
 """Clips by which no rule of the crops was chosen. Bystanders in them count as errors."""
 

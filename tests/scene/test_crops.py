@@ -66,7 +66,7 @@ def test_a_leg_is_where_it_is_and_not_where_the_flow_left_it():
 def test_a_figure_stays_while_the_parsers_are_unsure_of_it(faint):
     frames, wanted = running()
     frames[faint, ..., 0] //= 4
-    assert overlaps(frames, wanted).min() > 0.6
+    assert overlaps(frames, wanted).min() > 0.5  # it is lifted once half of it is lost
 
 
 def test_a_figure_that_is_gone_leaves_no_ghost():

@@ -138,14 +138,17 @@ def paste_logits(
     """Put the logits of some crops into a front.
 
     Args:
-        carried: the fronts that the flow brings from other frames. Near them, a faint figure is lifted until it is as large.
+        carried: the fronts that the flow brings from other frames. Near them, a figure that has collapsed is lifted.
     """
     total, weights = np.zeros_like(front), np.zeros_like(front)
     for crop, own in zip(crops, logits, strict=True):
         expected = [each[crop.cells] > 0.5 for each in carried]
         near = surround(surround(np.any(expected, 0).astype(np.float32))) * crop.weight
         lifts = np.sort(-own[(near > 0.5) & (own > -MAX_LIFT)])
-        if area := int(min(1.1 * np.sum(expected) / len(expected), FAINT * len(lifts))):
+        area = int(min(1.1 * np.sum(expected) / len(expected), FAINT * len(lifts)))
+        if (
+            np.count_nonzero(lifts < 0) < area / 2
+        ):  # lifting a mere haze would make figures of graffiti
             own = own + 1.2 * near * max(0, lifts[area - 1])
         total[crop.cells] += crop.weight * own
         weights[crop.cells] += crop.weight

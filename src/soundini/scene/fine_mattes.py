@@ -64,7 +64,7 @@ class CroppingMattes(ParsedMattes[LargeParser]):
         carried = _front(before.matte) if before else front
 
         def refine() -> np.ndarray:
-            suspected = front * (1 + 5 * surround(carried))  # faint, but where a figure was
+            suspected = front * (1 + 2 * surround(carried))  # faint, but where a figure was
             crops = crop_figures(suspected, frame.source, self.parser.small)
             crops = [crop for crop in crops if crop.area < front.size / 2]  # others show no more
             logits = [shrink(logit(crop.front, 0.03), crop.size) for crop in crops]
@@ -89,9 +89,9 @@ class CroppingMattes(ParsedMattes[LargeParser]):
             front = _front(mixed)
 
             def refine() -> np.ndarray:
-                crops = crop_figures(1.5 * front, frame.source, self.parser.small)
+                crops = crop_figures(1.2 * front, frame.source, self.parser.small)
                 # The flow loses limbs, so it says nothing against what is beside a figure.
-                prior = logit(np.maximum(front, surround(front) / 2), 0.02) / 2
+                prior = 0.8 * logit(np.maximum(front, surround(front) / 2), 0.02)
                 logits = [adapted(crop) + prior[crop.cells] for crop in crops]
                 return paste_logits(front, crops, logits, [_front(x.matte) for x in guesses])
 

@@ -36,8 +36,8 @@ KIND_TEMPERATURE = 0.12
 """Temperatures of the softmax by which similar patches vote on a class, and on the kind of a figure.
 
 If both were as high as the second, the scenery would outvote a small figure."""
-KEPT = 32
-"""Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are asked for again after its frames."""
+KEPT = 12
+"""Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are among the views of its survey."""
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
 _NAMES = LayerNames(
     "encoder.layer",

@@ -221,7 +221,8 @@ class ParsedMattes(Generic[ParserT]):
                     self._stored.save(key, {"values": values})
             known = [*self._known.items(), (key, values)]
             later = np.cumsum([each.nbytes for _, each in known[::-1]])
-            self._known = dict(known[np.count_nonzero(later > KEPT_BYTES) :])
+            most = KEPT_BYTES / 8 if self._stored else KEPT_BYTES
+            self._known = dict(known[np.count_nonzero(later > most) :])
         return values.astype(np.float32)
 
     def _frame(self, picture: np.ndarray) -> SizedFrame:

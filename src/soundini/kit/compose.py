@@ -12,7 +12,7 @@ from soundini.config.section import Section
 from soundini.kit.effect import Effect, Exposure
 from soundini.kit.layout import ShotLayout
 from soundini.kit.order import HIGHEST, in_order
-from soundini.kit.region import with_ground, with_thing
+from soundini.kit.region import with_ground
 from soundini.kit.scene import Moment, Scene, matte_of
 from soundini.kit.thing import Thing
 from soundini.scene.footage import Seen
@@ -78,11 +78,10 @@ class Composition:
         assert seen.mattes is not None
         self._seen = seen.picture
         self._filmed = np.multiply(seen.picture, np.float32(1 / 255))
-        layers = seen.mattes.layers(self._filmed)
+        mattes = seen.mattes if thing is None else seen.mattes.with_figure(thing.matte)
+        layers = mattes.layers(self._filmed)
         if not whole:
             matte = matte_of(np.minimum(1, FULL_MASK * mask), seed, layers)
-        if thing is not None:
-            layers = with_thing(layers, thing.matte)
         self._works: list[_Averaged] = []
         for take in takes:
             effect = take.effect

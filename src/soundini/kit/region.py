@@ -1,7 +1,7 @@
 """A chosen region: what it says of the scene, and how an effect fades out towards its edge."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Literal
 
 import numpy as np
@@ -16,25 +16,6 @@ from soundini.scene.parts import PARTS
 Edge = Literal["parts", "wide", "narrow", "none"]
 
 ENOUGH_GROUND = (0.1, 0.25)  # fraction of a mask between which the rest of it becomes ground too
-
-
-@dataclass(frozen=True, kw_only=True)
-class _WithThing(Layers):
-    """Layers in which a thing has the edge of its own matte."""
-
-    matte: np.ndarray
-
-    def _enlarged(self, names: tuple[str, ...]) -> np.ndarray:
-        fitted = super()._enlarged(names)
-        return np.maximum(fitted, self.matte) if "animal" in names else fitted * (1 - self.matte)
-
-
-def with_thing(layers: Layers, matte: np.ndarray) -> Layers:
-    """Make a figure of a chosen thing, whatever the parser took it for."""
-    inside = shrink(matte, layers.shares.shape[:0:-1])
-    shares = layers.shares * (1 - inside)
-    shares[PARTS.index("animal")] += inside
-    return _WithThing(shares, layers.picture, layers.figures, layers.outlines, matte=matte)
 
 
 def with_ground(layers: Layers, mask: np.ndarray) -> Layers:

@@ -4,7 +4,7 @@ The head is trained as ``Head`` of ``bench/train_large_parser.py``.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from math import isqrt, sqrt
 from pathlib import Path
@@ -15,7 +15,6 @@ import numpy as np
 
 from soundini.base.dnn import Graph, Network, log_softmax, reading_weights, softmax
 from soundini.base.resize import shrink
-from soundini.base.transformer import LayerNames, build_encoder
 from soundini.models.store import LARGE_PARSER
 from soundini.scene.parts import FOREGROUND, PARTS
 
@@ -29,6 +28,7 @@ PATCHES = 576
 PLACES = 4
 """Places along a side of a patch. Each takes its class from a point nearby."""
 WIDTH = 384
+HEAD_WIDTH = 64
 LAYERS = (3, 9, 12)
 """The layers whose features the head reads."""
 TEMPERATURE = 0.04
@@ -38,15 +38,8 @@ KIND_TEMPERATURE = 0.12
 If both were as high as the second, the scenery would outvote a small figure."""
 KEPT = 12
 """Pictures whose patches stay in memory, at 1 MB each. The glimpses of a shot are among the views of its survey."""
+_NORM_EPS = 1e-6
 _PUBLISHED = {"q": "attention.query", "k": "attention.key", "v": "attention.value"}
-_NAMES = LayerNames(
-    "encoder.layer",
-    ("norm1", "norm2"),
-    tuple(f"attention.{name}" for name in (*_PUBLISHED.values(), "output.dense")),
-    ("mlp.fc1", "mlp.fc2"),
-    eps=1e-6,
-    scales=("layer_scale1.lambda1", "layer_scale2.lambda1"),
-)
 _MEAN = np.array([0.485, 0.456, 0.406], np.float32)
 _DEVIATION = np.array([0.229, 0.224, 0.225], np.float32)
 
@@ -56,11 +49,31 @@ def published_name(name: str) -> str:
     return re.sub(r"\b([qkvo])_proj", lambda m: _PUBLISHED.get(m[1], "output.dense"), name)
 
 
+def _build_encoder(weights: Mapping[str, np.ndarray]) -> Network:
+    """Build a network from tokens to their states after :data:`LAYERS`, side by side."""
+    graph = Graph(weights, WIDTH, tokens=True)
+    states = [graph.input]
+    for number in range(LAYERS[-1]):
+        layer = f"encoder.layer.{number}"
+        query, key, value = (f"{layer}.attention.{name}" for name in _PUBLISHED.values())
+        gains = [weights[f"{layer}.layer_scale{branch}.lambda1"] for branch in (1, 2)]
+        x = graph.layer_norm(states[-1], f"{layer}.norm1", _NORM_EPS)
+        projected = graph.linear(x, query, HEAD_WIDTH**-0.5), graph.linear(x, key)
+        x = graph.attention(*projected, graph.linear(x, value), HEAD_WIDTH)
+        attended = graph.add(
+            states[-1], graph.linear(x, f"{layer}.attention.output.dense", gains[0])
+        )
+        x = graph.layer_norm(attended, f"{layer}.norm2", _NORM_EPS)
+        x = graph.gelu(graph.linear(x, f"{layer}.mlp.fc1"))
+        states.append(graph.add(attended, graph.linear(x, f"{layer}.mlp.fc2", gains[1])))
+    return Network(graph, graph.concat([states[number] for number in LAYERS]))
+
+
 class Backbone:
     def __init__(self, path: Path) -> None:
         with reading_weights(path, "DINOv2", fetched_as=LARGE_PARSER) as stored:
             weights = {published_name(name): value for name, value in stored.items()}
-            self._layers = build_encoder(weights, _NAMES, LAYERS)
+            self._layers = _build_encoder(weights)
             kernel = weights["embeddings.patch_embeddings.projection.weight"]
             self._projection = kernel.reshape(WIDTH, -1).T
             first, positions = np.split(weights["embeddings.position_embeddings"][0], [1])

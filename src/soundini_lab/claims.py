@@ -103,7 +103,7 @@ def table(results: Results) -> list[list[str]]:
             for name in (claim.ours, claim.other)
         )
         difference, uncertainty = paired_difference(ours, others)
-        digits = 3 if claim.metric in ("clip", "consistency") else 2
+        digits = 3 if claim.metric in ("clip", "consistency", "outside") else 2
         cells = [
             claim.words,
             METRICS[claim.metric],

@@ -321,7 +321,7 @@ def _views_of_spots(
 
 
 class SoundGuidance:
-    """The loss L_SG = d_cos(f_v(x_in · m), f_s(s)), averaged over the views (Soundini, section 3).
+    """The loss L_SG = d_cos(f_v(x_in · m), f_s(s)), averaged over the views.
 
     Shape:
         ``sound_embeds``: ``[T, D]``; calls return ``[T]`` in [0, 2].

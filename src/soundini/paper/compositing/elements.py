@@ -49,6 +49,8 @@ ELSEWHERE = 0.3
 SHINE = 9.0
 BLOOM = 0.5
 """Light on what is near, in multiples of its own, and the brightness of the halo."""
+BACKLIT = 0.12
+"""Share of that light on a figure in front, whose lit side we do not see."""
 SOOT = 0.4
 CHAR = 0.6
 """Share of its light that the scene loses around flames, and below them. By day they would look pale without that."""
@@ -395,11 +397,13 @@ def _with_layer(
     small = scene.coarse(colours)
     glow = small * np.ptp(small, axis=2, keepdims=True)
     around = 0.5 * blur(glow, 0.05 * len(glow)) + 1.5 * blur(glow, 0.16 * len(glow))
-    light = SHINE * scale(around, 1 - scene.coarse_parts("sky").clip(0, 1))
+    front = scene.coarse(hidden)
+    facing = (1 - scene.coarse_parts("sky").clip(0, 1)) * (1 - (1 - BACKLIT) * front)
+    light = SHINE * scale(around, facing)
     soot = SOOT * np.tanh(3 * blur(glow.max(2), 0.09 * len(glow)))
-    factors = scale(lit_by(scene.coarse(picture), light), 1 - soot * (1 - scene.coarse(hidden)))
+    factors = scale(lit_by(scene.coarse(picture), light), 1 - soot * (1 - front))
     picture = picture * scene.enlarged(factors)
     picture = add_scaled(scale(colours, 1 - hidden), picture, 1 - layer[..., 3] * (1 - hidden))
     picture = picture.clip(0, 1)
-    screen(picture, scene.enlarged(BLOOM * bloom(scale(glow, 1 - scene.coarse(hidden)))))
+    screen(picture, scene.enlarged(BLOOM * bloom(scale(glow, 1 - front))))
     return picture

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -47,7 +48,7 @@ class Variant:
         method: ``pipeline`` for the published loop, ``fire`` for a normal edit by the sound of fire, or a baseline.
     """
 
-    off: Mapping[str, float] = field(default_factory=dict)
+    off: Mapping[str, Any] = field(default_factory=dict)
     course: Course = "steady"
     method: str = "pipeline"
 

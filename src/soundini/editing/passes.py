@@ -311,6 +311,7 @@ def plan_pass(
         painting = plan_ready(recipe, track, cues, driving, placements)
     if is_drawn:
         size = region_size(region.bounds, region.frame_size, recipe.region)
+        _ = region.has_edge  # kept for the warnings, which may be read after the masks are closed
         settings = _settings(cues, recipe)
         shown = fades_along(driving, cues.times, list(cues.effects.values()), recipe)
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}

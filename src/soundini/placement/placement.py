@@ -95,7 +95,7 @@ class Placement:
         """Whether the edit may reach beyond its region, and light what is around it."""
         return bool(self.region.chosen) or self.region.is_object or self.recipe.region.spread
 
-    def _samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    def samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
         shot, region = self.shot, self.region
         frames = dict.fromkeys([*pick_views(shot), *shot.copies])
@@ -107,7 +107,7 @@ class Placement:
     def is_a(self, test: RegionTest) -> bool:
         """Return whether the region is an object, or passes a test in any sample. The parser loses a figure in some frames."""
         if test not in self._verdicts:
-            self._verdicts[test] = self.region.is_object or any(test(*x) for x in self._samples())
+            self._verdicts[test] = self.region.is_object or any(test(*x) for x in self.samples())
         return self._verdicts[test]
 
     @cached_property
@@ -118,7 +118,7 @@ class Placement:
             return next((zone for zone in ZONES if {*names_in(region.named)} <= {*zone}), ())
         if region.is_object or region.masks[self.shot.first].min() > 0:
             return ()
-        if (sample := next(self._samples(), None)) is None:
+        if (sample := next(self.samples(), None)) is None:
             return ()
         parts, mask = sample
         mask = shrink(mask, (parts.shape[2], parts.shape[1]))
@@ -131,7 +131,7 @@ class Placement:
         names = names_in(self.region.chosen or self.region.named)
         if self.region.is_object or (names and BACKGROUND not in names):
             return tuple(kind for kind in FOREGROUND if kind not in names)
-        if any(not bystanders(*sample) for sample in self._samples()):
+        if any(not bystanders(*sample) for sample in self.samples()):
             return ()
         return FOREGROUND if self.spills and not names else LIVING
 
@@ -224,7 +224,7 @@ class Placement:
     @cached_property
     def _facing(self) -> tuple[Facing, bool]:
         """The facing that the parser sees, and whether water or clouds may overrule it."""
-        if (sample := next(self._samples(), None)) is None:
+        if (sample := next(self.samples(), None)) is None:
             return UPRIGHT, True
         parts, mask = sample
         seen = FLOOR if "ground" in self.zone else find_facing(parts, mask)

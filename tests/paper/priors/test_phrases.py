@@ -38,7 +38,7 @@ def test_a_prompt_names_the_subject(heard, name, part, rows, wording):
     parts[PARTS.index(part), :rows] = parts[PARTS.index("ground"), rows:] = 1
     mask = np.zeros((40, 16), np.float32)
     mask[:20] = 1
-    place = SimpleNamespace(samples=[(parts, mask)])
+    place = SimpleNamespace(samples=lambda: iter([(parts, mask)]))
     frames = list(range(len(shares)))
     expected = wording.format(heard.table[name].phrases[0])
     assert phrases_of(track, frames, "", place)[0] == {expected: 1}

@@ -35,9 +35,9 @@ def phrases_of(
 
 def _wording(track: SoundTrack, place: Placement) -> str:
     """Return a template that keeps a prior from painting over a subject, or a landscape into the sky."""
-    if not place.samples:
+    if (sample := next(place.samples(), None)) is None:
         return "{}"
-    parts, mask = place.samples[0]
+    parts, mask = sample
     weights = shrink(mask, (parts.shape[2], parts.shape[1]))
     shares = (parts * weights).sum((1, 2)) / (weights.sum() + 1e-6)
     subject = max(_SUBJECTS, key=lambda name: shares[PARTS.index(name)])

@@ -1,7 +1,6 @@
 """The entry point: arguments in, exit code out."""
 
 import atexit
-import ctypes
 import gc
 import io
 import os
@@ -81,9 +80,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # 2**16 cycles
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
     os.environ.setdefault("KMP_BLOCKTIME", "0")
-    # With a heap for each thread, glibc holds more memory, and returns and fetches that of every frame.
-    if sys.platform == "linux" and hasattr(libc := ctypes.CDLL(None), "mallopt"):
-        libc.mallopt(-8, 1)  # M_ARENA_MAX
     # Importing torch makes many objects that stay, and the collector would look through them again and again.
     gc.set_threshold(NEW_OBJECTS)
     atexit.register(gc.freeze)

@@ -168,7 +168,7 @@ class Examiner:
     def _coherence(
         self, source: np.ndarray, edited: np.ndarray, boxes: np.ndarray
     ) -> dict[str, float]:
-        """Measure the region along the flow of the source."""
+        """Measure the flicker and the motion that the edit adds to the region."""
         before, after = (torch.from_numpy(x).movedim(3, 1) / 127.5 - 1 for x in (source, edited))
         mask = torch.from_numpy(boxes)[:, None]
         flow = self.pipe.pack.flow

@@ -279,7 +279,7 @@ def sigmoid(logits: np.ndarray) -> np.ndarray:
 
 
 def logit(probability: np.ndarray, doubt: float) -> np.ndarray:
-    """Invert :func:`sigmoid`. The doubt is added to the probability and to its complement, and so bounds the result."""
+    """Invert :func:`sigmoid`. A ``doubt`` above 0 keeps the result finite at probabilities of 0 and 1."""
     return np.log((probability + doubt) / (1 - probability + doubt))
 
 

@@ -43,8 +43,8 @@ CHANGED = 0.16
 """Difference in log brightness from which the frame before is not trusted."""
 DIMMED = 0.15
 """Contrast that the scene keeps while the flow of a thing is found. Otherwise it would drag thin limbs along."""
-STRIDE = 16
-"""Pixels of the grid around a thing in which that flow is found."""
+FLOW_MARGIN = 16
+"""Margin around a thing, in pixels of the grid, beyond which no flow is computed."""
 SKIN_HUES = (0.04, 0.1)
 """Logarithms of the ratio of red to green between which a colour becomes that of skin, of any tone."""
 STRIKING = (0.85, 1.35)
@@ -473,7 +473,7 @@ def _within(field: np.ndarray, weight: np.ndarray, sigma: float) -> np.ndarray:
 def _flow_around(inside: np.ndarray, figure: np.ndarray, earlier: np.ndarray) -> np.ndarray:
     """Return the flow from a figure to the frame before. It is 0 far from the figure."""
     flow = np.zeros((GRID, GRID, 2), np.float32)
-    box = box_above(inside, 0, STRIDE) or np.s_[:, :]
+    box = box_above(inside, 0, FLOW_MARGIN) or np.s_[:, :]
     flow[box] = estimate_flow(figure[box], earlier[box], "rough")
     return flow
 

@@ -10,9 +10,9 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
+from soundini.base.dnn import sigmoid
 from soundini.base.pixels import blend, lerp, patches, read, scale
 from soundini.materials.looks import Flowing
-from soundini.materials.patterns import sigmoid
 from soundini.materials.texture import averaged, doubled
 
 COARSE_SIDE = 96

@@ -9,10 +9,11 @@ from typing import Any
 
 import numpy as np
 
+from soundini.base.dnn import sigmoid
 from soundini.base.pixels import lerp, smoothstep
 from soundini.materials import patterns
 from soundini.materials.body import FRINGE, Body
-from soundini.materials.patterns import channels, look_up, sigmoid, texels_for, wrapped
+from soundini.materials.patterns import channels, look_up, texels_for, wrapped
 from soundini.materials.shader import CALM, Finish, Shaded, Unlit
 
 EMBER = (1.0, 0.25, 0.035)

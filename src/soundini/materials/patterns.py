@@ -37,10 +37,6 @@ def channels(*values: float) -> np.ndarray:
     return np.array(values, np.float32).reshape(-1, 1, 1)
 
 
-def sigmoid(x: np.ndarray) -> np.ndarray:
-    return 0.5 + 0.5 * np.tanh(0.5 * x)
-
-
 def interpolated(table: np.ndarray, at: np.ndarray) -> np.ndarray:
     """Read a table at columns and rows, ``[2, H, W]``. Beyond it, its border goes on."""
     values = np.empty((len(table), *at.shape[1:]), np.float32)

@@ -14,8 +14,9 @@ import cv2
 import numpy as np
 from PIL import Image
 
+from soundini.base.dnn import sigmoid
 from soundini.errors import ModelError
-from soundini.materials.patterns import channels, closed, shrunk, sigmoid, slopes
+from soundini.materials.patterns import channels, closed, shrunk, slopes
 
 DEVIATIONS = (0.015, 0.023, 0.033, 0.04, 0.036, 0.026, 0.014)
 """Standard deviation of the brightness in each level of the pyramid, the finest first."""

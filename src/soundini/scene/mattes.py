@@ -248,7 +248,7 @@ class ParsedMattes(Generic[ParserT]):
     def _reach(
         self, first: np.ndarray, frames: list[SizedFrame]
     ) -> tuple[np.ndarray, Callable[[], list[_Found]]]:
-        """Go from one keyframe to the next, which begin and end some frames.
+        """Parse the keyframe that ends some frames, given the parts of the one that begins them.
 
         Returns:
             The parts of the last, and the work that is left: to find what is in all frames after the first.

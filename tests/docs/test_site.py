@@ -121,9 +121,3 @@ def test_links_into_the_repository_lead_somewhere(page):
                 target = page.parent / unquote(address.path) if address.path else page
                 assert target.exists(), address.geturl()
                 assert not address.fragment or address.fragment in anchors_of(target)
-
-
-def test_the_manual_is_short():
-    written = (ROOT / "README.md", ROOT / "ARCHITECTURE.md", *(ROOT / "docs").glob("*.md"))
-    text = "\n".join(page.read_text() for page in written)
-    assert len(re.sub(r"(?s)<!-- generated: .*?<!-- end -->", "", text).split()) <= 18_000

@@ -104,7 +104,7 @@ def test_soundini_leaves_an_older_transformers_as_it_is(tmp_path: Path, wheel: P
     before = environment.run("python", "-c", show)
     installed = environment.pip("list", "--format=freeze", "--exclude=av")
     (environment.folder / "installed.txt").write_text(installed, "utf-8")
-    environment.install(wheel, "--constraint", "installed.txt")
+    environment.install(f"{wheel}[paper]", "--constraint", "installed.txt")
     assert environment.run("python", "-c", show) == before
     write_inputs(environment.folder)
     environment.run("soundini", "edit", "in.mp4", "--sound", "x.wav", "-o", "out.mp4")

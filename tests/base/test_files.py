@@ -1,5 +1,7 @@
 import errno
 import hashlib
+import os
+import socket
 from pathlib import Path
 
 import pytest
@@ -11,10 +13,11 @@ from soundini.base.files import (
     file_hash,
     files_in,
     partial_path,
+    take_lock,
     write_error,
     write_whole,
 )
-from soundini.errors import MediaError
+from soundini.errors import ConfigError, MediaError, Message
 
 
 def test_what_a_killed_process_left_under_its_token_is_replaced(tmp_path):
@@ -109,3 +112,22 @@ def test_the_hash_of_a_folder_does_not_depend_on_how_a_system_sorts(tmp_path):
         (tmp_path / name).write_text(name)
     hashes = "".join(hashlib.sha256(name.encode()).hexdigest() for name in ("B", "a"))
     assert file_hash(tmp_path) == hashlib.sha256(hashes.encode()).hexdigest()
+
+
+@pytest.mark.filterwarnings("ignore:flock not supported")
+def test_without_flock_only_a_process_that_may_still_run_holds_a_lock(tmp_path, monkeypatch):
+    def flock(*_):
+        raise OSError(errno.ENOSYS, "not implemented")
+
+    monkeypatch.setattr(pytest.importorskip("fcntl"), "flock", flock)
+    path, held = tmp_path / "lock", Message("it is held")
+    lock = take_lock(path, held)
+    marker = path.read_text().replace(str(os.getpid()), "99999999", 1)
+    with pytest.raises(ConfigError, match="it is held"):
+        take_lock(path, held)
+    lock.release()
+    path.write_text(marker)
+    take_lock(path, held).release()
+    path.write_text(marker.replace(socket.gethostname(), "lost-runtime"))
+    with pytest.raises(ConfigError, match=r"lost-runtime .* delete"):
+        take_lock(path, held)

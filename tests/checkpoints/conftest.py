@@ -109,6 +109,12 @@ def failed_addresses(events):
     return [(e.url, e.reason) for e in events if isinstance(e, AddressFailed)]
 
 
+def is_imported_from(data):
+    """Return whether the weights were converted from a file with some content."""
+    origin = json.loads(store.converted_file(NAME).with_suffix(store.SOURCE_SUFFIX).read_text())
+    return origin["source_sha256"] == hashlib.sha256(data).hexdigest()
+
+
 def parts_in():
     """List the remains of unfinished downloads."""
     return [p for p in downloads_folder().iterdir() if p.suffix in (".part", ".etag")]

@@ -14,7 +14,7 @@ from soundini.models import downloading as download_module
 from soundini.models.store import Source, downloads_folder
 from weights_mirror import running
 
-from .conftest import FILE, failed_addresses, fetch, source_of, unknown_source
+from .conftest import FILE, failed_addresses, fetch, is_imported_from, source_of, unknown_source
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -30,7 +30,7 @@ def test_another_source_serves_where_the_first_fails(server, entry, data, tmp_pa
     entry(source_of(data, server.url("/nowhere")), other)
     (failure,) = failed_addresses(fetch())
     assert failure == (server.url("/nowhere"), "HTTP 404 Not Found")
-    assert (downloads_folder() / "twin.safetensors").is_file()
+    assert is_imported_from(twin.read_bytes())
 
 
 def test_drives_form_is_filled_in(server, entry, data, monkeypatch):
@@ -40,7 +40,7 @@ def test_drives_form_is_filled_in(server, entry, data, monkeypatch):
         fetch()
     assert not failed_addresses(fetch())
     assert server.asked[-1] == ("/uc", 300_000)
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 def test_a_page_of_drives_without_a_form_is_refused(server, entry, data, monkeypatch):

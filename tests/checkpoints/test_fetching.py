@@ -11,7 +11,7 @@ from soundini.errors import ModelError, SoundiniError
 from soundini.models import store
 from soundini.models.store import downloads_folder, models_folder
 
-from .conftest import FILE, NAME, fetch, parts_in, source_of
+from .conftest import FILE, NAME, fetch, is_imported_from, parts_in, source_of
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -20,8 +20,9 @@ def test_a_file_is_fetched_checked_and_imported(server, entry, data):
     entry(source_of(data, server.put("/a", data)))
     events = fetch()
     assert isinstance(events[-1], Imported)
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
     assert (models_folder() / "lpips" / "lpips_vgg_lins.safetensors").is_file()
+    assert not (downloads_folder() / FILE).exists()
     assert not parts_in()
     assert fetch() == []
     assert server.asked == [("/a", None)]
@@ -32,7 +33,7 @@ def test_a_download_that_was_damaged_is_fetched_again(server, entry, data):
     downloads_folder().mkdir()
     (downloads_folder() / FILE).write_bytes(bytes(len(data)))
     fetch()
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 def test_a_file_of_an_installed_package_needs_no_network(

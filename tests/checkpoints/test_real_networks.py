@@ -28,7 +28,7 @@ pytestmark = [
 ]
 
 FETCHED = downloads_folder()
-"""What ``soundini weights fetch`` downloaded on this machine. The tests have a home of their own."""
+"""Published files that are already on this machine. The tests have a home of their own."""
 COLOURS = {"red": (1, -1, -1), "green": (-1, 1, -1), "blue": (-1, -1, 1), "white": (1, 1, 1)}
 
 
@@ -45,7 +45,7 @@ def published(entry: str, repository: str, file: str) -> Path:
             path = Path(hf_hub_download(repository, file))
         except (HfHubHTTPError, OSError) as error:
             reason = f"the hub's client cannot download {repository} ({type(error).__name__})"
-            pytest.skip(f"{reason}; try soundini weights fetch {entry}")
+            pytest.skip(f"{reason}; put the file of soundini weights fetch {entry} at {path}")
     assert not mismatch(path.resolve(), source)
     return path
 

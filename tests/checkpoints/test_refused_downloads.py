@@ -4,9 +4,9 @@ import hashlib
 
 import pytest
 
-from soundini.models.store import Source, downloads_folder
+from soundini.models.store import Source
 
-from .conftest import FILE, failed_addresses, fetch, source_of, unknown_source
+from .conftest import FILE, failed_addresses, fetch, is_imported_from, source_of, unknown_source
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -34,7 +34,7 @@ def test_what_is_no_checkpoint_is_refused_and_the_next_address_is_asked(
     ((url, reason),) = failed_addresses(fetch())
     assert url == bad
     assert says in reason
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 @pytest.mark.parametrize("sized", [True, False])
@@ -57,7 +57,7 @@ def test_a_file_of_another_hash_is_refused(server, entry, data, field):
     entry(Source(FILE, (bad, good), **{field: right}))
     ((_, reason),) = failed_addresses(fetch())
     assert right in reason
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 def test_a_file_without_a_published_hash_must_be_of_the_layout(server, entry, data):

@@ -7,7 +7,15 @@ from soundini.errors import ModelError
 from soundini.models import downloading as download_module
 from soundini.models.store import downloads_folder
 
-from .conftest import FILE, NAME, failed_addresses, fetch, parts_in, source_of, unknown_source
+from .conftest import (
+    NAME,
+    failed_addresses,
+    fetch,
+    is_imported_from,
+    parts_in,
+    source_of,
+    unknown_source,
+)
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -57,7 +65,7 @@ def test_a_file_that_changed_meanwhile_is_begun_anew(server, entry, data, minds)
         fetch()
     server.put("/a", data, tag='"2"', minds_tag=minds)
     fetch()
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 def test_a_part_that_is_whole_already_is_taken(server, entry, data):
@@ -78,7 +86,7 @@ def test_nobody_says_that_a_part_is_whole(server, entry, data):
     part.parent.mkdir()
     part.write_bytes(bytes(len(data) + 4))
     fetch()
-    assert (downloads_folder() / FILE).read_bytes() == data
+    assert is_imported_from(data)
 
 
 def test_a_part_that_is_too_long_is_thrown_away(server, entry, data):

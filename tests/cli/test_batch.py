@@ -192,3 +192,14 @@ def test_page_tells_of_every_key():
     table = PAGE.read_text().split("## The file")[1].split("## What happens")[0]
     told_of = set(re.findall(r"`(\w+)[`:]", table))
     assert told_of >= set(FileSettings.model_fields)
+
+
+def test_names_with_accents_work_in_an_ascii_locale(tmp_path, monkeypatch):
+    for name, value in {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}.items():
+        monkeypatch.setenv(name, value)
+    make.write_video(tmp_path / "바다.mp4", make.moving_frames(2))
+    (tmp_path / "é.yaml").write_text("{video: 바다.mp4, effect: rain, name: café}", "utf-8")
+    with start("batch", tmp_path / "é.yaml") as process:
+        _, err = process.communicate()
+    assert process.returncode == 0, err
+    assert (tmp_path / "café.mp4").is_file()

@@ -12,7 +12,7 @@ from soundini.cli.main import parse
 
 from .pages import ROOT
 
-HARMLESS = {"mkdir", "cd", ".", "git", "apt-get", "rm"}
+HARMLESS = {"cp", "mkdir", "cd", ".", "git", "apt-get", "rm"}
 SHORTENED = re.compile("Required options|Missing subcommand|invalid choice '[A-Z]+'")
 """Parser errors for commands that are only named, without their arguments or with names in capitals as values."""
 

@@ -9,6 +9,7 @@ import os
 import re
 import secrets
 import shutil
+import socket
 import stat
 import sys
 import time
@@ -26,6 +27,8 @@ _DURABLE_TOKEN = "new"
 """Part of the hidden names that :func:`write_durably` uses."""
 _PARTIAL = re.compile(r"\.(.+)\.\w+\.part(\.[^.]*)?", re.DOTALL)
 """The names that :func:`partial_path` gives."""
+_LOCK_MARKER = re.compile(r"\d+\n(\S+)\n(?:\S+\n)?")
+"""What filelock writes on a disk without ``flock``: the number of the process, its machine, and when it began."""
 _NOT_IN_WINDOWS_NAMES = re.compile(r'[<>:"|?*]|[ .]$')
 _MAX_WINDOWS_PATH_CHARS = 259
 """Windows can lift this limit, but does not by default."""
@@ -285,7 +288,7 @@ def write_error(path: Path, error: Exception) -> MediaError:
 def take_lock(path: Path, held: Message, patience: float = 0.0) -> FileLock:
     """Lock a file, so that one process at a time uses its folder.
 
-    The system releases the lock when the process ends.
+    The system releases the lock when the process ends. On a disk without ``flock``, the next process on the same machine does.
 
     Args:
         path: the file to lock; it is created if it does not exist.
@@ -294,20 +297,34 @@ def take_lock(path: Path, held: Message, patience: float = 0.0) -> FileLock:
     """
     if path.is_symlink():  # opening it would empty the file that it points to
         raise ConfigError("{file} is a symbolic link; delete it", file=path)
-    with contextlib.suppress(OSError):
-        if path.is_file() and path.stat().st_size:  # locking would empty it
-            raise ConfigError(
-                "{file} exists, and soundini did not write it; move it, or choose another folder",
-                file=path,
-            )
+    if (content := _read_lock(path)) and not _LOCK_MARKER.fullmatch(content):
+        raise ConfigError(  # locking would empty it
+            "{file} exists, and soundini did not write it; move it, or choose another folder",
+            file=path,
+        )
     lock = FileLock(path)
     try:
         lock.acquire(timeout=patience)
     except Timeout:
+        marker = _LOCK_MARKER.fullmatch(_read_lock(path))
+        if marker and marker[1] != socket.gethostname():
+            raise ConfigError(
+                "the machine {host} has locked this folder; if soundini no longer runs there, delete {file}",
+                host=marker[1],
+                file=path,
+            ) from None
         raise ConfigError(held) from None
     except OSError as error:
         raise write_error(path, error) from None
     return lock
+
+
+def _read_lock(path: Path) -> str:
+    with contextlib.suppress(OSError):
+        if path.is_file() and path.stat().st_size:
+            with path.open(encoding="utf-8", errors="replace") as file:
+                return file.read(1024)
+    return ""
 
 
 def is_of_system(path: Path) -> bool:

@@ -17,7 +17,7 @@ def is_installing() -> bool:
 
 
 def can_run_network() -> bool:
-    """Return whether torch and a recent enough transformers are installed, which follow objects."""
+    """Return whether torch and a recent enough transformers are installed, for SAM and other people's models."""
     if is_installing() or not (find_spec("torch") and find_spec("transformers")):
         return False
     try:

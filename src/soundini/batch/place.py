@@ -83,6 +83,7 @@ class Place:
 
     def output_folder(self, text: str) -> Path:
         """Resolve the folder of the outputs. No part of its path below the root may be a link."""
+        _check_encoding(text)
         folder = self._seen(text)
         if not folder.is_relative_to(self.root):
             raise self._outside(text)
@@ -97,6 +98,7 @@ class Place:
 
     def _named(self, text: str) -> str:
         """Return the path of a file. An absolute one may have been moved together with the batch file."""
+        _check_encoding(text)
         is_absolute = bool(PureWindowsPath(text).anchor) and "\0" not in text
         return find_named(self.folder, text) if is_absolute else text
 
@@ -158,7 +160,18 @@ def refuse_links(path: Path, root: Path) -> None:
             )
 
 
+def _check_encoding(name: str) -> None:
+    try:
+        os.fsencode(name)
+    except UnicodeEncodeError:
+        raise ConfigError(
+            "no file can be called {name!r} in this locale; rename it, or set PYTHONUTF8=1",
+            name=name,
+        ) from None
+
+
 def output_path(folder: Path, name: str) -> Path:
+    _check_encoding(name)
     path = Path(os.path.normpath(folder / f"{name}.mp4"))
     if "\0" in name or not path.is_relative_to(folder) or path.name == ".mp4":
         raise ConfigError(

@@ -6,7 +6,7 @@ import os
 import re
 import shutil
 from collections.abc import Generator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from importlib import import_module
 from pathlib import Path
@@ -112,6 +112,7 @@ def fetching(plan: FetchPlan, *, offline: bool = False) -> Generator[FetchEvent,
 
     All addresses of a checkpoint are tried, and then its alternatives. If one checkpoint fails, the others are still fetched.
     Without any other sound encoder, packs use the one in the package.
+    A download is deleted once it is imported; a file that was put into the folder stays.
     Partial downloads are kept for the next call, and another process's download is waited for. With ``offline`` or
     ``$HF_HUB_OFFLINE``, only files in the downloads folder are imported.
     """
@@ -188,6 +189,8 @@ def _obtain(
         except OSError as error:
             raise write_error(downloads_folder() / source.file, error) from None
         else:
+            with suppress(OSError):  # Windows may still have it mapped
+                delete_own(path, re.escape(source.file))
             yield result
             return True
     return False

@@ -10,6 +10,7 @@ import warnings
 from collections.abc import Callable, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from itertools import takewhile
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, get_args
 
 import tyro
@@ -74,6 +75,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     Returns:
         0; 2 for an error that the user can fix, with one line on stderr; 130 when interrupted.
     """
+    if argv is None:
+        _restart_in_utf8()
     if not sys.warnoptions:
         warnings.simplefilter("ignore")  # warnings of libraries are for programmers, not for users
     # Threads of torch and NumPy that wait must not keep cores busy. Both read these once, when they are imported.
@@ -86,6 +89,14 @@ def main(argv: Sequence[str] | None = None) -> int:
     if isinstance(sys.stdout, io.TextIOWrapper):  # a log on Windows has few characters
         sys.stdout.reconfigure(errors="backslashreplace")
     return run_command(lambda: _run(sys.argv[1:] if argv is None else list(argv)))
+
+
+def _restart_in_utf8() -> None:
+    """Start the command again if its locale is ASCII. Python could open no file that a batch or a recipe names with an accent."""
+    is_command = Path(sys.argv[0].removesuffix("__main__.py")).name == "soundini"
+    if is_command and sys.getfilesystemencoding() == "ascii":
+        os.environ["PYTHONUTF8"] = "1"  # for its workers
+        os.execv(sys.executable, [sys.executable, "-X", "utf8", *sys.orig_argv[1:]])
 
 
 def run_command(run: Callable[[], int]) -> int:
@@ -105,6 +116,9 @@ def run_command(run: Callable[[], int]) -> int:
     except OSError as error:
         name = f"{error.filename}: " if error.filename else ""
         words = f"{name}{error.strerror or error}; check the disk, the folder and its rights"
+        return _fail(words, error=error)
+    except UnicodeEncodeError as error:
+        words = f"{error.object!r} cannot be written in {error.encoding}; rename it, or set PYTHONUTF8=1"
         return _fail(words, error=error)
     except (MemoryError, RuntimeError) as error:
         if not _is_out_of_memory(error):

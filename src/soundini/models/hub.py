@@ -10,10 +10,10 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from importlib.util import find_spec
 from pathlib import Path, PurePosixPath
 from typing import Any
 
+from soundini.base.installed import can_run_network
 from soundini.base.settings_files import read_json
 from soundini.errors import ModelError, message_of
 
@@ -163,9 +163,9 @@ def _cached(name: str) -> Path:
 
 
 def _check_installed() -> None:
-    if not all(map(find_spec, ("torch", "huggingface_hub", "transformers"))):
+    if not can_run_network():
         raise ModelError(
-            'other models need torch and transformers; in your clone of soundini, run: pip install ".[paper]"'
+            'other models need torch and transformers 5; in your clone of soundini, run: pip install ".[paper,objects]"'
         )
 
 

@@ -274,7 +274,12 @@ def status_of(entry: Entry, *, check: bool = False) -> Status:
         except (OSError, ValueError):
             source = {}
         if check and file_hash(weights) != source.get("sha256"):
-            return Status(entry, "damaged", weights, "its hash changed; import it again")
+            return Status(
+                entry,
+                "damaged",
+                weights,
+                "its hash changed; delete and fetch it, or import it again",
+            )
         return Status(entry, "ready", weights, source.get("note", ""))
     for download, published in downloads(entry):
         if check and (wrong := mismatch(download, published)):

@@ -26,7 +26,8 @@ DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
     ("paper/packs/loading.py", "soundini.legacy.packs"),
     ("paper/sampling/choice.py", "soundini.legacy.finishing"),
-    ("paper/sampling/choice.py", "soundini.legacy.keyframes"),
+    ("paper/sampling/choice.py", "soundini.legacy.planner"),
+    ("paper/sampling/choice.py", "soundini.baselines.filling"),
     ("paper/sampling/methods.py", "soundini.baselines.methods"),
 }
 """The only imports against the table: where a package loads what is built on it, once that is asked for."""

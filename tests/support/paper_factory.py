@@ -128,7 +128,7 @@ def paint_instead_of_sampling(monkeypatch) -> list[WindowInputs]:
         colours = torch.tensor([1, 0.1, -0.8]).expand(len(embeds), -1)
         return Palette(colours, torch.zeros(len(embeds), dtype=torch.bool))
 
-    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
     monkeypatch.setattr(StoredCanvas, "save_window", lambda *_: None)
     monkeypatch.setattr(Palette, "of", orange)
     return windows

@@ -43,7 +43,9 @@ def run_passes(
     """
     first = passes[0]
     progress = Progress(store, sum(one.steps for one in passes))
-    seams = first.sampler and (None if first.painting else SeamMeter(first.sampler.windows))
+    seams = None
+    if first.sampler and not first.painting:
+        seams = SeamMeter([each.window for each in first.sampler.plan])
     changes: list[float] = []
 
     def measure(item: Frame | EditEvent) -> Frame | EditEvent:

@@ -108,14 +108,14 @@ class Pass:
     @property
     def look(self) -> str:
         """The material or the kind of sound that is shown, if that has a name."""
-        return self.painting.name if self.painting else self.sampler.look if self.sampler else ""
+        return self.painting.name if self.painting else self.sampler.label if self.sampler else ""
 
     @property
     def windows(self) -> int:
         # Stored jobs number the windows of later passes after these.
         if self.replaces_material or (self.painting and not self.sampler):
             return len(list(within_shots(self.cues.shot_borders, self.recipe.window)))
-        return len(self.sampler.windows) if self.sampler else -(-len(self.cues) // DRAWN_WINDOW)
+        return len(self.sampler.plan) if self.sampler else -(-len(self.cues) // DRAWN_WINDOW)
 
     @property
     def edited_frames(self) -> int:

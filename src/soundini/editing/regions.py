@@ -119,14 +119,14 @@ def name_sampled_effect(
     pack: Pack, recipe: Recipe, sound: PlacedSound, span: tuple[float, float]
 ) -> str:
     """Name the effect at whose site ``paper-small`` samples a sound without a region; empty if it fills one."""
-    from soundini.paper.sampling.dynamics import name_effect, name_kinds
+    from soundini.paper.sampling.dynamics import name_categories, name_effect
     from soundini.paper.sampling.targets import embed_looks
 
     track, words = _hear_coarsely(pack, recipe, sound, span), recipe.guidance.words
     _, shown = embed_looks(track, with_prior(pack), words)
     row = int(track.strength.argmax())
     return name_effect(
-        name_kinds(shown, words)[row], [*shown.looks.values()][shown.shares[row].argmax()]
+        name_categories(shown, words)[row], [*shown.looks.values()][shown.shares[row].argmax()]
     )
 
 

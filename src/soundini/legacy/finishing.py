@@ -17,7 +17,7 @@ from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import to_model
 from soundini.paper.sampling.finite import check_finite
 from soundini.paper.sampling.frames import FrameSampler, FrameWindow
-from soundini.paper.sampling.sampler import Steps, WindowEditor
+from soundini.paper.sampling.sampler import Renderer, WindowFrames
 from soundini.paper.sampling.window import WindowInputs
 
 STRIP_COLUMNS = 256
@@ -31,8 +31,8 @@ class FinishingSampler(FrameSampler):
         start = min(recipe.sampling.draft, recipe.sampling.start)
         return super().planned(recipe.replace(sampling__start=start), bounds)
 
-    def editor(self, steps: Steps) -> WindowEditor:
-        return lambda batch: _DrawnWindow(self, steps, batch).run()
+    def renderer(self, batch: WindowFrames) -> Renderer:
+        return _DrawnWindow(self, batch)
 
 
 class _DrawnWindow(FrameWindow):

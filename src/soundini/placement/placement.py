@@ -206,7 +206,7 @@ class Placement:
         scale = 1.0
         for number in range(before - first, frame - first):
             right, down, growth = self._survey.shot.ground_motion(number, row, column)
-            row, column, scale = row + down, column + right, scale * (1 + growth)
+            row, column, scale = row + down, column + right, scale * (1 + float(growth))
         x, y = point_in_frame(shot, frame - first, row, column)
         depth = site.depth + y - site.y
         return replace(

@@ -80,10 +80,8 @@ def run_job(
 
 
 def _composited_windows(edit: FileEdit) -> set[int]:
-    from soundini.paper.sampling.canvases import CanvasSampler
-
     each = enumerate((one.sampler, i) for one in edit.passes for i in range(one.windows))
-    return {n for n, (s, i) in each if isinstance(s, CanvasSampler) and s.canvas_of(s.windows[i])}
+    return {n for n, (s, i) in each if s and s.plan[i].is_layer}
 
 
 def preparing_preview(
@@ -157,7 +155,7 @@ def _position_of(edit: FileEdit, number: int) -> WindowShown:
     """Return which frame a window's previews show, and their position in it."""
     sampler, index = [(one.sampler, i) for one in edit.passes for i in range(one.windows)][number]
     assert sampler is not None
-    window = sampler.windows[index]
+    window, rows = sampler.plan[index].window, sampler.plan[index].rows
     assert window.box is not None
     info = edit.info
     box = window.box
@@ -167,7 +165,7 @@ def _position_of(edit: FileEdit, number: int) -> WindowShown:
         box.width / info.width,
         box.height / info.height,
     )
-    return WindowShown(edit.frames[sampler.previewed(window)], place)
+    return WindowShown(edit.frames[rows[len(rows) // 2]], place)
 
 
 def write_source(edit: FileEdit, path: Path) -> None:

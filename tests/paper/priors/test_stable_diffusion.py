@@ -14,7 +14,7 @@ from soundini.paper.diffusion.noise import gaussian
 from soundini.paper.flow.pairs import estimate_pairs
 from soundini.paper.packs.loading import load_denoiser, load_encoders, with_own_prior
 from soundini.paper.sampling import trial
-from soundini.paper.sampling.stages import ANEW, CALM, LEAP, MOVED
+from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
 from soundini.request.edit import preset_for
 
@@ -152,7 +152,7 @@ def test_a_refused_keyframe_is_sampled_again_twice_at_most(turbo, monkeypatch, r
 def test_a_distilled_model_keeps_to_its_timesteps_and_ends_unguided(load, kind, own):
     pack, recipe = load(kind)
     inputs = window(pack)
-    for renewal, count in ((ANEW, 3), (LEAP, 3), (MOVED, 2), (CALM, 1)):
+    for renewal, count in ((FULL_NOISE, 3), (LAYOUT_NOISE, 3), (SHAPE_NOISE, 2), (DETAIL_NOISE, 1)):
         steps = list(sample_window(pack, replace(inputs, renewal=renewal), recipe))
         assert [step.t for step in steps] == own[-count:]
         assert [bool(step.diagnostics) for step in steps] == [True] * (count - 1) + [False]

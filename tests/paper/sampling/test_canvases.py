@@ -9,8 +9,8 @@ from paper_factory import paint_instead_of_sampling, waves
 from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.paper.compositing.tiles import remove_seam
-from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER
-from soundini.paper.sampling.stages import ANEW, CALM, MOVED
+from soundini.paper.sampling.chain import BOLT, CALM_WATER
+from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, SHAPE_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 
@@ -67,7 +67,9 @@ def test_a_dip_of_24_db_shows_within_a_third_of_a_second(pack, asked, heard_as, 
     assert 0 < quiet.min() <= quiet.max() < most * loud.mean()
     assert loud.min() > 0.75 * loud.mean()
     np.testing.assert_array_equal(frames[:, mask == 0], room(len(frames))[:, mask == 0])
-    assert {inputs.renewal for inputs in asked[1:]} == {CALM if heard_as == "sea" else MOVED}
+    assert {inputs.renewal for inputs in asked[1:]} == {
+        DETAIL_NOISE if heard_as == "sea" else SHAPE_NOISE
+    }
     turned_down = amount(edit(pack, noise(0), heard_as, mask, effect__amount=0.28))
     assert turned_down.mean() == pytest.approx(quiet.mean(), rel=0.4)
 
@@ -121,7 +123,7 @@ def test_a_pan_takes_no_more_steps_and_the_surface_stays_on_the_ground(pack, ask
     frames = np.stack([wide[:, 4 * i : 4 * i + 128] for i in range(12)])
     still = {"sampling__drift__speed": 0, "sound__envelope": "off"}
     edit(pack, noise(0, 0), "sea", GROUND, frames, **still)
-    assert [inputs.renewal for inputs in asked] == [ANEW, CALM]
+    assert [inputs.renewal for inputs in asked] == [FULL_NOISE, DETAIL_NOISE]
     asked.clear()
     sand = edit(pack, noise(0, 0), "dog", GROUND, frames, **still)[:, 70:].mean(3)
     assert len(asked) == 1, "what does not flow is sampled once"
@@ -164,14 +166,14 @@ def test_without_a_region_a_fire_takes_the_place_of_the_drawn_one_and_lights_it(
 @pytest.mark.long
 def test_one_kind_fades_into_the_next_and_a_cut_starts_anew(pack, asked):
     frames = edit(pack, noise(0, 0, 0), "0s:fire,0.8s:sea", BOX, sound__envelope="off")
-    assert [inputs.renewal for inputs in asked].count(ANEW) == 2
+    assert [inputs.renewal for inputs in asked].count(FULL_NOISE) == 2
     assert np.abs(np.diff(frames.mean((1, 2))[:, 0])).max() < 0.6 * np.ptp(
         frames.mean((1, 2))[:, 0]
     )
     asked.clear()
     scene = np.stack([make.texture(96, 128, 0) // 4] * 9)
     edit(pack, noise(0, 0, 0), "sea", GROUND, np.concatenate([scene, 255 - scene[:, ::-1]]))
-    assert [inputs.renewal for inputs in asked] == [ANEW, CALM] * 2
+    assert [inputs.renewal for inputs in asked] == [FULL_NOISE, DETAIL_NOISE] * 2
 
 
 @pytest.mark.long

@@ -21,8 +21,14 @@ from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import flow_between_boxes, to_model
 from soundini.paper.sampling.blending import Standing
 from soundini.paper.sampling.plan import at_hits
-from soundini.paper.sampling.renewal import fed, held
-from soundini.paper.sampling.stages import ANEW, CALM, LEAP, MOVED, stages_of
+from soundini.paper.sampling.stages import (
+    DETAIL_NOISE,
+    FULL_NOISE,
+    LAYOUT_NOISE,
+    SHAPE_NOISE,
+    stages_of,
+)
+from soundini.paper.sampling.warm_start import match_colours, refill
 from soundini.paper.sampling.window import count_steps
 from soundini.paper.sampling.window_files import WindowFiles
 from soundini.paper.surfaces.looks import LAND, OPEN_SKY
@@ -68,7 +74,7 @@ def asked(monkeypatch):
         x = inputs.strength.view(-1, 1, 1, 1).expand_as(inputs.source)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
     return windows
 
 
@@ -108,7 +114,7 @@ def test_the_sound_reaches_a_prior_that_sees_the_scene_only_through_guidance(pac
 def test_from_noise_each_keyframe_is_sampled_once_and_anchors_the_next_window(pack, fire, asked):
     steady(pack, 17, fire, **COLD)
     assert [inputs.indices for inputs in asked] == [(0, 4, 8), (12, 16)]
-    assert [(inputs.renewal, inputs.drafts) for inputs in asked] == [(ANEW, None)] * 2
+    assert [(inputs.renewal, inputs.drafts) for inputs in asked] == [(FULL_NOISE, None)] * 2
     assert asked[0].anchor is None
     assert asked[1].anchor.min() == pytest.approx(1)
 
@@ -116,36 +122,49 @@ def test_from_noise_each_keyframe_is_sampled_once_and_anchors_the_next_window(pa
 def test_a_calm_shot_renews_the_keyframe_before_and_now_and_then_its_shapes(pack, fire, asked):
     steady(pack, 25, fire)
     assert [inputs.indices for inputs in asked] == [(i,) for i in range(0, 25, 4)]
-    assert [inputs.renewal for inputs in asked] == [ANEW, *[CALM] * 4, MOVED, CALM]
+    assert [inputs.renewal for inputs in asked] == [
+        FULL_NOISE,
+        *[DETAIL_NOISE] * 4,
+        SHAPE_NOISE,
+        DETAIL_NOISE,
+    ]
     assert all(inputs.drafts[..., 8:24, 8:24].min() > 0.9 for inputs in asked[1:])
-    steps = [count_steps(PRESET, pack, level) for level in (CALM, MOVED, LEAP, ANEW)]
+    steps = [
+        count_steps(PRESET, pack, level)
+        for level in (DETAIL_NOISE, SHAPE_NOISE, LAYOUT_NOISE, FULL_NOISE)
+    ]
     assert steps == sorted(set(steps))
     assert steps[0] == 3
 
 
 def test_a_pan_takes_more_steps_and_leaves_no_ground_bare(pack, fire, asked):
     frames = steady(pack, panning(9, 3) // 4 + 100, fire, **IN_FRAME)
-    assert [inputs.renewal for inputs in asked] == [ANEW, MOVED, MOVED]
+    assert [inputs.renewal for inputs in asked] == [FULL_NOISE, SHAPE_NOISE, SHAPE_NOISE]
     assert asked[2].drafts.min() > 0.9
     assert frames[:, 8:56, 24:72].mean(3).min() > 190
 
 
 def test_a_cut_and_another_sound_start_from_noise(pack, fire, asked):
     steady(pack, 13, fire, heard_as="0s:fire,0.6s:sea", **IN_FRAME)
-    assert [inputs.renewal for inputs in asked] == [ANEW, CALM, ANEW, CALM]
+    assert [inputs.renewal for inputs in asked] == [
+        FULL_NOISE,
+        DETAIL_NOISE,
+        FULL_NOISE,
+        DETAIL_NOISE,
+    ]
     is_plain = [bool(inputs.source.std((2, 3)).max() == 0) for inputs in asked]
     assert is_plain == [False, False, True, True], (
         "the fire stands in the scene, the sea replaces it"
     )
     asked.clear()
     steady(pack, np.concatenate([still(9), 255 - still(9)[:, ::-1]]), fire)
-    assert [inputs.indices[0] for inputs in asked if inputs.renewal == ANEW] == [0, 9]
+    assert [inputs.indices[0] for inputs in asked if inputs.renewal == FULL_NOISE] == [0, 9]
 
 
 def test_a_region_that_appears_later_starts_from_noise(pack, fire, asked):
     masks = np.stack([0 * MASK] * 2 + [MASK] * 7)
     frames = steady(pack, 9, fire, mask=masks)
-    assert [inputs.renewal for inputs in asked] == [ANEW, CALM]
+    assert [inputs.renewal for inputs in asked] == [FULL_NOISE, DETAIL_NOISE]
     assert frames[-1, 32, 48].min() > 200
 
 
@@ -193,13 +212,13 @@ def test_a_fire_whose_flames_have_risen_is_fed_again():
     origin = torch.zeros(1, 4, 64, 64)
     origin[:, 3] = 1
     origin[..., 36:56, 20:44] = torch.tensor([1.0, 0, -1, 0])[:, None, None]
-    layer = fed(origin.roll(-30, 2), origin)
+    layer = refill(origin.roll(-30, 2), origin)
     torch.testing.assert_close(layer, origin, atol=0.05, rtol=0)
 
 
 def test_colours_that_have_drifted_are_held():
     origin = torch.from_numpy(make.texture(64, 96, 0)).permute(2, 0, 1)[None] / 127.5 - 1
-    layer = held(0.6 * origin + 0.4, origin)
+    layer = match_colours(0.6 * origin + 0.4, origin)
     assert layer.std((2, 3)) == pytest.approx(origin.std((2, 3)), rel=0.1)
     assert layer.mean() == pytest.approx(float((0.8 * origin + 0.2).mean()), abs=0.02)
 
@@ -246,7 +265,7 @@ def test_a_hit_shows_at_its_frame_and_moves_the_target(pack, asked):
     assert calm < 0.1 < hit
     asked.clear()
     edit(pack, 12, Sound(noise, 16_000), guidance__text="a storm")
-    assert {inputs.indices: inputs.renewal for inputs in asked}[7,] == LEAP
+    assert {inputs.indices: inputs.renewal for inputs in asked}[7,] == LAYOUT_NOISE
 
 
 def test_given_times_are_keyframes(pack, fire, asked):
@@ -268,7 +287,7 @@ def test_a_quiet_frame_is_calmer_whatever_the_prior_makes(pack, fire, monkeypatc
         x = (torch.arange(inputs.source.shape[-1]) // 2 % 2 * 0.8 + 0.2).expand_as(inputs.source)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.chain.edit_window", paint)
+    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", paint)
     settings = {"sound__envelope": "0s:1,0.15s:1,0.25s:0.28,0.35s:1", "sampling__drift__speed": 0}
     frames = edit(pack, 5, fire, sound__heard_as=heard_as, **settings)[:, 8:56, 24:72].mean(3)
     amounts = (

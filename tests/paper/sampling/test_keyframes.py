@@ -66,7 +66,7 @@ def paint(monkeypatch, change_of):
         x = inputs.source + change_of(inputs)
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.frames.edit_window", edit)
+    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", edit)
     return asked
 
 

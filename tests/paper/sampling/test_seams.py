@@ -90,7 +90,7 @@ def jumps(monkeypatch, hiss, fade, overlap=1):
         x = inputs.source + sign * 0.5 * inputs.mask
         yield SamplingStep(0, 1, 0, -1, x, x, {})
 
-    monkeypatch.setattr("soundini.paper.sampling.frames.edit_window", opposite)
+    monkeypatch.setattr("soundini.paper.sampling.sampler.edit_window", opposite)
     mask = np.zeros((48, 64), np.float32)
     mask[8:40, 12:52] = 1
     settings = [

@@ -1,1 +1,1 @@
-"""Lay what was sampled apart from the frame into the scene. Nothing here is sampled, and nothing needs torch."""
+"""Key out what was sampled, and lay it into the scene. Nothing here runs a network."""

@@ -1,14 +1,16 @@
 """Join what is sampled to its scene: it stands in the scene, or lies over a subject."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from soundini.config.recipe import Recipe
 from soundini.hearing.table import MOTIONS, Look
-from soundini.paper.compositing.elements import GROWTH
+from soundini.paper.compositing.flames import GROWTH
 from soundini.paper.geometry import blurred
 from soundini.paper.guidance.compose import WeightedTerm
 from soundini.paper.guidance.terms import StructureGuidance
@@ -46,10 +48,9 @@ def lies(look: Look) -> bool:
     return not {"ground", "water"}.isdisjoint(look.parts[:2]) and not stands(look)
 
 
-def surface_settings(recipe: Recipe, *, on_ground: bool) -> Recipe:
-    """Weaken the guidance of a surface that is sampled on a plain colour."""
-    factor = GROUND_GUIDANCE if on_ground else BACKDROP_GUIDANCE
-    return recipe.replace(guidance__strength=factor * recipe.guidance.strength)
+def surface_guidance(recipe: Recipe, *, on_ground: bool) -> float:
+    """Return the guidance scale of a surface that is sampled on a plain colour."""
+    return (GROUND_GUIDANCE if on_ground else BACKDROP_GUIDANCE) * recipe.guidance.strength
 
 
 @dataclass(frozen=True)
@@ -72,6 +73,14 @@ class Crops:
 
 class Blend:
     """The prior sees the source, and what it makes is taken as it is."""
+
+    is_opaque = False
+    """Whether it fills its whole box, and shows nothing of the source."""
+    paste: Callable[..., np.ndarray] | None = None
+    """Its own way into a native frame with an outlined region, if it has one."""
+
+    def settings(self, recipe: Recipe) -> Recipe:
+        return recipe
 
     def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
         """Adapt keyframes for sampling, given the colours of their targets, ``[K, 3, 1, 1]``, and their figures."""

@@ -7,7 +7,7 @@ import torch
 from soundini import __version__
 from soundini.config.recipe import Recipe
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.store import FinishedWindow, WarpSums
+from soundini.paper.sampling.store import FinishedWindow
 from soundini.paper.sampling.window import WindowInputs
 from soundini.scene.store import StoredArrays
 
@@ -38,7 +38,7 @@ class StoredCanvas(StoredArrays):
     def load_window(self) -> FinishedWindow | None:
         if (found := self.load("window")) is None:
             return None
-        return FinishedWindow(found[0]["canvas"], dict(found[1]), WarpSums(), 0.0)
+        return FinishedWindow(found[0]["canvas"], dict(found[1]))
 
     def save_window(self, window: FinishedWindow) -> None:
         self.save("window", {"canvas": window.result}, list(window.losses.items()))

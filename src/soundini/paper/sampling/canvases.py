@@ -1,301 +1,243 @@
-"""Plan which keyframes a weak prior samples apart from the frame: a surface on a tile, and what burns on a black plate.
+"""Render what is sampled apart from the frame: a surface on a tile, and the draft of a fire on a black plate.
 
-A canvas knows nothing of the camera and the loudness, so neither calls for a new keyframe. ``compositing/`` adds both.
+A canvas knows nothing of the camera and the loudness; the compositor adds both. Pictures are ``[1, 3, side, side]`` in [-1, 1].
 """
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
-from typing import Literal, Self
 
 import cv2
 import numpy as np
-import torch.nn.functional as F
+import torch
 from torch import Tensor
 
-from soundini.base.boxes import Box
-from soundini.base.resize import shrink
 from soundini.config.recipe import Recipe
+from soundini.cues.sheet import MARK_STEP
 from soundini.drawing.stream import Frame
-from soundini.effects.registry import builtin_effects
-from soundini.events import EditEvent
-from soundini.hearing.table import MOTIONS, Look
-from soundini.kit.effect import Effect
-from soundini.materials.looks import is_water
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.blending import blazes, stands
-from soundini.paper.sampling.canvas_chain import BOLT, CALM_WATER, CLOUDS, CanvasChain
-from soundini.paper.sampling.chain import ChainSampler
-from soundini.paper.sampling.dynamics import name_effect
-from soundini.paper.sampling.plan import Span, Window, at_hits, at_intervals
-from soundini.paper.sampling.sampler import Steps, WindowEditor, WindowFrames
-from soundini.paper.sampling.stages import ANEW, CALM, MOVED
-from soundini.paper.sampling.targets import shipped_targets
-from soundini.scene.parts import FOREGROUND, total_share
+from soundini.hearing.table import Look
+from soundini.kit.compose import FULL_MASK
+from soundini.materials.course import COVERED
+from soundini.materials.looks import is_sky, is_water
+from soundini.materials.surface import Tiling, render_surface
+from soundini.paper.compositing.elements import PlateFrame, add_bolt
+from soundini.paper.compositing.tiles import make_ripples, make_tile
+from soundini.paper.flow.pairs import FlowPairs
+from soundini.paper.sampling.blending import BACKDROP_GUIDANCE
+from soundini.paper.sampling.chain import BOLT, CALM_WATER, CLOUDS, FULL_FROM, ChainSampler
+from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
+from soundini.paper.sampling.paste import sharpened
+from soundini.paper.sampling.plan import Keyframe
+from soundini.paper.sampling.sampler import WindowFrames
+from soundini.paper.sampling.stages import FULL_NOISE
+from soundini.paper.sampling.store import FinishedWindow
+from soundini.paper.sampling.warm_start import match_colours
+from soundini.paper.sampling.window import WindowInputs
 
-Canvas = Literal["tile", "plate"]
-
-KEPT = 0.0
-"""Noise level of a window that samples nothing, and goes on with the last keyframe."""
-TILE_STRIDE = 2
-"""Factor on ``window.stride`` if there are only tiles. Their keyframes have no motion to keep up with."""
-COOLED = 0.1
-"""Share of smoke that an explosion gains, for which its shapes are renewed."""
-FINER = 1.625
-"""Factor on ``sampling.coarse`` if there are only surfaces. A surface has many small shapes, where a fire has one large one."""
-_SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
-
-
-def is_overlaid(parts: np.ndarray, mask: np.ndarray) -> bool:
-    """Return whether a mask is the whole frame or mostly figures, whose shapes have to stay."""
-    small = shrink(mask, (parts.shape[2], parts.shape[1]))
-    return bool(mask.min() > 0 or (total_share(parts, *FOREGROUND) * small).sum() > small.sum() / 2)
+RETURN = 0.35
+"""Share by which each keyframe returns to the first, so that nothing builds up in a long shot."""
+TINT = 0.75
+"""Share by which a tile returns to the colour of its target. The embedded prior makes sand and snow as blue as water."""
+_CLOUD = (0.5, 0.56, 0.56)
+_FLAMES = (0.75, 0.78, 0.55)
+_BOLT = (0.5, 0.7, 0.02)
+_AROUND_BOLT = (0.5, 0.8, 0.4)
+"""Ellipses on a plate: the row of the middle and the half axes, down and across. Flames stand on the lower edge."""
+_BLACK = -0.96
+_GRID = 2048
+"""Targets are rounded to multiples of 1 / _GRID, so that floating-point noise does not change their key in the store."""
 
 
-@dataclass(frozen=True, eq=False, kw_only=True)
-class CanvasSampler(ChainSampler):
-    """A chain that samples in the frame only what no canvas suits.
+@dataclass(frozen=True)
+class TileRenderer:
+    chain: ChainSampler
+    batch: WindowFrames
 
-    The result of a window on a canvas is its new keyframes. That of the first also has a second picture, if the look needs one.
+    def prepare(self) -> tuple[WindowInputs, Recipe]:
+        chain, keyframe, tiles = self.chain, self.batch.keyframe, self.batch.inherited
+        inputs = _plain_inputs(chain, keyframe)
+        if tiles is not None:
+            inputs = continue_canvas(keyframe, inputs, tiles.first, tiles.last)
+        return self._add_extra(inputs) if keyframe.extra else inputs, chain.recipe_of(keyframe)
 
-    Args:
-        steady: the target of each frame, whatever its loudness.
-        is_overlaid: see :func:`is_overlaid`, for each frame.
-    """
+    def finish(self, x: Tensor) -> FinishedWindow:
+        return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
 
-    steady: Tensor
-    is_overlaid: np.ndarray
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], "_Tiles"]:
+        chain, batch = self.chain, self.batch
+        sampled = torch.from_numpy(finished.result).float().to(chain.pack.device)
+        tiles = batch.inherited or _Tiles(chain, batch.keyframe, sampled)
+        pictures, tiles.last = morph_canvas(chain, batch.keyframe, tiles.last, sampled)
+        return composite_layer(chain, batch, tiles.render, pictures), tiles
 
-    @staticmethod
-    def needs_of(pack: ModelPack, recipe: Recipe, *, has_terms: bool) -> frozenset[str]:
-        """Choose the help that a prior gets. A user's own loss has to see the video as it is."""
-        needs = pack.denoiser.needs - ({"tile", "tint"} if has_terms else set())
-        if recipe.region.fill is False or recipe.method not in ("auto", "soundini"):
-            return needs - {"tile", "plate"}
-        if not recipe.window.warm:
-            needs -= {"plate"}
-        return needs | {"tile"} if recipe.region.fill is True else needs
-
-    def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
-        if self._only_fills(recipe):
-            coarse = min(round(FINER * recipe.sampling.coarse), recipe.region.size)
-            recipe = recipe.replace(sampling__coarse=coarse)
-        return super().planned(recipe, bounds)
-
-    def _only_fills(self, recipe: Recipe) -> bool:
-        are_surfaces = not (self.is_thing or any(map(stands, self.dynamics.look)))
-        return "tile" in self.needs and (recipe.region.fill is True or are_surfaces)
-
-    @property
-    def needs_mattes(self) -> bool:
-        return super().needs_mattes or any(map(self.canvas_of, self.windows))
-
-    def picked(self, frames: list[int]) -> Self:
+    def _add_extra(self, inputs: WindowInputs) -> WindowInputs:
+        """Add calm water or a bolt to the first keyframes of a tile."""
+        rows, phrase = self.batch.keyframe.rows, self.batch.keyframe.extra
+        source, focus, drafts, strength = inputs.source[:1], inputs.mask[:1], None, 1.0
+        if phrase == BOLT:  # it starts as a line on a plate, with all the guidance
+            source, focus = torch.full_like(source, _BLACK), _ellipse(source, *_AROUND_BOLT)
+            drafts = torch.cat([inputs.source, source + 2 * _ellipse(source, *_BOLT)])
+            strength = 1 / BACKDROP_GUIDANCE
+        index = inputs.indices[-1] + MARK_STEP
+        target = _round(self.chain.embed_variant(phrase, rows[-1:]))
         return replace(
-            super().picked(frames), steady=self.steady[frames], is_overlaid=self.is_overlaid[frames]
+            inputs,
+            indices=(*inputs.indices, index),
+            source=torch.cat([inputs.source, source]),
+            mask=torch.cat([inputs.mask, (FULL_MASK * focus).clamp(max=1)]),
+            sound_embeds=torch.cat([inputs.sound_embeds, target.to(focus)]),
+            strength=torch.cat([inputs.strength, strength * inputs.strength[:1]]),
+            pairs=inputs.pairs.followed_by(FlowPairs.still(0 * focus)),
+            own_terms=(*self.chain.terms, *self.chain.embers([*rows, rows[-1]])),
+            focus=torch.cat([inputs.mask, focus]),
+            drafts=drafts,
+            phrases={**inputs.phrases, index: {phrase: 1.0}},
         )
 
-    @property
-    def imitated(self) -> list[Effect]:
-        names = set()
-        for row, (kind, look) in enumerate(
-            zip(self.dynamics.kind, self.dynamics.look, strict=True)
-        ):
-            if (canvas := self._canvas_at(row)) == "plate":
-                names.add(name_effect(kind, look))
-            elif canvas and kind == "thunderstorm":
-                names.add("thunderstorm")
-        return [builtin_effects()[name] for name in sorted(names)]
 
-    @property
-    def shows_water(self) -> bool:
-        looks = enumerate(self.dynamics.look)
-        return any(is_water(look) and self._canvas_at(row) for row, look in looks)
+class _Tiles:
+    """What a surface keeps from its first keyframe on."""
 
-    @property
-    def shows_hits(self) -> bool:
-        has_bolts = (self.dynamics.kind == "thunderstorm").any()
-        return bool(has_bolts or any(map(self._is_keyed, range(len(self.cues)))))
-
-    def _is_keyed(self, row: int) -> bool:
-        """Return whether a hit in a frame needs a keyframe."""
-        canvas = self._canvas_at(row)
-        return not canvas or (canvas == "plate" and self.dynamics.kind[row] == "explosion")
-
-    def _spans(self) -> Iterator[Span]:
-        hits = list(filter(self._is_keyed, np.flatnonzero(self.dynamics.is_hit).tolist()))
-        config = self.recipe.window
-        if self._has_only_tiles:
-            config = config.model_copy(update={"stride": TILE_STRIDE * config.stride})
-        if self._is_regular:
-            return at_intervals(self.cues.shot_borders, config.stride)
-        return at_hits(self.cues.shot_borders, hits, config)
-
-    @cached_property
-    def _has_only_tiles(self) -> bool:
-        return self.is_warm and set(map(self._canvas_at, range(len(self.cues)))) == {"tile"}
-
-    @property
-    def _is_regular(self) -> bool:
-        """Whether the keyframes lie at the same frames in a shot of any length. Its last frames then keep the one before."""
-        return self._has_only_tiles
-
-    def sampled_on(self, window: Window) -> str:
-        return self.canvas_of(window) or "frame"
-
-    def canvas_of(self, window: Window) -> Canvas | None:
-        return self._canvas_at(window.stop - 1)
-
-    def _canvas_at(self, row: int) -> Canvas | None:
-        look, is_overlaid, region = (
-            self.dynamics.look[row],
-            self.is_overlaid[row],
-            self.placements.region,
-        )
-        if self.recipe.region.fill is True and "tile" in self.needs:
-            return "tile"
-        if blazes(look) and "plate" in self.needs:
-            return "plate" if (region.chosen and not region.is_object) or not is_overlaid else None
-        return "tile" if "tile" in self.needs and not (is_overlaid or stands(look)) else None
-
-    def second_phrase(self, window: Window) -> str:
-        """Describe the picture that is sampled beside the first keyframe of a tile, if any."""
-        look, kind = self.dynamics.look[window.stop - 1], self.dynamics.kind[window.stop - 1]
-        if self.canvas_of(window) != "tile" or self.goes_on(window):
-            return ""
-        if kind == "thunderstorm":
-            return BOLT
-        return CALM_WATER if is_water(look) and look.motion in _SURF else ""
-
-    def is_edited(self, window: Window) -> bool:
-        if not self.canvas_of(window):
-            return super().is_edited(window)
-        return window.box is not None and bool(self.dynamics.held[window.start : window.stop].any())
-
-    def goes_on(self, window: Window) -> bool:
-        """Return whether a window continues the canvas of the one before."""
-        before, kinds = self.windows[window.index - 1], self.dynamics.kind
-        return bool(
-            window.index
-            and before.stop > window.start
-            and before.box is not None
-            and self.dynamics.held[window.start]
-            and kinds[window.start] == kinds[window.stop - 1]
-            and self.canvas_of(before) == self.canvas_of(window)
+    def __init__(self, chain: ChainSampler, keyframe: Keyframe, sampled: Tensor) -> None:
+        row, extra = keyframe.window.stop - 1, to_array(sampled[-1:])
+        self.first = self.last = sampled[:1]
+        self._chain = chain
+        self._look: Look = chain.dynamics.look[row]
+        self._calm = make_ripples(extra) if keyframe.extra == CALM_WATER else None
+        self._bolt = extra if keyframe.extra == BOLT else None
+        colour = chain.palette.colours[row].to(sampled).view(3, 1, 1)
+        self._tint = (
+            0 if keyframe.extra else TINT * (colour - sampled[0].mean((1, 2), keepdim=True))
         )
 
-    def changes_shared(self, window: Window) -> bool:
-        return not self.canvas_of(window)
+    def render(self, at: PlateFrame, row: int, picture: Tensor) -> Frame:
+        if "tint" in self._chain.needs:
+            picture = sharpened(picture[0] + self._tint, torch.full_like(picture[0], -1))[None]
+        edited = render_surface(at, self._tiling(at, row, to_array(picture)))
+        return edited if self._bolt is None else add_bolt(at, edited, self._bolt)
 
-    def new_keyframes(self, window: Window) -> list[int]:
-        if not self.canvas_of(window):
-            return super().new_keyframes(window)
-        rows = [row for row in super().new_keyframes(window) if self.dynamics.held[row]]
-        if self.goes_on(window):
-            return rows if self._changes(window) else []
-        loudest = window.start + int(self.dynamics.held[window.start : window.stop].argmax())
-        return rows or [loudest]
+    def _tiling(self, at: PlateFrame, row: int, picture: np.ndarray) -> Tiling:
+        """Follow the loudness: quiet water is calm and a quiet sky light, while other surfaces cover less."""
+        look, flowing = self._look, self._chain.dynamics.flowing[row]
+        is_fluid = is_water(look) or is_sky(look)
+        cover = at.held / FULL_FROM if is_fluid else (0.6 * at.held + 0.4 * at.level) / COVERED
+        if self._calm is None:
+            flowing = replace(flowing, ripple=flowing.ripple * (0.4 + 0.9 * at.level))
+        tile = make_tile(picture, is_surf=self._calm is not None)
+        return Tiling(tile, look, flowing, min(cover, 1), at.level, calm=self._calm)
 
-    def _changes(self, window: Window) -> bool:
-        """Return whether a look changes by itself. Stones and flowers would only shimmer."""
-        if self._is_regular and len(window) <= TILE_STRIDE * self.recipe.window.stride:
-            return False
-        look: Look = self.dynamics.look[window.stop - 1]
-        is_fluid = is_water(look) or stands(look) or look.motion is MOTIONS["drift"]
-        return is_fluid or not self.is_warm
 
-    def sampled_frames(self, window: Window) -> int:
-        if not self.canvas_of(window):
-            return super().sampled_frames(window)
-        return len(self.new_keyframes(window))
+@dataclass(frozen=True)
+class PlateRenderer:
+    """Samples flames or a fireball on black, from a spot of their colour. The next entry inherits the picture."""
 
-    @cached_property
-    def sampled_windows(self) -> Sequence[Window]:
-        return [w for w in self.windows if self.is_edited(w) and self.renewal(w) > KEPT]
+    chain: ChainSampler
+    batch: WindowFrames
 
-    def step_costs(self, window: Window) -> np.ndarray:
-        more = bool(self.second_phrase(window)) / max(1, self.sampled_frames(window))
-        return (1 + more) * super().step_costs(window)
+    def prepare(self) -> tuple[WindowInputs, Recipe]:
+        keyframe = self.batch.keyframe
+        inputs = replace(plate_inputs(self.chain, keyframe), own_terms=())
+        return inputs, self.chain.recipe_of(keyframe)
 
-    def renewal(self, window: Window) -> float:
-        if not self.canvas_of(window):
-            return super().renewal(window)
-        if not self.new_keyframes(window):
-            return KEPT
-        if not (self.is_warm and self.goes_on(window)):
-            return ANEW
-        if self.bursts(window):
-            first, last = self.dynamics.smoke[[window.start, window.stop - 1]]
-            return MOVED if abs(last - first) >= COOLED else CALM
-        return MOVED if self.canvas_of(window) == "plate" else CALM
+    def finish(self, x: Tensor) -> FinishedWindow:
+        return FinishedWindow(x.clamp(-1, 1).cpu().numpy())
 
-    @cached_property
-    def _ordinals(self) -> list[int]:
-        """The number of each window among those that continue one canvas."""
-        ordinals: list[int] = []
-        for window in self.windows:
-            ordinals.append(ordinals[-1] + 1 if self.goes_on(window) else 0)
-        return ordinals
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Tensor]:
+        return list(self.batch.frames), torch.from_numpy(finished.result).to(self.chain.pack.device)
 
-    def _number(self, window: Window) -> int:
-        return self._ordinals[window.index] if self.canvas_of(window) else super()._number(window)
 
-    def variant(self, phrase: str, rows: list[int]) -> Tensor:
-        """Shift the targets of some frames to another state of what they show, such as from surf to calm water.
+def _plain_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
+    """Return a square in the colour of its target for each row of an entry."""
+    recipe, rows, stride = chain.recipe, keyframe.rows, chain.pack.denoiser.stride
+    side = stride * max(1, round(chain.recipe_of(keyframe).region.size / stride))
+    mask = torch.ones(len(rows), 1, side, side, device=chain.pack.device)
+    indices = chain.cues.frames[rows].tolist()
+    phrases = [chain.phrases.get(frame, {}) for frame in indices]
+    if keyframe.target == "clouds" and not (recipe.guidance.words or recipe.sound.table):
+        phrases = [{CLOUDS: 1.0}] * len(rows)
+    if not chain.terms:  # only a user's loss needs the numbers of the frames
+        indices = [keyframe.depth * recipe.window.frames + i for i in range(len(rows))]
+    embeds = _round(chain.embed(keyframe.target, [keyframe.window.start, *rows])).to(mask)
+    return WindowInputs(
+        indices=tuple(indices),
+        source=_round(chain.palette.colours[rows]).to(mask)[..., None, None] * mask,
+        mask=mask,
+        sound_embeds=embeds[1:],
+        strength=mask.new_ones(len(rows)),
+        pairs=FlowPairs.still(mask[1:] if keyframe.predecessor is None else mask),
+        own_terms=(*chain.terms, *chain.embers(rows)),
+        focus=mask,
+        renewal=keyframe.noise_level,
+        anchor_embed=None if keyframe.predecessor is None else embeds[:1],
+        phrases=dict(zip(indices, phrases, strict=True)),
+    )
 
-        A phrase stands for that state of the shipped look. Whatever words, a table or an encoder add to that look is kept.
-        """
-        if not self.pack.has_looks:
-            return self.steady[rows]
-        looks = self.pack.looks
-        targets = looks.targets(looks.embed_words(phrase).expand(len(rows), -1))
-        if phrase == CLOUDS:
-            targets = looks.without_land(targets, self.dynamics.look[rows])
-        added = self.steady[rows] - shipped_targets(self.pack, self.dynamics[rows])
-        return F.normalize(targets + added)
 
-    def noise_indices(self, window: Window, rows: list[int]) -> list[int]:
-        """Return numbers for the keyframes on a canvas, whatever frames they fall on. A user's loss gets the frames'."""
-        if self.terms:
-            return self.cues.frames[rows].tolist()
-        return [self._number(window) * self.recipe.window.frames + i for i in range(len(rows))]
+def plate_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
+    plain = _plain_inputs(chain, keyframe)
+    focus = plain.mask * _ellipse(plain.mask, *(_FLAMES if keyframe.target == "steady" else _CLOUD))
+    black = torch.full_like(plain.source, _BLACK)
+    drafts = torch.lerp(black, plain.source, (1.3 * focus).clamp(max=1))
+    mask = (FULL_MASK * focus).clamp(max=1)
+    return replace(plain, source=black, mask=mask, focus=focus, drafts=drafts)
 
-    def is_draft(self, window: Window) -> bool:
-        """Return whether a window only samples what the next one starts from."""
-        return False
 
-    def _chain_from(self, window: Window) -> CanvasChain:
-        return CanvasChain(self, window)
+def continue_canvas(
+    keyframe: Keyframe, inputs: WindowInputs, first: Tensor, last: Tensor
+) -> WindowInputs:
+    """Tie a canvas to its last keyframe, and start from that one unless it starts from noise."""
+    if keyframe.noise_level >= FULL_NOISE:
+        return replace(inputs, anchor=last)
+    draft = match_colours(torch.lerp(last, first, RETURN), first).clamp(-1, 1)
+    return replace(inputs, anchor=last, drafts=draft)
 
-    def bursts(self, window: Window) -> bool:
-        return bool(self.canvas_of(window)) and self._is_keyed(window.stop - 1)
 
-    def editor(self, steps: Steps) -> WindowEditor:
-        in_frame = super().editor(steps)
-        chain = fading = None
-        shared = 0
+def morph_canvas(
+    chain: ChainSampler, keyframe: Keyframe, last: Tensor, sampled: Tensor, hits: Sequence[int] = ()
+) -> tuple[Sequence[Tensor], Tensor]:
+    """Return the picture of each frame of a window, and its last keyframe."""
+    window = keyframe.window
+    if not (keys := [row - window.start for row in keyframe.rows]):
+        return [last] * len(window), last
+    sampled = sampled[: len(keys)]
+    if keys[0]:
+        keys, sampled = [0, *keys], torch.cat([last, sampled])
+    cover = torch.ones_like(sampled[:, :1])
+    # Black is 0 here, so that it stays black where detail is restored.
+    keyframes = SampledKeyframes(keys, sampled + 1, 0 * cover, cover, hits)
+    black = sampled.new_zeros(len(window), *sampled.shape[1:])
+    still = FlowPairs.still(cover[:1].expand(len(window) - 1, -1, -1, -1))
+    return (inbetween(keyframes, black, still, chain.pack.flow) - 1).split(1), sampled[-1:]
 
-        def edit(batch: WindowFrames) -> Generator[EditEvent, None, list[Frame]]:
-            nonlocal chain, fading, shared
-            before, window = chain, batch.window
-            if not self.canvas_of(window):
-                chain = None
-                return (yield from in_frame(batch))
-            if chain is None or not self.goes_on(window):
-                chain = self._chain_from(window)
-            if not (window.index and self.is_draft(self.windows[window.index - 1])):
-                shared = batch.shared
-                # One kind of sound fades into the next.
-                fading = before if before is not chain and shared else None
-            pictures = yield from chain.pictures(replace(batch, shared=shared), steps)
-            frames = list(batch.frames)
-            for i in range(shared, len(pictures)):
-                new = chain.render(frames[i], window.start + i, pictures[i])
-                if fading:
-                    old = fading.render(frames[i], window.start + i, fading.last).edited
-                    share = i / (len(frames) - 1)
-                    new = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
-                frames[i] = new
-            return frames
 
-        return edit
+def composite_layer(
+    chain: ChainSampler,
+    batch: WindowFrames,
+    render: Callable[[PlateFrame, int, Tensor], Frame],
+    pictures: Sequence[Tensor],
+) -> list[Frame]:
+    """Render each new frame of a window with its picture, and fade out the last picture of the sound before."""
+    frames = list(batch.frames)
+    for i in range(batch.shared, len(frames)):
+        frame, row = frames[i], batch.window.start + i
+        if not chain.dynamics.held[row]:
+            continue
+        frames[i] = new = render(chain.backdrop(frame, row), row, pictures[i])
+        if batch.keyframe.fades_in:
+            old = batch.outgoing.render(chain.backdrop(frame, row), row, batch.outgoing.last).edited
+            share = i / (len(frames) - 1)
+            frames[i] = replace(new, edited=cv2.addWeighted(new.edited, share, old, 1 - share, 0))
+    return frames
+
+
+def _ellipse(canvas: Tensor, row: float, high: float, wide: float) -> Tensor:
+    places = torch.linspace(0, 1, canvas.shape[-1]).to(canvas)
+    away = torch.hypot((places[:, None] - row) / high, (places - 0.5) / wide)
+    return (1.6 * (1 - away)).clamp(0, 1)[None, None]
+
+
+def _round(values: Tensor) -> Tensor:
+    return (values * _GRID).round() / _GRID + 0.0  # which turns -0 into 0
+
+
+def to_array(picture: Tensor) -> np.ndarray:
+    return ((picture[0] + 1) / 2).clamp(0, 1).permute(1, 2, 0).float().contiguous().cpu().numpy()

@@ -14,14 +14,13 @@ from soundini.materials.course import last_heard
 from soundini.materials.painting import Painting
 from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack, paints
-from soundini.paper.sampling.canvases import is_overlaid
-from soundini.paper.sampling.chain import ChainSampler
-from soundini.paper.sampling.dynamics import Dynamics, name_kinds
-from soundini.paper.sampling.fires import FireSampler
+from soundini.paper.sampling.chain import ChainSampler, Planner
+from soundini.paper.sampling.dynamics import Dynamics, name_categories
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.methods import refines
 from soundini.paper.sampling.palette import Palette
 from soundini.paper.sampling.phrases import phrases_of
+from soundini.paper.sampling.planner import PLANNER, choose_kind, is_overlaid
 from soundini.paper.sampling.sampler import Sampler
 from soundini.paper.sampling.setup import check_settings
 from soundini.paper.sampling.targets import (
@@ -86,6 +85,19 @@ def plan_sampling(
     return _chain(track, placements, driver, write_cues, **common).planned(recipe, bounds), None
 
 
+def _choose_planner(recipe: Recipe, *, has_terms: bool) -> Planner:
+    planner = PLANNER
+    if recipe.region.fill is True and recipe.method not in ("auto", "soundini"):
+        from soundini.baselines.filling import FILLING_PLANNER
+
+        planner = FILLING_PLANNER
+    if recipe.effect.look < 5 and not has_terms:
+        from soundini.legacy.planner import earlier_planner
+
+        planner = earlier_planner(planner, recipe.effect.look)
+    return planner
+
+
 def _chain(
     track: SoundTrack,
     placements: Placements,
@@ -101,34 +113,32 @@ def _chain(
     """Choose the targets of a chain, and where it is sampled."""
     words = recipe.guidance.words
     embeds, shown = embed_looks(track, pack, words)
-    sampler = FireSampler
-    baseline_fills = recipe.region.fill is True and recipe.method not in ("auto", "soundini")
-    if (recipe.effect.look < 4 and not terms) or baseline_fills:
-        from soundini.legacy.keyframes import EarlierSampler
-
-        sampler = EarlierSampler
-    elif isinstance(pack.joint, PhraseSpace) and not words:
+    planner = _choose_planner(recipe, has_terms=bool(terms))
+    if planner.follows_moments and isinstance(pack.joint, PhraseSpace) and not words:
         embeds = embed_track(follow_moments(track, pack), pack.joint)
-    needs = sampler.needs_of(pack, recipe, has_terms=bool(terms))
+    needs = planner.needs(pack, recipe, bool(terms))
     has_canvases = not needs.isdisjoint({"tile", "plate"})
     if has_canvases:  # they outlast a pause, which is no other sound
         heard = last_heard(cues.strength)
         embeds, shown = embeds[heard], replace(shown, shares=shown.shares[heard])
-    kinds = name_kinds(shown, words)
+    categories = name_categories(shown, words)
     shots = placements.shots
-    striking = [name for name in ("explosion", "thunderstorm") if name in kinds]
-    # The windows of stored jobs were planned by other hits, and by the first shot.
-    if recipe.effect.look < 5:
+    striking = [name for name in ("explosion", "thunderstorm") if name in categories]
+    if not planner.imitates_effects:
         striking, shots = [], [placements.first] * len(shots)
     overlaid = [has_canvases and each.is_a(is_overlaid) for each in shots]
     if striking:
         cues = write_cues([builtin_effects()[name] for name in striking])
-    dynamics = Dynamics.of(cues, driver, shown, kinds, recipe.sampling.drift.speed, striking)
+    dynamics = Dynamics.of(cues, driver, shown, categories, recipe.sampling.drift.speed, striking)
     steady = targets = embeds
     if pack.has_looks:
         steady = pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)
         targets = pack.looks.by_intensity(steady, dynamics.intensity)
-    return sampler(
+    by_frame = np.repeat(overlaid, [len(each.frames) for each in placements.shots]).tolist()
+    frames = zip(categories, dynamics.look, by_frame, strict=True)
+    return ChainSampler(
+        planner=planner,
+        kinds=[choose_kind(*each, needs, recipe, placements.region) for each in frames],
         pack=pack,
         recipe=recipe,
         cues=cues,
@@ -136,12 +146,11 @@ def _chain(
         embeds=targets,
         steady=steady,
         dynamics=dynamics,
-        heard="" if words else shown.main_look(cues.strength),
+        main_class="" if words else shown.main_look(cues.strength),
         palette=Palette.of(pack.looks, embeds)
         if pack.has_looks
         else Palette.plain(dynamics.look.tolist()),
         needs=needs,
         placements=placements,
-        is_overlaid=np.repeat(overlaid, [len(each.frames) for each in placements.shots]),
         **common,
     )

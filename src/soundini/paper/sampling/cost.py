@@ -3,9 +3,7 @@
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 
-import numpy as np
 import torch
 
 from soundini.base.memory import FREE_FRACTION, free_bytes
@@ -17,9 +15,9 @@ from soundini.paper.diffusion.timing import time_coding, time_network
 from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.footprint import footprint
 from soundini.paper.sampling.methods import SOUNDINI, method_of
-from soundini.paper.sampling.plan import Window, place_keyframes
+from soundini.paper.sampling.plan import Keyframe, Window, place_keyframes
 from soundini.paper.sampling.sampler import Sampler
-from soundini.paper.sampling.stages import chain_cost, stages_of, step_costs
+from soundini.paper.sampling.stages import chain_cost, stages_of
 from soundini.paper.sampling.store import Progress
 
 _TIMED_FRAMES = 4
@@ -127,27 +125,23 @@ def time_sampling(sampler: Sampler, read: Callable[[range], Sequence[Frame]]) ->
     Args:
         read: returns some of the frames.
     """
-    method = method_of(sampler.recipe)
-    count = min(_TIMED_FRAMES, max(map(len, map(sampler.new_keyframes, sampler.windows))))
-    step, fit_step = _time_steps(sampler, count, read)
-    fits = setting(sampler.recipe, method.fit_steps) if method.fit_steps else 0
-    seconds = sampler.evaluations * step / method.pictures(count)
-    size = sampler.windows[0].size
-    costs = partial(step_costs, sampler.recipe, size, sampler.pack.joint.image_size)
-    renewals = [sampler.renewal(window) for window in sampler.sampled_windows] or [1.0]
-    seconds *= float(np.concatenate([costs(each) for each in renewals]).mean() / costs()[0])
-    keyframes = sum(map(sampler.sampled_frames, sampler.sampled_windows))
-    seconds += keyframes * time_coding(sampler.pack.denoiser, size)
-    seconds += fits * len(sampler.sampled_windows) * fit_step
-    return seconds
+    if not (sampled := [each for each in sampler.plan if each.rows]):
+        return 0.0
+    unit, fit_step = _time_steps(sampler, sampled[0], read)
+    fitted = method_of(sampler.recipe).fit_steps
+    fit = fit_step * setting(sampler.recipe, fitted) if fitted else 0
+    coding = time_coding(sampler.pack.denoiser, sampled[0].window.size)
+    return sum(
+        unit * float(sampler.step_costs(k).sum()) + coding * k.pictures + fit for k in sampled
+    )
 
 
 def _time_steps(
-    sampler: Sampler, count: int, read: Callable[[range], Sequence[Frame]]
+    sampler: Sampler, first: Keyframe, read: Callable[[range], Sequence[Frame]]
 ) -> tuple[float, float]:
-    """Time a step of the first ``count`` sampled frames, and a step of the fit, in seconds."""
-    window = next(w for w in sampler.windows if w.box is not None)
-    keyframes = window.sampled[:count]
+    """Time a few frames of an entry. Return the seconds of one unit of its step costs, and those of a step of the fit."""
+    window = first.window
+    keyframes = window.sampled[: min(_TIMED_FRAMES, len(first.rows))]
     timed = range(window.start, window.start + keyframes[-1] + 1)
     few = sampler.picked(list(timed))
     fitted = method_of(sampler.recipe).fit_steps
@@ -172,4 +166,4 @@ def _time_steps(
             if event.step == min(_TIMED_STEPS, event.total):
                 break
         began = time.perf_counter()
-    return step, fit_step
+    return step and step / float(quick.step_costs(quick.plan[0])[0]), fit_step

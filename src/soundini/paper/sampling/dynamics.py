@@ -43,7 +43,7 @@ class Dynamics:
         travel: how far the picture has moved by itself (right, down), in sizes of the region, ``[T, 2]``.
         camera: how far the scene has moved, likewise, in heights of the frame.
         look: the :class:`~soundini.hearing.table.Look` that shows most.
-        kind: its name, or that of its effect. Thunder and a thunderstorm are one kind.
+        category: its name, or that of its effect. Thunder and a thunderstorm are one category.
     """
 
     level: np.ndarray
@@ -56,7 +56,7 @@ class Dynamics:
     travel: np.ndarray
     camera: np.ndarray
     look: np.ndarray
-    kind: np.ndarray
+    category: np.ndarray
 
     @classmethod
     def of(
@@ -64,15 +64,15 @@ class Dynamics:
         cues: Cues,
         driver: AlignedSound,
         shown: ShownLooks,
-        kinds: np.ndarray,
+        categories: np.ndarray,
         speed: float,
         striking: Sequence[str] = (),
     ) -> Dynamics:
         """Follow a sound.
 
         Args:
-            kinds: see :func:`name_kinds`.
-            striking: the kinds whose hits the cue sheet holds.
+            categories: see :func:`name_categories`.
+            striking: the categories whose hits the cue sheet holds.
         """
         starts = cues.times - cues.times[0]
         ends = np.searchsorted(starts, starts + FULL_AFTER, "right")
@@ -82,10 +82,10 @@ class Dynamics:
             is_hit &= peaks - np.interp(starts - RISE_TIME, starts, cues.strength) >= LEAST_RISE
         first = int(np.argmax(cues.strength > FAINT))
         is_hit[first] |= 0 < starts[first] <= FULL_AFTER  # too early for an onset
-        strikes = np.isin(kinds, striking)
+        strikes = np.isin(categories, striking)
         is_hit = np.where(strikes, np.diff(cues.ages, prepend=0) < 0, is_hit)
         waits = strikes & (cues.ages >= NOT_YET)
-        level = cues.strength * ~(waits & (kinds == "explosion"))
+        level = cues.strength * ~(waits & (categories == "explosion"))
         for row in (0, *np.flatnonzero(is_hit)):
             attack = slice(row, ends[row])
             level[attack] = np.where(level[attack] > FAINT, peaks[attack], level[attack])
@@ -108,7 +108,7 @@ class Dynamics:
             travel,
             cues.camera,
             looks[most],
-            kinds,
+            categories,
         )
 
     def __getitem__(self, rows: slice | list[int]) -> Dynamics:
@@ -127,20 +127,20 @@ def _since_hit(times: np.ndarray, level: np.ndarray) -> np.ndarray:
     return np.array([times - times[0], peak, smoothstep(cooled, *COOLING)])
 
 
-def name_kinds(shown: ShownLooks, words: str) -> np.ndarray:
-    """Return :attr:`Dynamics.kind` of each frame."""
-    kinds = np.array([_kind_of(name, look, words) for name, look in shown.looks.items()])
-    return kinds[shown.shares.argmax(1)]
+def name_categories(shown: ShownLooks, words: str) -> np.ndarray:
+    """Return :attr:`Dynamics.category` of each frame."""
+    categories = np.array([_category_of(name, look, words) for name, look in shown.looks.items()])
+    return categories[shown.shares.argmax(1)]
 
 
-def name_effect(kind: str, look: Look) -> str:
+def name_effect(category: str, look: Look) -> str:
     """Name the effect at whose site a kind of sound is shown on a plate; empty if it fills a region."""
     if look.motion is not MOTIONS["blaze"]:
         return ""
-    return "explosion" if kind == "explosion" else "fire"
+    return "explosion" if category == "explosion" else "fire"
 
 
-def _kind_of(name: str, look: Look, words: str) -> str:
+def _category_of(name: str, look: Look, words: str) -> str:
     said = set(re.findall("[a-z]+", words.lower()))
     if (event := _EVENTS.get(name)) and said & {event, *synonyms(event)}:
         return event

@@ -1,18 +1,17 @@
 """Sample the frames themselves at the model's resolution, and paste the change into the native ones."""
 
-import time
-from collections.abc import Generator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 
 import numpy as np
 import torch
 from torch import Tensor
 
 from soundini.base.boxes import Box
+from soundini.config.recipe import Recipe
 from soundini.drawing.draw import FADE_IN
 from soundini.drawing.stream import Frame
-from soundini.events import EditEvent
 from soundini.kit.compose import FULL_MASK
 from soundini.paper.flow.pairs import FlowPairs, estimate_pairs, smooth_along
 from soundini.paper.flow.paths import region_motion
@@ -21,11 +20,11 @@ from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.sampling.coherence import warp_sums
 from soundini.paper.sampling.inbetween import SampledKeyframes, inbetween
-from soundini.paper.sampling.methods import edit_window, takes_amount
+from soundini.paper.sampling.methods import takes_amount
 from soundini.paper.sampling.paste import detail_gain, paste_change
-from soundini.paper.sampling.plan import Window, by_stride, plan_windows
-from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
-from soundini.paper.sampling.store import FinishedWindow, RunningWindow
+from soundini.paper.sampling.plan import Keyframe, Window, by_stride, plan_windows
+from soundini.paper.sampling.sampler import Renderer, Sampler, WindowFrames
+from soundini.paper.sampling.store import FinishedWindow
 from soundini.paper.sampling.window import WindowInputs
 
 LEAST_VISIBLE = 0.1
@@ -50,17 +49,23 @@ class _Sampled(Frame):
 class FrameSampler(Sampler):
     """Samples all frames of a window, or only its keyframes. The last frame before a window anchors it through L_flow."""
 
-    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
         spans = by_stride(len(bounds), self.recipe.window)
         stride = self.pack.denoiser.stride
         return plan_windows(spans, bounds, self.frame_size, self.recipe.region, stride)
 
-    def sampled_frames(self, window: Window) -> int:
-        strength = self.strength(window)
-        return int((strength[_loudest_served(window, strength)] > 0).sum())
+    def make_plan(self) -> list[Keyframe]:
+        return [self._plan_window(window) for window in self.windows]
 
-    def editor(self, steps: Steps) -> WindowEditor:
-        return lambda batch: FrameWindow(self, steps, batch).run()
+    def _plan_window(self, window: Window) -> Keyframe:
+        strength = self.strength(window)
+        if window.box is None or not strength.any():
+            return Keyframe(window)
+        audible = int((strength[_loudest_served(window, strength)] > 0).sum())
+        return Keyframe(window, "frame", window.sampled_rows, audible)
+
+    def renderer(self, batch: WindowFrames) -> Renderer:
+        return FrameWindow(self, batch)
 
     def strength(self, window: Window) -> Tensor:
         return torch.from_numpy(self.cues.strength[window.start : window.stop])
@@ -69,20 +74,23 @@ class FrameSampler(Sampler):
 @dataclass(frozen=True)
 class FrameWindow:
     sampler: FrameSampler
-    steps: Steps
     batch: WindowFrames
 
-    def run(self) -> Generator[EditEvent, None, list[Frame]]:
-        window = self.batch.window
-        frames = self.batch.frames
-        drawn = [f.drawn if isinstance(f, _Sampled) else f.edited for f in frames]
-        known = self.steps.stored(window)
-        if isinstance(known, FinishedWindow):
-            finished = known
-        else:
-            finished = yield from self._sample(drawn, known)
-        steps = self.sampler.window_steps
-        self.steps.finish(window, finished, is_new=finished is not known, steps=steps)
+    @property
+    def _drawn(self) -> list[np.ndarray]:
+        return [f.drawn if isinstance(f, _Sampled) else f.edited for f in self.batch.frames]
+
+    @cached_property
+    def _prepared(self) -> tuple[WindowInputs, WindowInputs, Tensor]:
+        """The inputs of the keyframes, those of all frames, and the source."""
+        inputs, scene = self._inputs(self._drawn)
+        return _at_keyframes(inputs, self.batch.window, self.sampler.pack.flow), inputs, scene
+
+    def prepare(self) -> tuple[WindowInputs, Recipe]:
+        return self._prepared[0], self.sampler.recipe
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], None]:
+        frames, drawn = self.batch.frames, self._drawn
         if finished.patches:
             changes = [None] * len(frames)
             edited = [p.paste(f.source) for p, f in zip(finished.patches, frames, strict=True)]
@@ -94,25 +102,17 @@ class FrameWindow:
                 frame.source, frame.mask, edited[i], frame.seen, drawn[i], changes[i], self._box
             )
             for i, frame in enumerate(frames)
-        ]
+        ], None
 
     @property
     def _box(self) -> Box:
         assert self.batch.window.box is not None
         return self.batch.window.box
 
-    def _sample(
-        self, drawn: Sequence[np.ndarray], running: RunningWindow | None
-    ) -> Generator[EditEvent, None, FinishedWindow]:
-        """Sample the window's keyframes and carry the change to its other frames."""
-        pack = self.sampler.pack
-        recipe = self.sampler.recipe
-        window = self.batch.window
-        inputs, scene = self._inputs(drawn)
-        began = time.perf_counter() - (running.seconds if running is not None else 0.0)
-        keyframes = _at_keyframes(inputs, window, pack.flow)
-        sample = partial(edit_window, pack, keyframes, recipe)
-        x, losses = yield from self.steps.take(window, sample, running, began)
+    def finish(self, x: Tensor) -> FinishedWindow:
+        """Carry the change of the sampled keyframes to the other frames."""
+        recipe, window = self.sampler.recipe, self.batch.window
+        keyframes, inputs, scene = self._prepared
         change = self._change(x.clamp(-1, 1), keyframes, inputs)
         if recipe.guidance.lambda_flow:
             change = smooth_along(change, inputs.own_pairs(), recipe.guidance.settle)
@@ -128,7 +128,7 @@ class FrameWindow:
             change = fade_from(change, earlier, inputs.own_pairs(), fade)
         edited = inputs.source + shown.view(-1, 1, 1, 1) * inputs.mask * change
         warp_error = warp_sums(scene, edited, inputs.own_pairs(), inputs.mask)
-        return FinishedWindow(change.cpu().numpy(), losses, warp_error, time.perf_counter() - began)
+        return FinishedWindow(change.cpu().numpy(), warp=warp_error)
 
     def _change(self, pictures: Tensor, keyframes: WindowInputs, inputs: WindowInputs) -> Tensor:
         """Return what the sampled keyframes add to each frame of the window."""

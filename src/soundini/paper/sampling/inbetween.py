@@ -11,7 +11,7 @@ from soundini.paper.flow.paths import paths, smooth_flow
 from soundini.paper.flow.protocol import FlowEstimator
 from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import blurred
-from soundini.paper.sampling.renewal import bands_of, contrast_of
+from soundini.paper.sampling.warm_start import bands_of, contrast_of
 
 _UNCOVERED = 1e-3
 """Weight of a keyframe where it shows nothing. It only counts where the other shows nothing either."""

@@ -1,9 +1,10 @@
-"""Plan which frames are sampled together, and in which box of the frame."""
+"""The entries of a sampling plan, and the ways to split a video into their windows. This needs no torch."""
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import pairwise
+from typing import Any, Literal
 
 import numpy as np
 
@@ -15,6 +16,8 @@ MISSED = 0.3
 
 Span = tuple[int, int, list[int]]
 """The start, the stop and the keyframes of a window."""
+Kind = Literal["copy", "frame", "texture", "tile", "plate", "fire", "explosion"]
+Target = Literal["sound", "steady", "clouds", "fireball", "cooling"]
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,49 @@ class Window:
         """For each keyframe, the frames between its neighbours, which use its change."""
         borders = [-1, *self.sampled, len(self)]
         return [range(a + 1, b) for a, b in zip(borders, borders[2:], strict=False)]
+
+
+@dataclass(frozen=True)
+class Keyframe:
+    """One entry of a plan: one run of the denoising loop, and the frames that are made from it.
+
+    Args:
+        window: the frames that are made.
+        kind: selects the renderer. The frames of a ``copy`` have no mask or no sound, and pass unchanged.
+        rows: the frames that are sampled, counted from the start of the edited part. Without any, the predecessor is held.
+        pictures: how many of them pass the network. Silent ones do not.
+        predecessor: the position in the plan of the entry that it continues, which is the one before.
+        depth: the number of its predecessors. It seeds the noise of a tile, which can then serve any video.
+        noise_level: at which sampling starts from the predecessor, or 1 to start from noise.
+        target: what guidance aims at, see :meth:`~soundini.paper.sampling.chain.ChainSampler.embed`.
+        extra: the phrase of one more picture that is sampled with it, such as the bolt of a storm.
+        settings: those that differ from the recipe, as arguments of its ``replace``.
+        is_draft: whether it is not shown, and only starts the next entry.
+        fades_in: whether its frames cross-fade from the sound before.
+    """
+
+    window: Window
+    kind: Kind = "copy"
+    rows: list[int] = field(default_factory=list)
+    pictures: int = 0
+    predecessor: int | None = None
+    depth: int = 0
+    noise_level: float = 1.0
+    target: Target = "sound"
+    extra: str = ""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    is_draft: bool = False
+    fades_in: bool = False
+
+    @property
+    def canvas(self) -> str:
+        """What the losses see: the ``frame``, a ``tile`` or a ``plate``."""
+        return {"texture": "tile", "tile": "tile", "plate": "plate"}.get(self.kind, "frame")
+
+    @property
+    def is_layer(self) -> bool:
+        """Whether its picture is composited into each frame, and does not replace the window's box."""
+        return self.kind in ("tile", "plate", "fire", "explosion")
 
 
 def place_keyframes(count: int, stride: int) -> list[int]:

@@ -1,13 +1,13 @@
-"""Sample a stream of frames window by window, in the memory of one window."""
+"""Run a plan over a stream of frames: sample or load each entry, and composite it. One window is in memory at a time."""
 
 from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Self
+from typing import Any, Protocol, Self
 
 import numpy as np
 import torch
@@ -22,12 +22,13 @@ from soundini.events import EditEvent, FitStepDone, StepDone
 from soundini.kit.effect import Effect
 from soundini.paper.diffusion.sampling import FitStep, SamplingState, SamplingStep
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.sampling.canvas_store import StoredCanvas
 from soundini.paper.sampling.finite import check_steps
-from soundini.paper.sampling.methods import applied, method_of
-from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.methods import applied, edit_window, method_of
+from soundini.paper.sampling.plan import Keyframe, Window
 from soundini.paper.sampling.stages import step_costs
-from soundini.paper.sampling.store import FinishedWindow, Progress, RunningWindow, WarpSums
-from soundini.paper.sampling.window import OwnTerm, count_steps
+from soundini.paper.sampling.store import FinishedWindow, Progress, RunningWindow
+from soundini.paper.sampling.window import OwnTerm, WindowInputs, count_steps
 
 TIDY_PIXELS = 50_000_000
 """Number of edited pixels between two calls of :func:`return_memory`. A call after every small window is slow."""
@@ -37,20 +38,43 @@ SINGLE_FRAMES = {"guidance__lambda_flow": 0, "guidance__lambda_directional": 0}
 
 @dataclass(frozen=True, eq=False)
 class WindowFrames:
-    """The frames of a window.
+    """An entry of the plan, with its frames and what earlier entries have left for it.
 
     Args:
-        shared: how many of the first ones the window before has edited.
+        shared: how many of the first frames the entry before has edited.
         before: the finished frame before the window.
+        inherited: what the predecessor has handed on, or None.
+        outgoing: what the sound before has handed on, for an entry that fades in.
+        stored: what a resumed job holds of this entry.
     """
 
-    window: Window
+    keyframe: Keyframe
     frames: Sequence[Frame]
     shared: int
     before: Frame | None
+    inherited: Any
+    outgoing: Any
+    stored: FinishedWindow | RunningWindow | None
+
+    @property
+    def window(self) -> Window:
+        return self.keyframe.window
 
 
-WindowEditor = Callable[[WindowFrames], Generator[EditEvent, None, list[Frame]]]
+class Renderer(Protocol):
+    """Makes the frames of one entry. Each kind of entry has a class of its own."""
+
+    def prepare(self) -> tuple[WindowInputs, Recipe]:
+        """Return the inputs and the settings of the denoising loop."""
+        ...
+
+    def finish(self, x: Tensor) -> FinishedWindow:
+        """Turn the result of that loop into what a job stores. It is empty if the entry holds its predecessor."""
+        ...
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], Any]:
+        """Return the edited frames, and what the next entry inherits."""
+        ...
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -61,6 +85,7 @@ class Sampler(ABC):
         recipe: the settings, with the changes that its method makes.
         embeds: target of each frame, ``[T, D]``.
         frame_size: height and width of the frames.
+        stored_plan: the plan with which a job began. It takes the place of a new one.
         terms: guidance terms in addition to the recipe's.
         phrases: for a prior that reads text, the share of each phrase in a frame, by its index in the video.
     """
@@ -71,19 +96,15 @@ class Sampler(ABC):
     embeds: Tensor
     frame_size: tuple[int, int]
     windows: Sequence[Window] = ()
+    stored_plan: Sequence[Keyframe] = ()
     terms: tuple[OwnTerm, ...] = ()
     phrases: Mapping[int, Mapping[str, float]] = field(default_factory=dict)
-    _costs: dict[tuple[str, float], np.ndarray] = field(default_factory=dict, init=False)
+    _costs: dict[str, np.ndarray] = field(default_factory=dict, init=False)
 
     @property
-    def look(self) -> str:
+    def label(self) -> str:
         """The kind of sound or material that is shown, if that has a name."""
         return ""
-
-    @property
-    def paints(self) -> bool:
-        """Whether it samples a material, and not the frames."""
-        return False
 
     @property
     def needs_mattes(self) -> bool:
@@ -104,38 +125,33 @@ class Sampler(ABC):
         return False
 
     @abstractmethod
-    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
-        """Plan the windows, by what the mask covers in each frame."""
+    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
+        """Split the frames into windows, given what the mask covers in each."""
 
     @abstractmethod
-    def sampled_frames(self, window: Window) -> int:
-        """Count the frames of a window that pass the network."""
+    def make_plan(self) -> list[Keyframe]:
+        """Decide what is sampled in each window."""
 
     @abstractmethod
-    def editor(self, steps: Steps) -> WindowEditor:
-        """Return what edits the windows of one run, in their order."""
+    def renderer(self, batch: WindowFrames) -> Renderer: ...
 
-    def sampled_on(self, window: Window) -> str:
-        """Name what the losses of a window see: the ``frame``, a ``tile`` or a ``plate``."""
-        return "tile" if self.paints else "frame"
-
-    def changes_shared(self, window: Window) -> bool:
-        """Return whether a window may change the frames that the one before has edited."""
+    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+        """Return whether a stored window serves an entry. An earlier release may have planned another."""
         return True
 
-    def new_keyframes(self, window: Window) -> list[int]:
-        """Return the frames that the steps of a window show."""
-        return window.sampled_rows
+    def denoise(
+        self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
+    ) -> Iterator[SamplingStep | FitStep]:
+        return edit_window(self.pack, inputs, recipe, state)
 
-    def previewed(self, window: Window) -> int:
-        """Return the frame in the previews of a window's steps."""
-        rows = self.new_keyframes(window)
-        return rows[len(rows) // 2]
+    @cached_property
+    def plan(self) -> Sequence[Keyframe]:
+        return self.stored_plan or self.make_plan()
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         """Return the same sampling with other settings, and windows for them."""
         chosen = replace(self, recipe=applied(recipe))
-        return replace(chosen, windows=chosen.plan(bounds))
+        return replace(chosen, windows=chosen.split(bounds))
 
     def picked(self, frames: list[int]) -> Self:
         """Return the sampling of some frames, each by itself, in the box that it has in the whole."""
@@ -156,83 +172,77 @@ class Sampler(ABC):
         """Return the sampling of the same frames by a sound that is always loud."""
         return replace(self, cues=replace(self.cues, strength=np.ones_like(self.cues.strength)))
 
-    def is_edited(self, window: Window) -> bool:
-        """Return whether a window has a mask and an audible sound. Others are copied."""
-        return window.box is not None and bool(self.cues.strength[window.start : window.stop].any())
-
-    @cached_property
-    def sampled_windows(self) -> Sequence[Window]:
-        """The windows that take steps."""
-        return list(filter(self.is_edited, self.windows))
+    def recipe_of(self, keyframe: Keyframe) -> Recipe:
+        return self.recipe.replace(**keyframe.settings) if keyframe.settings else self.recipe
 
     @property
     def window_steps(self) -> int:
         """Network evaluations of a window that starts from noise, each over its frames."""
         return method_of(self.recipe).evaluations(self.recipe, self.pack)
 
-    def renewal(self, window: Window) -> float:
-        """Return the noise level from which a window goes on from the one before, or 1 if it starts from noise."""
-        return 1.0
-
-    def steps_of(self, window: Window) -> int:
-        return len(self._frame_costs(window))
+    def steps_of(self, keyframe: Keyframe) -> int:
+        return len(self.step_costs(keyframe))
 
     @cached_property
     def steps(self) -> int:
-        return sum(map(self.steps_of, self.sampled_windows))
-
-    def step_costs(self, window: Window) -> np.ndarray:
-        """Return the time of each step of a window, in the units of :func:`~soundini.paper.sampling.stages.step_costs`."""
-        pictures = method_of(self.recipe).pictures(max(1, self.sampled_frames(window)))
-        return pictures * self._frame_costs(window)
-
-    def recipe_of(self, window: Window) -> Recipe:
-        return self.recipe
-
-    def _frame_costs(self, window: Window) -> np.ndarray:
-        """Return the same for one frame. Planning stages is too slow to repeat for each window."""
-        _, renewal = kind = self.sampled_on(window), self.renewal(window)
-        if kind not in self._costs:
-            recipe = self.recipe_of(window)
-            anew = method_of(recipe).evaluations(recipe, self.pack)
-            steps = anew if renewal >= 1 else count_steps(recipe, self.pack, renewal)
-            height, width = (n * recipe.region.size // self.recipe.region.size for n in window.size)
-            each = step_costs(recipe, (height, width), renewal=renewal)
-            self._costs[kind] = each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
-        return self._costs[kind]
+        return sum(map(self.steps_of, self.plan))
 
     @property
     def evaluations(self) -> int:
         """Passes of one frame through the network. A picture that serves a whole window counts once."""
         pictures = method_of(self.recipe).pictures
-        return sum(
-            self.steps_of(w) * pictures(self.sampled_frames(w)) for w in self.sampled_windows
-        )
+        return sum(self.steps_of(each) * pictures(each.pictures) for each in self.plan)
+
+    def step_costs(self, keyframe: Keyframe) -> np.ndarray:
+        """Return the time of each step of an entry, in the units of :func:`~soundini.paper.sampling.stages.step_costs`."""
+        if not keyframe.rows:
+            return np.zeros(0)
+        method, level = method_of(self.recipe), keyframe.noise_level
+        # Planning stages is too slow to repeat for entries that differ only in their seeds.
+        if (key := repr((level, {**keyframe.settings, "seed": 0}))) not in self._costs:
+            recipe, pack = self.recipe_of(keyframe), self.pack
+            steps = (
+                count_steps(recipe, pack, level) if level < 1 else method.evaluations(recipe, pack)
+            )
+            height, width = (
+                n * recipe.region.size // self.recipe.region.size for n in keyframe.window.size
+            )
+            each = step_costs(recipe, (height, width), noise_level=level)
+            self._costs[key] = each[np.linspace(0, len(each), steps, endpoint=False).astype(int)]
+        return method.pictures(max(1, keyframe.pictures) + bool(keyframe.extra)) * self._costs[key]
 
     def run(self, stream: Stream, progress: Progress, first_window: int = 0) -> Stream:
-        """Edit the frames window by window. Windows overlap by a few frames, over which one fades into the next.
+        """Edit the frames, one entry of the plan after the other.
 
         Args:
-            first_window: number of the first window in the store and in the events.
+            first_window: number of the first entry in the store and in the events.
         """
-        edit = self.editor(Steps(self, progress, first_window))
-        windows = self.windows
+        steps = _Steps(self, progress, first_window)
         frames: list[Frame] = []
-        last = early = None
-        edited_until = 0
-        pixels = 0
-        for window, following in zip(windows, [*windows[1:], None], strict=True):
+        last = early = inherited = outgoing = None
+        edited_until = pixels = 0
+        for index, (keyframe, following) in enumerate(
+            zip(self.plan, [*self.plan[1:], None], strict=True)
+        ):
+            window = keyframe.window
             frames += yield from take(stream, len(window) - len(frames))
-            if self.is_edited(window):
-                shared = max(0, edited_until - window.start)
-                frames = yield from edit(WindowFrames(window, frames, shared, last))
-                edited_until = window.stop
-            for _ in range(window.start, window.stop if following is None else following.start):
-                last = frames.pop(0)  # frees the frame before it: native frames are large
+            if keyframe.predecessor is None:
+                inherited, outgoing = None, inherited
+            if keyframe.kind != "copy":
+                shared, stored = max(0, edited_until - window.start), steps.load(index)
+                batch = WindowFrames(keyframe, frames, shared, last, inherited, outgoing, stored)
+                renderer = self.renderer(batch)
+                finished = yield from steps.sample_unless_stored(index, renderer, stored)
+                frames, inherited = renderer.composite(finished)
+                edited_until = edited_until if keyframe.is_draft else window.stop
+                del batch, renderer  # they hold native frames, which are large
+            done = window.stop if following is None else following.window.start
+            for _ in range(window.start, done):
+                last = frames.pop(0)
                 pixels += last.mask.size
                 if last is not early:
                     yield last
-            if following and edited_until > following.start and not self.changes_shared(following):
+            if following and following.is_layer and edited_until > done and frames[0] is not early:
                 yield (early := frames[0])  # a keyframe shows before the next one is sampled
             if pixels > TIDY_PIXELS:
                 return_memory()
@@ -241,57 +251,71 @@ class Sampler(ABC):
 
 
 @dataclass(frozen=True)
-class Steps:
-    """Takes the steps of a sampler's windows, and stores and reports them."""
+class _Steps:
+    """Takes the steps of a plan's entries, and stores and reports them."""
 
     sampler: Sampler
     progress: Progress
     first_window: int
 
     @property
-    def losses(self) -> Mapping[str, float]:
+    def _losses(self) -> Mapping[str, float]:
         return self.progress.losses.get(self.first_window, {})
 
-    def stored(self, window: Window) -> FinishedWindow | RunningWindow | None:
+    def load(self, index: int) -> FinishedWindow | RunningWindow | None:
         store = self.progress.store
-        return None if store is None else store.load(self.first_window + window.index)
+        stored = None if store is None else store.load(self.first_window + index)
+        return stored if stored and self.sampler.fits(self.sampler.plan[index], stored) else None
 
-    def finish(self, window: Window, finished: FinishedWindow, *, is_new: bool, steps: int) -> None:
-        """Count a window that is done, and store it if it is new."""
-        progress = self.progress
-        if is_new and progress.store is not None:
-            progress.store.save(self.first_window + window.index, finished)
-        progress.steps += steps
-        progress.seconds += finished.seconds
-        progress.losses[self.first_window] = finished.losses
-        if steps:
-            place = self.sampler.sampled_on(window)
-            acted = {
-                *progress.sampled.get(place, ()),
-                *(n for n, v in finished.losses.items() if v),
-            }
-            names = dict.fromkeys((*finished.losses, *sorted(acted)))
-            progress.sampled[place] = [name for name in names if name in acted]
-        warp = progress.warp.get(self.first_window, WarpSums())
-        progress.warp[self.first_window] = warp + finished.warp
+    def sample_unless_stored(
+        self, index: int, renderer: Renderer, stored: FinishedWindow | RunningWindow | None
+    ) -> Generator[EditEvent, None, FinishedWindow]:
+        progress, keyframe = self.progress, self.sampler.plan[index]
+        if isinstance(stored, FinishedWindow):
+            finished = stored
+        elif keyframe.rows:
+            finished = yield from self._sample(index, renderer, stored)
+        else:
+            finished = replace(renderer.finish(torch.empty(0)), losses=self._losses)
+        if finished is not stored and progress.store is not None:
+            progress.store.save(self.first_window + index, finished)
+        progress.add(self.first_window, finished, self.sampler.steps_of(keyframe), keyframe.canvas)
+        return finished
 
-    def take(
+    def _sample(
+        self, index: int, renderer: Renderer, running: RunningWindow | None
+    ) -> Generator[EditEvent, None, FinishedWindow]:
+        """Sample an entry, unless an earlier edit has sampled the same tile or plate."""
+        sampler, pack = self.sampler, self.sampler.pack
+        inputs, recipe = renderer.prepare()
+        cache = None
+        if sampler.plan[index].kind in ("tile", "plate") and not (
+            sampler.terms or pack.has_objects
+        ):
+            cache = StoredCanvas(pack, inputs, recipe)
+            if finished := cache.load_window():
+                return finished
+        began = time.perf_counter() - (running.seconds if running else 0.0)
+        x, losses = yield from self._denoise(index, inputs, recipe, running, began)
+        finished = replace(renderer.finish(x), losses=losses, seconds=time.perf_counter() - began)
+        if cache:
+            cache.save_window(finished)
+        return finished
+
+    def _denoise(
         self,
-        window: Window,
-        sample: Callable[[SamplingState | None], Iterator[SamplingStep | FitStep]],
+        index: int,
+        inputs: WindowInputs,
+        recipe: Recipe,
         running: RunningWindow | None,
         began: float,
     ) -> Generator[EditEvent, None, tuple[Tensor, Mapping[str, float]]]:
-        """Sample from the beginning or a stored state, and return the result and the losses.
-
-        Args:
-            began: ``time.perf_counter`` at the start of the window, less the seconds of an earlier run.
-        """
+        """Take the steps from the beginning or from a stored state, and return the result and the losses."""
         progress = self.progress
-        number = self.first_window + window.index
+        number = self.first_window + index
         resumes = method_of(self.sampler.recipe).resumes
         x = torch.empty(0)
-        losses = self.losses
+        losses = self._losses
         done = progress.steps
         state = None
         if running is not None and resumes:
@@ -301,8 +325,8 @@ class Steps:
             losses = running.losses
             x = state.x
             done += state.index
-        before, keyframes = self._before(window)
-        for step in check_steps(sample(state)):
+        before, keyframes = self._before(index)
+        for step in check_steps(self.sampler.denoise(inputs, recipe, state)):
             if isinstance(step, FitStep):
                 yield FitStepDone(number, step.index + 1, step.total, _read_back(step.losses))
                 continue
@@ -317,27 +341,24 @@ class Steps:
             yield StepDone(number, done, progress.total, losses, preview, share, keyframes)
         return x, losses
 
-    def _before(self, window: Window) -> tuple[int, tuple[int, int] | None]:
-        """Return the steps of the windows before one, and its :attr:`~soundini.events.StepDone.keyframes`."""
-        steps, keyframes = self._counts[:, [w.index < window.index for w in self._windows]].sum(1)
-        reached = max(1, int(keyframes) + self.sampler.sampled_frames(window))
-        has_keyframes = self.sampler.recipe.window.stride > 1 and not self.sampler.paints
-        return int(steps), (reached, int(self._counts[1].sum())) if has_keyframes else None
-
-    @property
-    def _windows(self) -> Sequence[Window]:
-        return self.sampler.sampled_windows
+    def _before(self, index: int) -> tuple[int, tuple[int, int] | None]:
+        """Return the steps of the entries before one, and its :attr:`~soundini.events.StepDone.keyframes`."""
+        steps, pictures = self._totals
+        counts = (
+            self.sampler.recipe.window.stride > 1 and self.sampler.plan[index].kind != "texture"
+        )
+        return steps[index], (max(1, pictures[index + 1]), pictures[-1]) if counts else None
 
     @cached_property
-    def _counts(self) -> np.ndarray:
-        """The steps and the sampled frames of each window, ``[2, windows]``."""
-        counters = self.sampler.steps_of, self.sampler.sampled_frames
-        return np.array([[count(window) for window in self._windows] for count in counters])
+    def _totals(self) -> list[list[int]]:
+        """The steps, and the pictures, before each entry and after the last."""
+        counts = [(self.sampler.steps_of(each), each.pictures) for each in self.sampler.plan]
+        return np.cumsum([(0, 0), *counts], 0).T.tolist()
 
     @cached_property
     def _lags(self) -> list[float]:
         """How much each count of steps overstates the work done, since some steps are quicker than others."""
-        work = np.cumsum(np.concatenate([[0], *map(self.sampler.step_costs, self._windows)]))
+        work = np.cumsum(np.concatenate([[0], *map(self.sampler.step_costs, self.sampler.plan)]))
         return (np.arange(len(work)) - work / work[-1] * (len(work) - 1)).tolist()
 
 

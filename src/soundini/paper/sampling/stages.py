@@ -23,14 +23,14 @@ STEP_DECAY = 0.66
 """Steps of a stage, relative to those of the one before."""
 SOFTENING = 0.5
 """Exponent by which guidance weakens as the side grows."""
-CALM = 0.28
-MOVED = 0.46
-LEAP = 0.72
-ANEW = 1.0
-"""Noise levels at which a keyframe starts: CALM resamples fine detail, MOVED shapes, LEAP the layout, and ANEW everything."""
+DETAIL_NOISE = 0.28
+SHAPE_NOISE = 0.46
+LAYOUT_NOISE = 0.72
+FULL_NOISE = 1.0
+"""Noise levels at which a keyframe starts, named by what is then resampled."""
 WARM_SHARE = 0.7
 WARM_STEPS = 3
-"""Share of its steps that a stage takes when it renews a picture from its own noise level, and the fewest."""
+"""Share of its steps that a stage takes when it resamples a picture from its own noise level, and the fewest."""
 CLOSER = 0.75
 GLANCE = 64
 """Side in pixels of the first stage's views."""
@@ -59,23 +59,23 @@ class SamplingStage:
         return height, width
 
 
-def stages_of(recipe: Recipe, renewal: float = ANEW) -> list[SamplingStage]:
+def stages_of(recipe: Recipe, noise_level: float = FULL_NOISE) -> list[SamplingStage]:
     """Share the steps of a recipe among its stages. Without ``sampling.coarse`` there is one.
 
     Args:
-        renewal: below 1, the noise level from which a finished picture is renewed. It enters at the finest stage that reaches
-            this level, and takes fewer steps.
+        noise_level: below 1, the noise level from which a finished picture is resampled. It enters at the finest stage that
+            reaches this level, and takes fewer steps.
     """
     stages = _from_noise(recipe)
-    if renewal >= ANEW:
+    if noise_level >= FULL_NOISE:
         return stages
-    reaching = [i for i, stage in enumerate(stages) if stage.recipe.sampling.start >= renewal]
-    return [_shortened(stage, renewal) for stage in stages[max(reaching, default=0) :]]
+    reaching = [i for i, stage in enumerate(stages) if stage.recipe.sampling.start >= noise_level]
+    return [_shortened(stage, noise_level) for stage in stages[max(reaching, default=0) :]]
 
 
-def _shortened(stage: SamplingStage, renewal: float) -> SamplingStage:
+def _shortened(stage: SamplingStage, noise_level: float) -> SamplingStage:
     sampling = stage.recipe.sampling
-    start = min(sampling.start, renewal)
+    start = min(sampling.start, noise_level)
     share = start / max(sampling.start, 1e-3)
     steps = max(min(WARM_STEPS, sampling.steps), round(WARM_SHARE * share * sampling.steps))
     until = stage.recipe.guidance.until
@@ -125,15 +125,15 @@ def _with_views(recipe: Recipe, stage: int) -> Recipe:
 
 
 def step_costs(
-    recipe: Recipe, size: tuple[int, int], view: int = 224, renewal: float = ANEW
+    recipe: Recipe, size: tuple[int, int], view: int = 224, noise_level: float = FULL_NOISE
 ) -> np.ndarray:
     """Return the time of each step of a frame, in pixels that pass the image encoder.
 
     Args:
         view: side of the image encoder's own pictures.
-        renewal: see :func:`stages_of`.
+        noise_level: see :func:`stages_of`.
     """
-    stages = stages_of(recipe, renewal)
+    stages = stages_of(recipe, noise_level)
     costs = []
     for stage in stages:
         augment = stage.recipe.guidance.augment
@@ -146,5 +146,7 @@ def step_costs(
 def chain_cost(recipe: Recipe, keyframes: int) -> float:
     """Return about the time of some keyframes of one shot, in that of the first."""
     size = recipe.region.size, recipe.region.size
-    later = step_costs(recipe, size, renewal=MOVED if recipe.window.warm else ANEW).sum()
+    later = step_costs(
+        recipe, size, noise_level=SHAPE_NOISE if recipe.window.warm else FULL_NOISE
+    ).sum()
     return min(keyframes, 1) + max(keyframes - 1, 0) * float(later / step_costs(recipe, size).sum())

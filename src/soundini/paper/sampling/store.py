@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -55,13 +55,15 @@ class FinishedWindow:
         losses: the guidance terms at their last step.
         seconds: wall time of its sampling.
         patches: the edited frames themselves, in jobs that an earlier release began; then ``result`` is empty.
+        track: where a fire or an explosion stands in each frame, as JSON values.
     """
 
     result: np.ndarray
-    losses: Mapping[str, float]
-    warp: WarpSums
-    seconds: float
+    losses: Mapping[str, float] = field(default_factory=dict)
+    warp: WarpSums = field(default_factory=WarpSums)
+    seconds: float = 0.0
     patches: Sequence[Patch] = ()
+    track: Sequence[Any] = ()
 
 
 @dataclass(frozen=True, eq=False)
@@ -110,3 +112,14 @@ class Progress:
 
     def spend(self, seconds: float) -> None:
         self.seconds += seconds
+
+    def add(self, first_window: int, finished: FinishedWindow, steps: int, canvas: str) -> None:
+        """Count a finished window of the pass that begins with ``first_window``."""
+        self.steps += steps
+        self.seconds += finished.seconds
+        self.losses[first_window] = losses = finished.losses
+        self.warp[first_window] = self.warp.get(first_window, WarpSums()) + finished.warp
+        if steps:
+            acted = {*self.sampled.get(canvas, ()), *filter(losses.get, losses)}
+            names = dict.fromkeys((*losses, *sorted(acted)))
+            self.sampled[canvas] = [name for name in names if name in acted]

@@ -98,7 +98,7 @@ def shipped_targets(pack: ModelPack, dynamics: Dynamics) -> Tensor:
     first = {row.effect: row for row in reversed(list(table.values()))}
     rows = [
         table.get(getattr(look, "name", "")) or first.get(kind, first["sea"])
-        for look, kind in zip(dynamics.look, dynamics.kind, strict=True)
+        for look, kind in zip(dynamics.look, dynamics.category, strict=True)
     ]
     embeds = torch.stack([embed_phrases(pack.text_space, row.phrases) for row in rows])
     return pack.looks.without_land(pack.looks.targets(embeds), dynamics.look)

@@ -1,9 +1,8 @@
 """Sample a flat texture once for each kind of sound, before the frames that show it are painted."""
 
-import time
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Any, Self
 
 import numpy as np
@@ -14,20 +13,20 @@ from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame
-from soundini.events import EditEvent
 from soundini.materials.body import outlines_thing
 from soundini.materials.course import MaterialCourse
 from soundini.materials.painting import Painting
 from soundini.materials.shader import Finish, Material
 from soundini.materials.texture import Texture
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.geometry import mask_to_model, to_model
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.sampling.latent import sample_textures
-from soundini.paper.sampling.plan import Window, plan_windows, within_shots
-from soundini.paper.sampling.sampler import Sampler, Steps, WindowEditor, WindowFrames
+from soundini.paper.sampling.plan import Keyframe, Window, plan_windows, within_shots
+from soundini.paper.sampling.sampler import Renderer, Sampler, WindowFrames
 from soundini.paper.sampling.stages import MAX_VIEWS
-from soundini.paper.sampling.store import FinishedWindow, RunningWindow, WarpSums
+from soundini.paper.sampling.store import FinishedWindow, RunningWindow
 from soundini.paper.sampling.targets import embed_looks
 from soundini.paper.sampling.window import WindowInputs
 from soundini.placement.placement import Placements
@@ -53,11 +52,7 @@ class TextureSampler(Sampler):
     wanted: Mapping[str, tuple[Tensor, Finish]]
     materials: dict[str, Material]
 
-    @property
-    def paints(self) -> bool:
-        return True
-
-    def plan(self, bounds: Sequence[Box | None]) -> list[Window]:
+    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
         spans = within_shots(self.cues.shot_borders, self.recipe.window)
         whole_frame = self.recipe.region.replace(spread=True)
         return plan_windows(spans, bounds, self.frame_size, whole_frame, self.pack.denoiser.stride)
@@ -68,17 +63,25 @@ class TextureSampler(Sampler):
     def at_full_strength(self) -> Self:
         return replace(self, course=replace(self.course, strength=np.ones(len(self.cues))))
 
-    def is_edited(self, window: Window) -> bool:
-        return window.index in self._new
+    def make_plan(self) -> list[Keyframe]:
+        counts = [len(self.new_materials.get(window.index, ())) for window in self.windows]
+        return [
+            Keyframe(window, "texture" if count else "copy", window.sampled_rows[:count], count)
+            for window, count in zip(self.windows, counts, strict=True)
+        ]
 
-    def sampled_frames(self, window: Window) -> int:
-        return len(self._new.get(window.index, ()))
+    def renderer(self, batch: WindowFrames) -> Renderer:
+        return _TextureRenderer(self, batch, self.new_materials[batch.window.index])
 
-    def new_keyframes(self, window: Window) -> list[int]:
-        return window.sampled_rows[: max(1, self.sampled_frames(window))]
+    def fits(self, keyframe: Keyframe, stored: FinishedWindow | RunningWindow) -> bool:
+        if isinstance(stored, FinishedWindow):
+            return stored.result.size > 0
+        return len(stored.x) == keyframe.pictures  # releases up to 0.9 sampled other latents
 
-    def editor(self, steps: Steps) -> WindowEditor:
-        return partial(self._edit, steps)
+    def denoise(
+        self, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
+    ) -> Iterator[SamplingStep]:
+        return sample_textures(self.pack, inputs, recipe, state)
 
     def made_of(self, latent: np.ndarray) -> dict[str, Material]:
         """Return the materials, all with one texture that was sampled before."""
@@ -86,7 +89,7 @@ class TextureSampler(Sampler):
         return {name: Material(texture, finish) for name, (_, finish) in self.wanted.items()}
 
     @cached_property
-    def _new(self) -> dict[int, list[str]]:
+    def new_materials(self) -> dict[int, list[str]]:
         """The materials that show first in each window, by its index."""
         first: dict[str, int] = {}
         for window in self.windows:
@@ -94,48 +97,41 @@ class TextureSampler(Sampler):
                 first.setdefault(name, window.index)
         return {i: [name for name in first if first[name] == i] for i in first.values()}
 
-    def _edit(self, steps: Steps, batch: WindowFrames) -> Generator[EditEvent, None, list[Frame]]:
-        window = batch.window
-        names = self._new[window.index]
-        stored = steps.stored(window)
-        if isinstance(stored, FinishedWindow) and stored.result.size:
-            finished = stored
-        else:
-            running = stored if isinstance(stored, RunningWindow) else None
-            if running is not None and len(running.x) != len(names):
-                running = None  # releases up to 0.9 sampled other latents
-            finished = yield from self._sample(steps, batch, running)
-        steps.finish(window, finished, is_new=finished is not stored, steps=self.window_steps)
-        # Releases up to 0.9 stored a latent for each keyframe.
-        rows = np.linspace(0, len(finished.result) - 1, len(names)).round().astype(int)
-        for name, latent in zip(names, finished.result[rows], strict=True):
-            self.materials[name] = Material(Texture(latent), self.wanted[name][1])
-        return list(batch.frames)
 
-    def _sample(
-        self, steps: Steps, batch: WindowFrames, running: RunningWindow | None
-    ) -> Generator[EditEvent, None, FinishedWindow]:
+@dataclass(frozen=True)
+class _TextureRenderer:
+    sampler: TextureSampler
+    batch: WindowFrames
+    names: list[str]
+
+    def prepare(self) -> tuple[WindowInputs, Recipe]:
         """Sample at full strength. The loudness decides how much of a material each frame shows."""
-        began = time.perf_counter() - (running.seconds if running is not None else 0.0)
-        window, recipe, device = batch.window, self.recipe, self.pack.device
+        sampler, batch, names = self.sampler, self.batch, self.names
+        window, recipe, device = batch.window, sampler.recipe, sampler.pack.device
         assert window.box is not None
-        names = self._new[window.index]
         frames = [max(batch.frames, key=lambda frame: frame.mask[::8, ::8].sum())] * len(names)
         mask = mask_to_model([f.mask for f in frames], window.box, window.size, device=device)
         inputs = WindowInputs(
-            indices=tuple(map(list(self.wanted).index, names)),
+            indices=tuple(map(list(sampler.wanted).index, names)),
             source=to_model([f.source for f in frames], window.box, window.size, device=device),
             mask=mask,
-            sound_embeds=torch.stack([self.wanted[name][0] for name in names]).to(device),
+            sound_embeds=torch.stack([sampler.wanted[name][0] for name in names]).to(device),
             strength=mask.new_ones(len(names)),
             pairs=FlowPairs.still(mask[1:]),
-            own_terms=self.terms,
+            own_terms=sampler.terms,
         )
         views = recipe.guidance.augment.views * max(1, recipe.window.frames // len(names))
-        recipe = recipe.replace(guidance__augment__views=min(views, MAX_VIEWS))
-        sample = partial(sample_textures, self.pack, inputs, recipe)
-        x, losses = yield from steps.take(window, sample, running, began)
-        return FinishedWindow(x.cpu().numpy(), losses, WarpSums(), time.perf_counter() - began)
+        return inputs, recipe.replace(guidance__augment__views=min(views, MAX_VIEWS))
+
+    def finish(self, x: Tensor) -> FinishedWindow:
+        return FinishedWindow(x.cpu().numpy())
+
+    def composite(self, finished: FinishedWindow) -> tuple[list[Frame], None]:
+        # Releases up to 0.9 stored a latent for each keyframe.
+        rows = np.linspace(0, len(finished.result) - 1, len(self.names)).round().astype(int)
+        for name, latent in zip(self.names, finished.result[rows], strict=True):
+            self.sampler.materials[name] = Material(Texture(latent), self.sampler.wanted[name][1])
+        return list(self.batch.frames), None
 
 
 def plan_textures(

@@ -60,6 +60,7 @@ class WindowFiles:
                     Patch(x, y, _decoded(arrays[f"frame{i:04d}"]))
                     for i, (x, y) in enumerate(facts.get("corners", ()))
                 ],
+                track=facts.get("track", ()),
             )
         if (stored := self._read(self._folder / STATE, number)) is not None:
             arrays, facts = stored
@@ -75,7 +76,7 @@ class WindowFiles:
         facts = {"job": self._token, "window": number, "losses": dict(window.losses)}
         facts["seconds"] = window.seconds
         if isinstance(window, FinishedWindow):
-            facts["warp"] = asdict(window.warp)
+            facts |= {"warp": asdict(window.warp), "track": window.track}
             write_sealed(self._path(number), {"change": window.result}, facts)
             delete_own(self._folder / STATE, STATE)
         elif time.monotonic() - self._last_save < self._seconds_between_states:

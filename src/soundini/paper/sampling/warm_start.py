@@ -11,15 +11,15 @@ from soundini.paper.flow.warp import inside, warp
 from soundini.paper.geometry import blurred
 from soundini.paper.sampling.dynamics import Dynamics
 from soundini.paper.sampling.plan import Window
-from soundini.paper.sampling.stages import ANEW, CALM, LEAP, MOVED
+from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, LAYOUT_NOISE, SHAPE_NOISE
 
 UNCOVERED = 0.12
-"""Share of a box that may come into view before shapes are renewed."""
+"""Share of a box that may come into view before shapes are resampled."""
 LONGEST_CALM = 2.0
-"""Seconds after which they are renewed anyway. Fine steps alone slowly break large shapes into small ones."""
+"""Seconds after which they are resampled anyway. Fine steps alone slowly break large shapes into small ones."""
 LOUDNESS_LEAP = 0.3
 GROWN = 2.5
-"""Change of the strength, and growth of the region's area, for which the layout is renewed."""
+"""Change of the strength, and growth of the region's area, for which the layout is resampled."""
 HOLD = 0.5
 """Share by which broad colours return to those of the keyframe that set the layout."""
 FEED = 0.35
@@ -30,7 +30,7 @@ _SEAM = 0.015
 """Deviations of blurs, as fractions of the longer side: between bands of detail, of an outline, and where borrowed parts join."""
 
 
-def plan_renewals(
+def choose_noise_levels(
     windows: Sequence[Window],
     dynamics: Dynamics,
     bounds: Sequence[Box | None],
@@ -50,23 +50,23 @@ def plan_renewals(
     for before, window in zip([None, *windows], windows, strict=False):
         first, last = window.start, window.stop - 1
         is_linked = before is not None and before.stop > first and is_shown[first]
-        if not is_linked or dynamics.kind[first] != dynamics.kind[last]:
-            level = ANEW
+        if not is_linked or dynamics.category[first] != dynamics.category[last]:
+            level = FULL_NOISE
         elif (
             dynamics.is_hit[last]
             or abs(dynamics.level[last] - dynamics.level[laid_out]) >= LOUDNESS_LEAP
             or areas[last] >= GROWN * areas[laid_out]
         ):
-            level = LEAP
+            level = LAYOUT_NOISE
         else:
             assert before is not None
             shift = frame_height * (dynamics.camera[last] - dynamics.camera[first])
             uncovered += _uncovered(before, window, shift)
             is_due = uncovered >= UNCOVERED or times[last] - times[shaped] >= LONGEST_CALM
-            level = MOVED if is_due else CALM
-        if level >= MOVED:
+            level = SHAPE_NOISE if is_due else DETAIL_NOISE
+        if level >= SHAPE_NOISE:
             shaped, uncovered = last, 0.0
-        if level >= LEAP:
+        if level >= LAYOUT_NOISE:
             laid_out = last
         levels.append(level)
     return levels
@@ -82,7 +82,7 @@ def _uncovered(before: Window, window: Window, shift: np.ndarray) -> float:
     return float((moved / (new.width, new.height)).sum())
 
 
-def carried(layer: Tensor, flow: Tensor, known: Tensor) -> Tensor:
+def warp_and_fill(layer: Tensor, flow: Tensor, known: Tensor) -> Tensor:
     """Warp a layer ``[1, C, H, W]``. What it did not show is borrowed from its other side, which a pan takes out of view.
 
     Args:
@@ -92,8 +92,8 @@ def carried(layer: Tensor, flow: Tensor, known: Tensor) -> Tensor:
     return torch.lerp(layer.flip(-1), warp(layer, flow, "bicubic"), (2 * arrived - 1).clamp(0, 1))
 
 
-def held(layer: Tensor, origin: Tensor) -> Tensor:
-    """Pull a layer towards the broad colours of an earlier one, and give it that one's contrast. Both drift with each renewal."""
+def match_colours(layer: Tensor, origin: Tensor) -> Tensor:
+    """Pull a layer towards the broad colours of an earlier one, and give it that one's contrast. Both drift along a chain."""
     *details, broad = bands_of(torch.cat([layer, origin]))
     contrasts = (contrast_of(band) for band in details)
     gains = ((contrast[1:] / contrast[:1]).clamp(0.5, 2) for contrast in contrasts)
@@ -121,7 +121,7 @@ def outline(layer: Tensor) -> Tensor:
     return opacity / (opacity.max() + 1e-3)
 
 
-def fed(layer: Tensor, origin: Tensor) -> Tensor:
+def refill(layer: Tensor, origin: Tensor) -> Tensor:
     """Keep a layer within an earlier one's outline, and refill its gaps from that one, so that a fire does not rise away."""
     own, first = outline(layer), outline(origin)
     share = (own / (first + 1e-3)).clamp(max=1) * (2.5 * first).clamp(max=1)

@@ -1,0 +1,148 @@
+"""Fill a region with a new surface in the frame. The baselines do so for ``region.fill=true``, since they sample no tile."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+
+import cv2
+import numpy as np
+import torch
+from torch import Tensor
+
+from soundini.base.boxes import Box
+from soundini.base.pixels import blend, decontaminate, grey
+from soundini.config.recipe import Recipe
+from soundini.drawing.stream import Frame
+from soundini.hearing.table import Look
+from soundini.materials.surface import ALIKE, DIMMEST, FADE
+from soundini.paper.geometry import pooled
+from soundini.paper.sampling.blending import (
+    BROAD,
+    Blend,
+    Crops,
+    extrapolate,
+    lies,
+    soften,
+    surface_guidance,
+)
+from soundini.paper.sampling.chain import ChainSampler
+from soundini.paper.sampling.finite import check_finite
+from soundini.paper.sampling.paste import SHARPENING
+from soundini.paper.sampling.plan import Window
+from soundini.paper.sampling.planner import PLANNER, plan_keyframes, split_windows, start_finer
+from soundini.paper.sampling.regions import RegionRenderer
+from soundini.paper.sampling.window import WindowInputs
+
+PERSPECTIVE = 0.6
+SHADING = 0.6
+"""Exponent of the old ground's brightness in that of the new."""
+DARK = 0.3
+"""Brightest part of a frame below which that ground dims with the picture."""
+TIGHT_ASPECT = 5.0
+"""Largest ratio of the sides of a box that is filled. What fills it needs no surroundings."""
+_FINE = 0.004
+
+
+def paste_opaque(
+    source_rgb: np.ndarray, picture: torch.Tensor, weight: np.ndarray, matte: np.ndarray, box: Box
+) -> np.ndarray:
+    """Sharpen a crop that shows nothing of its source, and lay it into the native frame, behind the outside of a matte.
+
+    Args:
+        picture: ``[3, h, w]`` in [-1, 1].
+        weight: its opacity in each pixel of the frame, at most ``matte``.
+
+    Raises:
+        NotFiniteError: the picture is not finite.
+    """
+    out = source_rgb.copy()
+    if (inside := box.within(weight.shape)) is None:
+        return out
+    small = ((picture + 1) / 2).permute(1, 2, 0).float().contiguous().cpu().numpy()
+    check_finite(small)
+    light = grey(small)
+    small += SHARPENING * (light - cv2.blur(light, (3, 3)))[..., None]
+    rows, columns = inside
+    large = cv2.resize(small, (box.width, box.height), interpolation=cv2.INTER_CUBIC)
+    large = large[
+        rows.start - box.y : rows.stop - box.y, columns.start - box.x : columns.stop - box.x
+    ]
+    scene = np.multiply(out[inside], np.float32(1 / 255))
+    decontaminate(scene, 1 - matte[inside], weight[inside])
+    out[inside] = cv2.convertScaleAbs(blend(scene, large.clip(0, 1), weight[inside]), alpha=255)
+    return out
+
+
+@dataclass(frozen=True)
+class Filling(Blend):
+    """A new surface. It is sampled on a plain colour in place of the source, all over the box, so that it goes on behind figures.
+
+    Args:
+        lies: whether it lies on the ground. Then it recedes, and takes the shadows that are there.
+    """
+
+    lies: bool
+    is_opaque = True
+    paste = staticmethod(paste_opaque)
+
+    def settings(self, recipe: Recipe) -> Recipe:
+        return recipe.replace(guidance__strength=surface_guidance(recipe, on_ground=self.lies))
+
+    def inputs(self, inputs: WindowInputs, colours: Tensor, figures: Tensor) -> WindowInputs:
+        everywhere = torch.ones_like(inputs.mask)
+        return replace(
+            inputs,
+            source=colours * everywhere,
+            mask=everywhere,
+            focus=everywhere,
+            strength=inputs.strength.sqrt(),  # a calm sea still has waves
+            perspective=PERSPECTIVE * self.lies,
+        )
+
+    def gain(self, pictures: Tensor, source: Tensor) -> Tensor:
+        return torch.zeros_like(pictures[:, :1])
+
+    def fitted(self, pictures: Tensor, crops: Crops) -> Tensor:
+        light = (DIMMEST + crops.brightness).clamp(max=1)
+        if not self.lies:
+            return torch.lerp(light * (pictures + 1) - 1, crops.source, _remains(crops))
+        ground = soften(extrapolate(crops.source.mean(1, keepdim=True), crops.mask), _FINE)
+        light = light * _shadows((ground + 1) / 2, crops.mask)
+        return light * (pictures + 1) - 1
+
+
+def _remains(crops: Crops) -> Tensor:
+    """Return how near each pixel is to remains of the old surface outside the mask, such as sky between twigs.
+
+    A new sky fades out towards them like haze. Otherwise they would outline the skyline.
+    """
+    unlike = (crops.source - extrapolate(crops.source, crops.mask)).abs().amax(1, keepdim=True)
+    remains = (1 - crops.mask) * (1 - unlike / (2 * ALIKE)).clamp(min=0)
+    return 1 - (-FADE * soften(remains, BROAD)).exp()
+
+
+def _shadows(light: Tensor, mask: Tensor) -> Tensor:
+    """Return a factor up to 1 that lets a region's shadows show through, and dims with a dark frame."""
+    brightest = pooled(light, 16).amax((2, 3), keepdim=True)
+    levels = (light + 0.06).log()
+    area = mask.sum((2, 3), keepdim=True).clamp_min(1e-6)
+    mean = (levels * mask).sum((2, 3), keepdim=True) / area
+    shade = (SHADING * (levels - mean)).exp().clamp(max=1.6)
+    return (shade * (brightest / DARK).clamp(max=1)).clamp(max=1)
+
+
+def _split(chain: ChainSampler, bounds: Sequence[Box | None]) -> list[Window]:
+    return split_windows(chain, bounds, None if chain.pack.denoiser.is_latent else TIGHT_ASPECT)
+
+
+def _fill(chain: ChainSampler, frame: Frame, look: Look) -> Blend:
+    return Filling(lies(look))
+
+
+FILLING_PLANNER = replace(
+    PLANNER,
+    split=_split,
+    plan=lambda chain: start_finer(chain.recipe, plan_keyframes(chain)),
+    renderers={"frame": partial(RegionRenderer, choose=_fill)},
+    follows_moments=False,
+)

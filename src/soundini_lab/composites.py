@@ -120,21 +120,25 @@ PLAIN = {
 """Labels of the photographs into which effects are drawn, and their shares."""
 
 ANYTHING = {
-    "generic": 0.27,
     "sea": 0.16,
-    "fire": 0.12,
-    "storm": 0.09,
-    "underwater": 0.07,
-    "waterfall": 0.06,
-    "explosion": 0.04,
-    "forest": 0.04,
-    "sunrise": 0.04,
-    "clouds": 0.03,
-    "snow": 0.03,
-    "ice": 0.03,
+    "waterfall": 0.1,
+    "storm": 0.13,
+    "fire": 0.08,
+    "explosion": 0.06,
+    "underwater": 0.05,
     "smoke": 0.02,
+    "clouds": 0.02,
+    "snow": 0.02,
+    "ice": 0.03,
+    "generic": 0.24,
+    "forest": 0.05,
+    "rain": 0.03,
+    "sunrise": 0.01,
 }
 """Labels of the photographs that the prior learns without a sound, and their shares."""
+
+_MIN_SCENE = 64
+"""Side in pixels below which a crop is too small for a scene with an effect."""
 
 _MIN_AMOUNT = 0.1
 
@@ -218,6 +222,8 @@ class CompositeCrops:
     """Standard deviation of the noise that is added to conditions."""
     holes: float = 0.0
     """Share of crops that are photographs with a hole in their source, or without a source. They have the empty condition."""
+    unconditional: float = 0.0
+    """Share of crops that are plain photographs, without a source or a condition. All other shares divide the rest."""
 
     def __post_init__(self) -> None:
         if not self.photographs.has(*PLAIN):
@@ -267,6 +273,8 @@ class CompositeCrops:
         return CompositeBatch.of([self._draw(size, rng) for _ in range(count)])
 
     def _draw(self, size: int, rng: np.random.Generator) -> Composite:
+        if self.unconditional and (size < _MIN_SCENE or rng.random() < self.unconditional):
+            return self._unconditional(size, rng)
         if self.holes and rng.random() < self.holes:
             return self._with_hole(size, rng)
         names = list(self.effects)
@@ -283,6 +291,12 @@ class CompositeCrops:
         if amount and effect != NO_EFFECT and rng.random() < self.two:
             composite = self._add_effect(composite, names[rng.integers(len(names))], amount, rng)
         return replace(composite, withheld=withheld)
+
+    def _unconditional(self, size: int, rng: np.random.Generator) -> Composite:
+        picture = self.photographs.patch(ANYTHING, size, rng)
+        everywhere = np.ones((size, size), np.float32)
+        empty = self._condition(NO_EFFECT, 0.0, rng)
+        return Composite(picture, picture, everywhere, empty, NO_EFFECT, withheld=True)
 
     def _with_hole(self, size: int, rng: np.random.Generator) -> Composite:
         picture = self.photographs.view(ANYTHING, size, rng)

@@ -28,6 +28,9 @@ SHORT_SIDE = 192
 _MIN_VIEW = 0.35
 """Minimum side of a view, as a share of the largest square in the picture."""
 
+_MAX_SHRINKING = 2.0
+"""Largest factor by which a patch is smaller than in its photograph."""
+
 _MIN_CONTRAST = 8.0
 """Standard deviation of a picture's values (0 to 255) below which it is ignored."""
 
@@ -123,6 +126,20 @@ class LabelledImages:
             return picture
         method = cv2.INTER_AREA if size <= side else cv2.INTER_CUBIC
         return np.clip(cv2.resize(picture, (size, size), interpolation=method), 0, 1)
+
+    def patch(
+        self, weights: Mapping[str, float], size: int, generator: np.random.Generator
+    ) -> np.ndarray:
+        """Draw a crop like :meth:`view`, but at about the scale at which frames are sampled, whatever its size.
+
+        It is the more detailed of two, because a flat patch teaches nothing.
+        """
+        picture = self._picture(self._labels(1, weights, generator)[0], generator)
+        side = min(*picture.shape[:2], round(size * _MAX_SHRINKING ** generator.random()))
+        squares = [_random_square(picture, side, generator) for _ in range(2)]
+        square = max(squares, key=lambda pixels: np.abs(cv2.Laplacian(pixels, cv2.CV_32F)).mean())
+        resized = Image.fromarray(square).resize((size, size), Image.Resampling.LANCZOS)
+        return np.asarray(resized, np.float32) / 255
 
     def _crop(self, label: str, size: int, generator: np.random.Generator, min_crop: int) -> Tensor:
         picture = self._picture(label, generator)

@@ -1,9 +1,10 @@
-"""Train the diffusion prior by v-prediction, on random crops (arXiv 2304.12526) with effects."""
+"""Train the diffusion prior by v-prediction, on random crops (arXiv 2304.12526) of photographs, plain and with effects."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -24,6 +25,7 @@ from soundini_lab.loop import (
     append_rows,
     lr_factor,
 )
+from soundini_lab.muon import Muon
 from soundini_lab.photographs import pixels_of
 from soundini_lab.recipes import PriorRecipe
 
@@ -60,7 +62,8 @@ def train_prior(
     denoiser.see_source()
     denoiser.train().requires_grad_(True)
     rates = [(denoiser.unet, recipe.lr), (denoiser.condition, recipe.lr * recipe.condition_lr)]
-    optimizer = adamw(rates, beta2=0.99, weight_decay=0.01)
+    create = Muon if recipe.optimizer == "muon" else partial(adamw, weight_decay=0.01)
+    optimizer = create(rates, beta2=0.99)
     trainer = Trainer(denoiser, optimizer, recipe, folder, recipe.steps, workers)
     for step, batch in draw_batches(crops, recipe, trainer.done, workers.count):
         seed = np.random.default_rng((recipe.seed, step, 1)).integers(2**62)
@@ -134,6 +137,7 @@ def denoising_loss(
     snr = abar / (1 - abar)
     weight = snr_gamma / (snr + snr_gamma)
     changed = (x_start - seen[:, :3]).abs().mean(1, keepdim=True) > _MIN_CHANGE
+    changed &= seen[:, :3].any((1, 2, 3), keepdim=True)  # a withheld source is all zeros
     pixels = 1 + (effect_weight - 1) * changed.float()
     pixels = pixels / pixels.mean((1, 2, 3), keepdim=True)
     return (weight * pixels * (v - target).square()).mean()

@@ -71,8 +71,13 @@ class PriorRecipe(CropRecipe):
     """Weight of pixels that the effect changes. The weight of other pixels is 1."""
     effects: dict[str, float] = Field(default_factory=dict)
     """Relative frequency of each class of effects. Empty for :data:`soundini_lab.composites.EFFECT_SHARES`."""
+    optimizer: Literal["adamw", "muon"] = "adamw"
+    """Optimiser of the hidden convolutions. All other weights use AdamW."""
+    unconditional: Share = 0.0
+    """Share of the crops that are plain photographs, without a source or a sound. This is the task of the paper's prior.
+    Above 0, all crops smaller than 64 pixels are plain too."""
     holes: Share = 0.0
-    """Share of the crops that are photographs with a hole to fill, and no sound."""
+    """Share of the other crops that are photographs with a hole to fill, and no sound."""
     size: int | None = None
     """Side of all crops, instead of ``sizes`` and ``late_sizes``."""
     min_crop: int = 0

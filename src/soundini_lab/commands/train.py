@@ -140,7 +140,13 @@ class TrainPrior(PackOptions):
             LabelledImages(self.data, side=side, evenness=recipe.evenness)
             for side in ("train", "held_out")
         )
-        crops = CompositeCrops(training, joint.prototypes, shares, holes=recipe.holes)
+        crops = CompositeCrops(
+            training,
+            joint.prototypes,
+            shares,
+            holes=recipe.holes,
+            unconditional=recipe.unconditional,
+        )
         measured = None
         if workers.first and held_out.has(*PLAIN):
             unseen = CompositeCrops(held_out, joint.prototypes, shares)

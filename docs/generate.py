@@ -156,7 +156,11 @@ def _package() -> griffe.Object | griffe.Alias:
 
 def _members(subject: griffe.Object) -> list[griffe.Object]:
     """List what a class or module defines for others, in the order of the source."""
-    own = [each for each in subject.members.values() if not each.is_alias]
+    # The base of the pipeline has no entry of its own.
+    bases = subject.resolved_bases if subject.name == "SoundiniPipeline" else []
+    own = [
+        each for owner in (*bases, subject) for each in owner.members.values() if not each.is_alias
+    ]
     return [each for each in own if not each.name.startswith("_") or each.name == "__call__"]
 
 

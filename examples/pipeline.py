@@ -1,57 +1,99 @@
-"""Turn six frames into fire and into water by the paper's method, and leave out each of its losses.
+"""Make three short films by the paper's method: a fire that turns into the sea, a fire that swells, and a street under water.
 
     soundini weights fetch paper-small
-    python examples/pipeline.py [ablation.png]
+    python examples/pipeline.py
 
-The picture gains a row with each of the seven edits. The clip is real, and the sounds are synthetic.
+The clip is real, and the sounds are synthetic.
 """
 
-import sys
+import argparse
+from fractions import Fraction
+from pathlib import Path
 
-import cv2
 import numpy as np
 import torch
 from PIL import Image, ImageDraw
 
-from soundini import SoundiniPipeline
-from soundini.media.synthetic import ambiences, demo_clip, sounds
+from soundini import Sound, SoundiniPipeline
+from soundini.media.synthetic import demo_clip, sounds
 from soundini.media.video import Video
+from soundini.media.video_info import PictureFormat
+from soundini.media.writer import VideoWriter
 
-output = sys.argv[1] if len(sys.argv) > 1 else "ablation.png"
+FPS, SECONDS, RATE = 8, 2, 44_100
+HEIGHT, WIDTH = 272, 364
+
+parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+parser.add_argument("picture", nargs="?", help="where to write the ablation; implies --ablation")
+parser.add_argument(
+    "--ablation",
+    action="store_true",
+    help="make a picture that leaves out each loss, instead of the films",
+)
+options = parser.parse_args()
 
 with Video(demo_clip()) as clip:
-    crops = [frame.rgb[:, 180:543] for frame in clip.frames(216, 228)][::2]
-video = np.stack([cv2.resize(crop, (128, 96), interpolation=cv2.INTER_AREA) for crop in crops])
-oval = cv2.ellipse(np.zeros((96, 128), np.float32), (68, 68), (54, 54), 0, 0, 360, 1, cv2.FILLED)
-mask = cv2.GaussianBlur(oval, (0, 0), 3)
+    video = np.stack([f.rgb[:, 180 : 180 + WIDTH] for f in clip.frames(216, 216 + FPS * SECONDS)])
 
-# Each frame gets a second of sound. L_DSG only acts on a sound that changes.
-fire, water = sounds.crackle(6.0).samples[0], ambiences.river(6.0).samples[0]
-half = len(fire) // 2
-turning = np.concatenate([fire[:half], 0.3 * water[half:]])
-edits = {
-    "fire": (fire, {}),
-    "water": (water, {}),
-    "fire, then water": (turning, {}),
-    "without L_SG": (turning, {"lambda_sound": 0}),
-    "without L_DSG": (turning, {"lambda_directional": 0}),
-    "without L_flow": (turning, {"lambda_flow": 0}),
-    "without L_back": (turning, {"lambda_background": 0}),
+# 1 is edited, and 0 stays as it is.
+ground, box = np.zeros((2, HEIGHT, WIDTH))
+ground[140:] = 1
+box[50:, 70:300] = 1
+everything = np.ones((HEIGHT, WIDTH))
+
+
+def samples_of(synthesise):
+    samples = synthesise(6.0).samples[0, 2 * RATE : (2 + SECONDS) * RATE]
+    return samples / samples.std()
+
+
+fire, sea, bubbles = map(samples_of, (sounds.crackle, sounds.surf, sounds.bubbles))
+time = np.linspace(0, 1, len(fire))
+fade = np.interp(time, (0.45, 0.7), (0, np.pi / 2))
+films = {
+    "fire-to-sea": (np.cos(fade) * fire + np.sin(fade) * sea, ground),
+    "swelling-fire": (10 ** (24 * (time - 1) / 20) * fire, box),
+    "under-water": (np.interp(time, (0, 0.6), (0.02, 1)) * bubbles, everything),
 }
-
-
-def label(name, frames):
-    margin = Image.new("RGB", (128, 96), "white")
-    ImageDraw.Draw(margin).text((8, 40), name, "black", font_size=15)
-    return np.hstack([margin, *frames])
-
 
 pipe = SoundiniPipeline.from_pretrained("paper-small")
 pipe.to("cuda" if torch.cuda.is_available() else "cpu")
-rows = [label("source", video)]
-for name, (audio, weights) in edits.items():
-    result = pipe(video, audio, mask, sample_rate=44100, fps=1, **weights)
-    print(name, {loss: round(curve[-1], 4) for loss, curve in result.losses.items()}, flush=True)
-    rows.append(label(name, result.frames))
-    Image.fromarray(np.vstack(rows)).save(output)
-print(f"The picture is {output}.")
+
+
+def write_film(path, audio, mask):
+    sound = Sound(np.float32(0.9 * audio / np.abs(audio).max())[None], RATE)
+    frames = pipe(video, sound, mask, fps=FPS).frames
+    like = PictureFormat(WIDTH, HEIGHT, Fraction(FPS), Fraction(1, FPS))
+    with VideoWriter(path, like, audio="guide", sound=sound) as film:
+        for index, frame in enumerate(frames):
+            film.write(frame, Fraction(index, FPS))
+
+
+def write_ablation(path, audio, mask):
+    few = video[::4]
+    rows = {"source": few}
+    for name, weights in {
+        "all losses": {},
+        "without L_SG": {"lambda_sound": 0},
+        "without L_DSG": {"lambda_directional": 0},
+        "without L_flow": {"lambda_flow": 0},
+        "without L_back": {"lambda_background": 0},
+    }.items():
+        rows[name] = pipe(few, audio, mask, sample_rate=RATE, fps=FPS / 4, **weights).frames
+    picture = Image.fromarray(np.vstack([np.hstack(frames) for frames in rows.values()]))
+    for row, name in enumerate(rows):
+        ImageDraw.Draw(picture).text(
+            (8, 8 + row * HEIGHT), name, font_size=20, stroke_width=2, stroke_fill="black"
+        )
+    picture.save(path)
+
+
+if options.ablation or options.picture:
+    path = Path(options.picture or "ablation.png")
+    write_ablation(path, *films["fire-to-sea"])
+    print(f"Wrote {path}.")
+else:
+    for name, (audio, mask) in films.items():
+        path = Path(f"{name}.mp4")
+        write_film(path, audio, mask)
+        print(f"Wrote {path}.")

@@ -19,7 +19,8 @@ from soundini.media.sound import Sound
 from soundini.models.store import SMALL_PACK
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
-from soundini.paper.pipeline.inputs import MaskedVideo, PipelineConfig
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.sampling.methods import applied, edit_window
 from soundini.paper.sampling.window import WindowInputs
@@ -138,7 +139,7 @@ class Examiner:
                 source, audio, masks, sample_rate=RATE, fps=1, generator=generator, **variant.off
             )
             return np.asarray(output.frames)
-        clip = MaskedVideo(source, masks, pipe.config.size, pack.denoiser.stride)
+        clip = MaskedVideo(source, masks, pipe.config, pack.denoiser.stride)
         frames, mask = clip.tensors(pack.device)
         embeds = pipe.encode_audio(audio, len(frames), sample_rate=RATE, fps=1)
         indices, pairs = tuple(range(len(frames))), estimate_pairs(frames, pack.flow)

@@ -109,7 +109,6 @@ def test_memory_chooses_windows_and_the_recipe_says_which(edit, run, out, tmp_pa
         network_recomputed=0,
         working=30_000_000,
         losses=10_000_000,
-        losses_recomputed=0,
         offloaded=0,
     )
     with monkeypatch.context() as patch:

@@ -74,7 +74,7 @@ def mirror(published, dead, monkeypatch):
 
 @pytest.mark.long
 def test_from_nothing_to_an_edit(run, edit, mirror, dead, home, out, monkeypatch):
-    assert_refused(edit("--models", "paper-256"), "soundini weights fetch guided_256_uncond")
+    assert_refused(edit("--models", "paper-256"), "soundini weights fetch paper-256")
     unet = mirror.files["/256x256_diffusion_uncond.pt"]
     unet.cuts = [len(unet.data) // 2, 10]  # cut twice: the second time nothing came
     code, said, err = run("weights", "fetch", "paper-256", "--yes")

@@ -1,8 +1,9 @@
 import numpy as np
 import pytest
 import torch
+from PIL import Image
 
-from soundini import MaskError, MediaError, SoundEditor, WeightedTerm
+from soundini import MaskError, MediaError, SoundEditor, WeightedTerm, load_preset
 from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.events import EditDone, FrameDone, MasksReady, StepDone
@@ -109,13 +110,21 @@ def test_paper_settings_run_on_any_pack(editor, clip, hiss, mask):
     assert (editor(clip[:3], hiss, mask=mask, recipe=recipe).frames != clip[:3]).any()
 
 
+def test_it_takes_the_forms_of_other_libraries(editor, clip, hiss, mask):
+    given = {"effect": "rain", "recipe": load_preset("fast").replace(method="drawn")}
+    usual = editor(clip[:2], hiss, mask=mask > 0, **given).frames
+    images, rgb = list(map(Image.fromarray, clip[:2])), Image.fromarray(mask > 0).convert("RGB")
+    frames = editor(images, (hiss.samples.T, hiss.sample_rate), mask=rgb, **given).frames
+    assert images != frames == list(map(Image.fromarray, usual))
+
+
 def test_bad_arguments_say_what_to_do(editor, clip, hiss, mask):
     with pytest.raises(MaskError, match="empty"):
         editor(clip, hiss, mask=np.zeros_like(mask))
-    with pytest.raises(MaskError, match="equal"):
+    with pytest.raises(MaskError, match="for all frames"):
         editor(clip, hiss, mask=mask[:-2])
     with pytest.raises(MediaError, match="uint8"):
-        editor(clip.astype(np.float32), hiss, mask=mask)
+        editor(clip - 128.0, hiss, mask=mask)
     with pytest.raises(MediaError, match="sample_rate"):
         editor(clip, hiss.samples, mask=mask)
     with pytest.raises(MediaError):

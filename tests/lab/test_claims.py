@@ -14,7 +14,7 @@ from soundini import SoundEditor, SoundiniPipeline, load_preset
 from soundini.cli import main
 from soundini.config.presets import differing
 from soundini.media.synthetic import sounds
-from soundini.paper.pipeline.inputs import PipelineConfig
+from soundini.paper.pipeline.config import PipelineConfig
 from soundini_lab import claim_cases, claim_edits, claims
 from soundini_lab.claim_cases import CASES, RATE, davis_cases
 from soundini_lab.claim_edits import FIRES, VARIANTS, Examiner, share_that_turns

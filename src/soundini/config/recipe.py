@@ -110,7 +110,7 @@ class SamplingConfig(Section):
     repeat_to: Share = 0.5
     """Noise level down to which steps are repeated."""
     noise: Literal["shared", "independent", "warped", "evolving"] = "evolving"
-    """Noise of the frames: ``shared`` by all, ``independent``, ``warped`` along the flow, or slowly ``evolving``."""
+    """Noise of the frames: ``shared`` by all at the start, ``independent``, ``warped`` along the flow, or slowly ``evolving``."""
     noise_period: float = Field(default=30, gt=0)
     """``evolving`` noise: frames until it has changed completely."""
     class_label: Literal["random"] | Annotated[int, Field(ge=0)] = "random"
@@ -508,7 +508,7 @@ class ComputeConfig(Section):
     memory: str = ""
     """Most memory that the edit may take, such as ``4GB``. To fit, it samples fewer frames at once, and then shorter windows."""
     checkpoint: Literal["auto"] | bool = False
-    """Gradient checkpointing: recompute activations of the U-Net and of RAFT instead of storing them."""
+    """Gradient checkpointing: recompute activations of the U-Net instead of storing them."""
     compile: bool = False
     """Compile the diffusion network with ``torch.compile``, which takes time at the start and needs a C++ compiler."""
     offload: Literal["auto"] | bool = False

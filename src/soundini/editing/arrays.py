@@ -8,7 +8,6 @@ import numpy as np
 
 from soundini.base.resize import fit_within
 from soundini.config.recipe import Recipe
-from soundini.errors import MediaError
 from soundini.masks.clip import ClipToMask
 from soundini.media.loudness import full_level
 from soundini.media.sound import Sound
@@ -26,12 +25,6 @@ def array_request(recipe: Recipe, mask: MaskRequest, models: str) -> EditRequest
 
 
 def array_clip(frames: np.ndarray, frame_rate: float, models: str) -> ClipToMask:
-    if frames.ndim != 4 or frames.shape[-1] != 3 or frames.dtype != np.uint8 or not len(frames):
-        raise MediaError(
-            "frames must be uint8 [T, H, W, 3], not {dtype} {shape}",
-            dtype=frames.dtype,
-            shape=list(frames.shape),
-        )
     step = 1 / Fraction(frame_rate)
 
     def decode(side: int | None, rows: range | None) -> Iterator[VideoFrame]:
@@ -52,14 +45,3 @@ def placed_sound(sound: Sound | None, recipe: Recipe, count: int, frame_rate: fl
     loudest = full_level(used).loudest if used and config.loudest_at else 0.0
     plays = plays_of(config, 0.0, lambda frame: frame / frame_rate, lambda: loudest)
     return PlacedSound.playing(used, config, plays, count / frame_rate)
-
-
-def as_sound(sound: Sound | np.ndarray, sample_rate: int | None) -> Sound:
-    if isinstance(sound, Sound):
-        return sound
-    if sample_rate is None:
-        raise MediaError("a sound given as an array needs its sample_rate in Hz")
-    samples = np.atleast_2d(np.asarray(sound, np.float32))
-    if not np.isfinite(samples).all():
-        raise MediaError("the sound has values that are not finite; correct or cut them")
-    return Sound(samples, sample_rate)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, SupportsFloat, cast
 
 import numpy as np
 
@@ -15,8 +15,17 @@ from soundini.base.generators import map_events
 from soundini.config.recipe import Recipe, SoundConfig
 from soundini.config.section import settings_from, with_values
 from soundini.config.short_names import OF_EDIT
+from soundini.conversion import (
+    FramesLike,
+    GivenFrames,
+    MaskLike,
+    SoundLike,
+    as_mask,
+    as_rate,
+    as_sound,
+)
 from soundini.editing.arguments import CALLER, EditWarning, checked
-from soundini.editing.arrays import array_clip, array_request, as_sound, placed_sound
+from soundini.editing.arrays import array_clip, array_request, placed_sound
 from soundini.editing.edit import run_passes
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.editing.inputs import planning
@@ -26,7 +35,6 @@ from soundini.editing.warnings import unused_options
 from soundini.editing.way import choose_ways, with_names_resolved
 from soundini.errors import ConfigError, Message, needing_torch
 from soundini.events import EditDone, EditEvent, FileDone, FrameDone, TemporalFigures
-from soundini.media.sound import Sound
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack, ReadyPack, embedded_pack
 from soundini.models.ready import READY_PACK
@@ -74,16 +82,13 @@ class EditResult:
     """An edited clip.
 
     Args:
-        frames: ``uint8``.
+        frames: in the form in which they were given.
         seconds: wall time of sampling, or else of drawing.
         temporal: coherence figures, or None for a single frame. Without sampling, they are computed when they are read.
         losses: the guidance terms at their last step.
-
-    Shape:
-        ``frames``: ``[T, H, W, 3]``.
     """
 
-    frames: np.ndarray
+    frames: Any
     seconds: float
     temporal: TemporalFigures | None
     losses: Mapping[str, float]
@@ -169,15 +174,15 @@ class SoundEditor:
 
     def __call__(
         self,
-        frames: np.ndarray,
-        sound: Sound | np.ndarray | None = None,
+        frames: FramesLike,
+        sound: SoundLike | None = None,
         *,
-        mask: np.ndarray | None = None,
+        mask: MaskLike | None = None,
         region: str | None = None,
         object: Marks | None = None,
         keep: Corrections = (),
         add: Corrections = (),
-        frame_rate: float = 24.0,
+        frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
         seed: int | None = None,
@@ -195,7 +200,9 @@ class SoundEditor:
             The edited frames and the figures of the edit.
         """
         given = {name: value for name, value in locals().items() if name != "self"}
-        out = np.array(frames)
+        video = GivenFrames(frames)
+        out = video.rgb.copy()
+        given["frames"] = video.rgb
         end: EditDone | None = None
         for event in self.stream(**given):
             if isinstance(event, FrameDone):
@@ -203,19 +210,19 @@ class SoundEditor:
             elif isinstance(event, EditDone):
                 end = event
         assert end is not None
-        return EditResult(out, end.seconds, end.temporal, end.losses)
+        return EditResult(video.restore(out), end.seconds, end.temporal, end.losses)
 
     def stream(
         self,
-        frames: np.ndarray,
-        sound: Sound | np.ndarray | None = None,
+        frames: FramesLike,
+        sound: SoundLike | None = None,
         *,
-        mask: np.ndarray | None = None,
+        mask: MaskLike | None = None,
         region: str | None = None,
         object: Marks | None = None,
         keep: Corrections = (),
         add: Corrections = (),
-        frame_rate: float = 24.0,
+        frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
         seed: int | None = None,
@@ -230,10 +237,10 @@ class SoundEditor:
         """Edit a clip and yield typed events. Stop iterating to cancel.
 
         Args:
-            frames: ``uint8`` RGB.
-            sound: a :class:`~soundini.Sound`, or samples in [-1, 1] with ``sample_rate``.
-            mask: 1 = edit, in [0, 1] (or 0 to 255, or bool); one for all frames or one for each. The recipe's ``region`` inverts,
-                dilates, feathers and tracks it. None, and the effect goes where it belongs.
+            frames: RGB, as a list of PIL images, an array or a tensor, of ``uint8`` or floats. Events hold ``uint8 [H, W, 3]``.
+            sound: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
+            mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. The recipe's
+                ``region`` inverts, dilates, feathers and tracks it. Without one, the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
             object: what is followed instead, as in :func:`soundini.edit_file`.
             keep: what stays in front, likewise.
@@ -249,7 +256,7 @@ class SoundEditor:
             place: where the effect stands; with ``size``, ``times`` and ``during``, as in :func:`soundini.edit_file`.
 
         Shape:
-            ``frames``: ``[T, H, W, 3]``; ``sound`` array: ``[N]`` or ``[channels, N]``; ``mask``: ``[H, W]`` or ``[T, H, W]``.
+            ``frames``: ``[T, H, W, 3]``; ``mask``: ``[H, W]`` or ``[T, H, W]``. Channels may come first or last, also in a sound.
 
         Raises:
             MediaError: frames or sound of the wrong kind.
@@ -260,6 +267,7 @@ class SoundEditor:
         models = self._pack.models
         settings = _with_arguments(_recipe(models, recipe), given)
         settings = with_names_resolved(settings, models, has_sound=sound is not None)
+        frames, frame_rate = GivenFrames(frames).rgb, as_rate(frame_rate, "frame_rate")
         clip = array_clip(frames, frame_rate, models)
         heard = None if sound is None else as_sound(sound, sample_rate)
         placed = placed_sound(heard, settings, len(frames), frame_rate)
@@ -271,9 +279,9 @@ class SoundEditor:
         asked = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
-        array = None if mask is None else np.asarray(mask)
+        array = None if mask is None else as_mask(mask, frames.shape[:3])
         request, span = array_request(settings, asked, models), (0, len(frames) / frame_rate)
-        notes: list[Message] = []
+        notes: list[Message] = list(pack.substitutes())
         work = planning(
             request, clip, [(placed, None)], span, lambda: pack, notes, self.terms, array
         )
@@ -290,9 +298,9 @@ class SoundEditor:
 
     def hear(
         self,
-        sound: Sound | np.ndarray,
+        sound: SoundLike,
         *,
-        frame_rate: float = 24.0,
+        frame_rate: SupportsFloat = 24.0,
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
     ) -> tuple[dict[str, float], np.ndarray]:
@@ -311,14 +319,14 @@ class SoundEditor:
         Raises:
             MediaError: the sound is silent.
         """
-        heard = as_sound(sound, sample_rate)
+        heard, frame_rate = as_sound(sound, sample_rate), as_rate(frame_rate, "frame_rate")
         settings = _recipe(self._pack.models, recipe).sound
         middles = (np.arange(max(1, round(heard.duration * frame_rate))) + 0.5) / frame_rate
         aligned = PlacedSound.alone(heard, settings).along(middles, (0, heard.duration))
         track = hear(heard, self._pack.listener, settings)
         return track.mean_heard, aligned.strength()[1]
 
-    def describe(self, sound: Sound | np.ndarray, *, sample_rate: int | None = None) -> str:
+    def describe(self, sound: SoundLike, *, sample_rate: int | None = None) -> str:
         """Say in words what would suit a sound, such as "a pond with lily pads" for frogs: a prompt for other models.
 
         The text is empty for speech and silence, and if the models have no words.

@@ -35,6 +35,8 @@ ON_TIME = 0.25
 def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]:
     """Say why the pass of one of a request's sounds may show something other than was asked for."""
     yield from overruled(request, number)
+    if one.sampler is not None and number == 0:
+        yield from one.sampler.pack.substitutes()
     yield from unused_options(one, request.each[number].mask)
     if one.recipe.effect.tones == "auto" and keeps_tones(one.cues, one.recipe):
         yield Message(

@@ -16,7 +16,6 @@ from soundini.events import MaskMade
 from soundini.masks.clip import ClipToMask
 from soundini.masks.masks import Masks, listed
 from soundini.masks.shapes import ShapeKind, box_doubts, shape_mask
-from soundini.masks.values import LARGEST_LABEL, Meaning, Picture
 from soundini.request.edit import MaskRequest
 from soundini.request.paths import keyed_path
 from soundini.scene.footage import FootageReader
@@ -104,14 +103,7 @@ class GivenMasks:
             )
         return self._of_stills({self.clip.first: mask})
 
-    def of_array(self, values: np.ndarray) -> Making:
-        given, shape = _levels(values), (self.clip.length, *self.clip.given_size)
-        if given.shape not in (shape, shape[1:]):
-            raise MaskError(
-                "the mask is {mask}, the frames are {frames}; make them equal",
-                mask=list(given.shape),
-                frames=list(shape),
-            )
+    def of_array(self, given: np.ndarray) -> Making:
         if not (given.any() or self.region.invert):
             raise MaskError("the mask is empty: nothing in it is white; white is what is edited")
         return iter(given) if given.ndim == 3 else (yield from self._of_stills({0: given}))
@@ -232,17 +224,3 @@ def _histogram(mask: np.ndarray, frame: np.ndarray) -> np.ndarray:
     lab = cv2.cvtColor(frame, cv2.COLOR_RGB2LAB)
     counts = cv2.calcHist([lab], [0, 1, 2], inside.view(np.uint8), [6, 16, 16], [0, 256] * 3)
     return counts.ravel() / max(float(counts.sum()), 1.0)
-
-
-def _levels(values: np.ndarray) -> np.ndarray:
-    """Scale a mask to [0, 1], by the same rules as for mask files."""
-    kind = values.dtype.kind
-    largest = float(values.max(initial=0))
-    if values.dtype == np.uint8 and largest > LARGEST_LABEL:
-        return values.astype(np.float32) / 255
-    if kind == "b" or (kind == "f" and values.min(initial=0) >= 0 and largest <= 1):
-        return values.astype(np.float32)
-    picture = Picture(values, "float" if kind == "f" else "integer")
-    meaning = Meaning("array")
-    meaning.see(picture)
-    return meaning.mask(picture)

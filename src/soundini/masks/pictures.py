@@ -93,7 +93,7 @@ def read_picture(path: Path, frame_size: tuple[int, int]) -> Picture:
         with open_picture(path) as image:
             width, height = upright_size(image)
             check_size(path, (height, width), frame_size)
-            return _of_image(ImageOps.exif_transpose(image))
+            return of_image(ImageOps.exif_transpose(image))
 
 
 def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fraction, Picture]]:
@@ -108,7 +108,7 @@ def read_pictures(path: Path, frame_size: tuple[int, int]) -> Iterator[tuple[Fra
         for number, page in enumerate(pages(opened)):
             check_frame_number(path, number)
             opened.seek(page)
-            yield time, _of_image(opened)
+            yield time, of_image(opened)
             time += Fraction(duration_ms(opened)) / 1000
 
 
@@ -156,7 +156,7 @@ def _head(path: Path) -> bytes:
     return read_at(path, 0, 512)
 
 
-def _of_image(image: Image.Image) -> Picture:
+def of_image(image: Image.Image) -> Picture:
     alpha = None
     if "A" in image.getbands() or "transparency" in image.info:
         alpha = np.asarray(image.convert("RGBA"))[..., 3]

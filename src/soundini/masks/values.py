@@ -118,6 +118,10 @@ class Meaning:
         return picture.form == "grey" and bool((values > 200).any() and (values < _BLACK).any())
 
     @property
+    def has_grey_labels(self) -> bool:
+        return "grey" in self._seen and self._are_labels("grey")
+
+    @property
     def _label(self) -> int:
         is_held = (
             self._asked_label in seen.values

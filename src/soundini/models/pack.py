@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -9,12 +10,12 @@ from typing import TYPE_CHECKING
 from safetensors import SafetensorError, safe_open
 
 from soundini.base.files import file_hash, is_of_system
-from soundini.errors import ModelError
+from soundini.errors import Message, ModelError
 from soundini.hearing.listener import Listener
 from soundini.hearing.tagger import embedded_tagger
 from soundini.models.config import EMBEDDED, embedded_folder
 from soundini.models.ready import READY_PACK, TABLE
-from soundini.models.store import PACKS
+from soundini.models.store import OWN_SOUND_ENCODER, PACKS, UNETS
 
 if TYPE_CHECKING:
     import torch
@@ -85,6 +86,26 @@ class Pack:
             if p.suffix in WEIGHT_SUFFIXES and not is_of_system(p)
         }
         return {n: p for n, p in weights.items() if Path(n).parts[0] != VQGAN_FOLDER}
+
+    def substitutes(self) -> Iterator[Message]:
+        """Name each network of the paper that a large pack lacks, and what runs in its place."""
+        files = self.weight_files() if self.name in UNETS else {}
+        replaced = {
+            ("sound encoder", "our classifier's phrases"): OWN_SOUND_ENCODER in files,
+            ("RAFT", "OpenCV's DIS"): "raft_large" not in files,
+            ("LPIPS", "EfficientNet"): not {"vgg16", "lpips_vgg_lins"} <= files.keys(),
+        }
+        for (network, substitute), is_replaced in replaced.items():
+            if files and is_replaced:
+                yield Message(
+                    "{models} uses {substitute} in place of the paper's {network}; run: soundini weights fetch {pack}",
+                    {
+                        "models": self.name,
+                        "network": network,
+                        "substitute": substitute,
+                        "pack": self.name,
+                    },
+                )
 
     def is_shipped(self, name: str) -> bool:
         """Return whether a weight file comes with soundini. Other releases may have another one."""

@@ -244,8 +244,8 @@ def converted_file(name: str) -> Path:
     return models_folder() / (next(listed, "") or f"{name}/model.safetensors")
 
 
-def ready_weights(name: str) -> Path:
-    """Return the path of a converted checkpoint, or raise an error that says how to get it."""
+def ready_weights(name: str, pack: str = "") -> Path:
+    """Return the path of a converted checkpoint, or raise an error that says how to get it, or its whole ``pack``."""
     path = converted_file(name)
     if path.is_file():
         return path
@@ -260,7 +260,7 @@ def ready_weights(name: str) -> Path:
         "{name} is missing ({purpose}); run: soundini weights fetch {same}. Offline: {how}",
         name=name,
         purpose=entry.purpose,
-        same=name,
+        same=pack or name,
         how=by_hand(entry),
     )
 
@@ -301,7 +301,7 @@ def paper_weights(name: str, *, sound: str | None = None) -> dict[str, Path]:
         return {kind: ready_weights(kind) for kind in (CLIP, sound or OWN_SOUND_ENCODER)}
     sound = sound or _first_ready((*SOUND_ENCODERS, OWN_SOUND_ENCODER))
     kinds = UNETS[name], _first_ready(_CLIPS), sound
-    required = {kind: ready_weights(kind) for kind in kinds}
+    required = {kind: ready_weights(kind, "" if kind == sound else name) for kind in kinds}
     others = {kind: converted_file(kind) for kind in ("raft_large", "vgg16", "lpips_vgg_lins")}
     return required | {kind: path for kind, path in others.items() if path.is_file()}
 

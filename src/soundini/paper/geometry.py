@@ -8,6 +8,8 @@ import torch.nn.functional as F
 
 from soundini.base.boxes import Box
 
+_FAINT = 0.05
+
 
 def to_model(
     frames: Iterable[np.ndarray],
@@ -61,6 +63,14 @@ def mask_to_model(
         crop = torch.from_numpy(_crop(mask, box, edge=False)).float()[None, None]
         crops.append(resized(crop, size).clamp(0, 1))
     return torch.cat(crops).to(device)
+
+
+def binary(masks: torch.Tensor) -> torch.Tensor:
+    """Return 1 where masks ``[T, 1, H, W]`` are sampled, whatever their weight, and 0 in the faint tail of a soft edge.
+
+    Sampling puts the source back at every step, so a weight below 1 would compound.
+    """
+    return (masks > _FAINT * masks.amax((2, 3), keepdim=True)).to(masks.dtype)
 
 
 def resized(pictures: torch.Tensor, size: tuple[int, int]) -> torch.Tensor:

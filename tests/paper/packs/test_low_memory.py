@@ -4,7 +4,9 @@ import pytest
 import torch
 
 from paper_factory import last_step, paper_recipe
-from soundini.paper.sampling.setup import flow_of, set_up_models
+from soundini.paper.flow.pairs import estimate_pairs
+from soundini.paper.guidance.terms import FlowGuidance, GuidanceContext
+from soundini.paper.sampling.setup import set_up_models
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("paper_home")]
 
@@ -37,28 +39,16 @@ def test_a_chunk_passes_the_network_twice(packs, inputs, settings, passes):
     assert set(seen) == ({1} if settings else {3})
 
 
-def _kept(flow, frames):
-    """Bytes that are kept for the gradient of a flow."""
-    sizes = {}
+def test_no_gradient_passes_through_raft(packs, inputs):
+    flows = []
 
-    def pack(tensor):
-        sizes[tensor.untyped_storage().data_ptr()] = tensor.untyped_storage().nbytes()
-        return tensor
+    def estimate(frames):
+        flows.append(estimate_pairs(frames, packs["paper-256"].flow))
+        return flows[0]
 
-    a, b = frames[:1].clone().requires_grad_(), frames[1:2].clone()  # storages of their own
-    with torch.autograd.graph.saved_tensors_hooks(pack, lambda tensor: tensor):
-        flow(a, b)
-    return sum(sizes.values())
-
-
-def test_recomputed_flow_keeps_nothing_but_frames(packs, inputs):
-    pack = packs["paper-256"]
-    plain, again = (
-        flow_of(pack, paper_recipe(f"compute.checkpoint={on}")) for on in ("false", "true")
-    )
-    frames = 2 * inputs.source[:1].nbytes
-    assert _kept(again, inputs.source) <= frames
-    assert _kept(plain, inputs.source) > 100 * frames
+    x = inputs.source[:2].clone().requires_grad_()
+    assert FlowGuidance(estimate)(GuidanceContext(x, x, x, 0, 1000, None)).requires_grad
+    assert not flows[0].flow_fwd.requires_grad
 
 
 def test_the_recipe_compiles_the_network(packs, monkeypatch):
@@ -68,18 +58,6 @@ def test_the_recipe_compiles_the_network(packs, monkeypatch):
     assert not asked
     set_up_models(pack, paper_recipe("compute.compile=true"))
     assert asked
-
-
-def test_recomputed_flow_is_the_flow(packs, inputs):
-    flow = packs["paper-256"].flow
-    again = flow_of(packs["paper-256"], paper_recipe("compute.checkpoint=true"))
-    assert again is not flow
-    a, b = inputs.source[:1], inputs.source[1:2]
-    x, y = a.clone().requires_grad_(), a.clone().requires_grad_()
-    plain, recomputed = flow(x, b), again(y, b)
-    assert torch.equal(plain, recomputed)
-    gradients = [torch.autograd.grad(f.sum(), v)[0] for f, v in ((plain, x), (recomputed, y))]
-    assert torch.allclose(*gradients, rtol=1e-3, atol=1e-4)
 
 
 class _Recorder(torch.nn.Module):

@@ -98,7 +98,6 @@ def test_losses_cost_more_with_more_views(packs, taken):
     more = footprint(packs["paper-256"], paper_recipe("guidance.augment.views=6"), SIZE)
     assert more.losses > taken.losses
     assert more.network == taken.network
-    assert taken.losses_recomputed < taken.losses  # RAFT's rounds are not kept
 
 
 def test_counting_leaves_the_random_state_and_the_switches_alone(packs):
@@ -109,7 +108,7 @@ def test_counting_leaves_the_random_state_and_the_switches_alone(packs):
 
 
 def test_offload_makes_room_for_what_it_moves():
-    taken = Footprint(10, 5, 2, 1, 1, 7)
+    taken = Footprint(10, 5, 2, 1, 7)
     apart = [taken.need(2, ComputeConfig(offload=on), exact=True) for on in (False, True)]
     assert apart[0] - apart[1] == 7
 

@@ -117,7 +117,7 @@ def test_without_raft_and_lpips_there_are_stand_ins(home, tmp_path, monkeypatch)
 
 def test_what_is_missing_is_told_in_one_line(tmp_path, monkeypatch):
     monkeypatch.setenv("SOUNDINI_HOME", str(tmp_path))
-    with pytest.raises(ModelError, match="weights fetch guided_256_uncond") as error:
+    with pytest.raises(ModelError, match="weights fetch paper-256") as error:
         load_pack("paper-256")
     assert "\n" not in str(error.value)
 

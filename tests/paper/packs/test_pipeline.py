@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from fractions import Fraction
 
 import numpy as np
 import pytest
@@ -9,11 +10,11 @@ import torch
 
 import media_factory as make
 from paper_factory import last_step, paper_recipe
-from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline
+from soundini import ConfigError, ModelError, SoundiniError, SoundiniPipeline, WeightedTerm
 from soundini.media.synthetic.sounds import crackle, surf
 from soundini.paper.flow.dis import DISFlow
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.pipeline.inputs import PipelineConfig
+from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.sampling.window import WindowInputs
 
 pytestmark = pytest.mark.usefixtures("paper_home")
@@ -80,9 +81,9 @@ def test_tensors_of_any_size_come_back_as_such_and_change_only_in_their_masks(pi
 @pytest.mark.parametrize(
     ("wrong", "said"),
     [
-        ({"video": VIDEO / 255}, "give uint8"),
-        ({"video": VIDEO[0]}, "give uint8"),
-        ({"video": VIDEO.transpose(0, 3, 1, 2)}, "give uint8"),
+        ({"video": VIDEO[0]}, "give RGB frames"),
+        ({"output_type": "latent"}, "np, pt or pil"),
+        ({"generator": [1, 2]}, "one torch.Generator"),
         ({"mask": MASK[1:]}, r"give \[32, 32\]"),
         ({"mask": 0 * MASK}, "empty"),
         ({"audio": AUDIO[None, None]}, "channels, samples"),
@@ -117,3 +118,62 @@ def test_a_pack_brings_its_defaults(pipe, tmp_path):
         SoundiniPipeline(own)
     with pytest.raises(ModelError, match="no diffusion model"):
         SoundiniPipeline.from_pretrained("materials")
+
+
+def test_a_grey_weight_counts_once(pipe):
+    full, half = (edit(pipe, mask=weight * MASK).frames - VIDEO.astype(int) for weight in (1, 0.5))
+    assert np.abs(full).max() > 20
+    np.testing.assert_allclose(half, full / 2, atol=1)
+
+
+def test_frames_share_only_their_first_noise(pipe):
+    steps, weights = [], {f"lambda_{name}": 0 for name in LOSSES}
+    edit(pipe, video=VIDEO[[0, 0]], callback_on_step_end=lambda *x: steps.append(x[3]), **weights)
+    torch.testing.assert_close(*steps[0]["pred_xstart"], atol=1e-4, rtol=0)
+    assert steps[0]["latents"].diff(dim=0).abs().max() > 0.01
+
+
+def test_it_has_the_habits_of_diffusers(capsys):
+    with torch.inference_mode():
+        pipe = quick(
+            SoundiniPipeline.from_pretrained("debug", dtype=torch.bfloat16).pack, perceptual="none"
+        )
+        assert (pipe.device.type, pipe.dtype) == ("cpu", torch.bfloat16)
+        assert pipe.to(torch.float32).dtype == torch.float32
+        pipe.set_progress_bar_config(disable=True)
+        result = edit(
+            pipe,
+            fps=Fraction(2, 5),
+            generator=7,
+            output_type="np",
+            callback_on_step_end=lambda *x: {"latents": torch.ones_like(x[3]["latents"])},
+        )
+    assert (result.frames[:, MASK > 0] == 1).all()
+    assert not capsys.readouterr().err
+
+
+def test_a_loss_of_ones_own_guides(pipe):
+    class Dark:
+        name = "dark"
+
+        def __call__(self, context):
+            return context.pred_xstart.mean((1, 2, 3))
+
+    dark, light = (edit(pipe, terms=[WeightedTerm(weight, Dark())]) for weight in (1e5, -1e5))
+    assert dark.frames.mean() < light.frames.mean()
+    assert len(dark.losses["dark"]) == 2
+    with pytest.raises(SoundiniError, match="not numbers"):
+        edit(pipe, terms=[WeightedTerm(np.nan, Dark())])
+
+
+def test_a_mask_of_one_pixel_is_warned_of(pipe):
+    with pytest.warns(UserWarning, match="too small"):
+        edit(pipe, video=VIDEO[:1], mask=np.pad([[1]], (15, 16)))
+
+
+def test_each_network_that_replaces_one_of_the_papers_is_named(packs):
+    pack = packs["paper-256"]
+    assert not list(pack.substitutes())
+    notes = replace(pack, weights={"soundini_audio": None}).substitutes()
+    for network, note in zip(("sound encoder", "RAFT", "LPIPS"), notes, strict=True):
+        assert f"{network}; run: soundini weights fetch paper-256" in str(note)

@@ -11,7 +11,7 @@ from torch import Tensor
 from soundini.base.seeds import stable_seed
 from soundini.paper.diffusion.transfer import send
 
-NoiseKind = Literal["shared", "independent", "evolving"]
+NoiseKind = Literal["shared", "shared_start", "independent", "evolving"]
 
 
 def gaussian(
@@ -29,7 +29,8 @@ class FrameNoise:
     Args:
         frames: indices of the frames in the video.
         kind: ``shared`` is one noise image for all frames, ``independent`` one for each frame. ``evolving`` changes slowly from
-            one image to the next, so that the edit of a still source moves too.
+            one image to the next, so that the edit of a still source moves too. ``shared_start`` shares only stream 0, from which
+            sampling starts, as the authors' code does.
         period: for ``evolving``, frames from one noise image to the next.
 
     Shape:
@@ -50,9 +51,9 @@ class FrameNoise:
 
     def _frame(self, stream: int, frame: int) -> Tensor:
         shape = (self.channels, *self.size)
-        if self.kind == "shared":
+        if self.kind == "shared" or (self.kind == "shared_start" and stream == 0):
             return gaussian(self.seed, stream, 0, shape, self.device)
-        if self.kind == "independent":
+        if self.kind != "evolving":
             return gaussian(self.seed, stream, frame, shape, self.device)
         key, phase = divmod(frame / self.period, 1.0)
         first = gaussian(self.seed, stream, int(key), shape, self.device)

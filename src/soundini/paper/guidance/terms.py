@@ -413,7 +413,7 @@ class FlowGuidance:
 
     Args:
         pairs: flow between neighbours, estimated once on the source, or a function that estimates it on the predicted clean
-            frames at every step, as the paper does. It is differentiable if the estimator is.
+            frames at every step, as the paper does. No gradient passes through the flow, as in the authors' code.
         anchor: a finished frame before the first, in the same coordinates. ``pairs`` then start with its pair.
     """
 
@@ -434,7 +434,7 @@ class FlowGuidance:
         frames = context.pred_xstart
         if self.anchor is not None:
             frames = torch.cat([self.anchor, frames])
-        pairs = self.pairs if isinstance(self.pairs, FlowPairs) else self.pairs(frames)
+        pairs = self.pairs if isinstance(self.pairs, FlowPairs) else self.pairs(frames.detach())
         errors = _squared_errors(frames, pairs)
         forward, backward = (error.mean((1, 2, 3)) for error in errors)
         per_frame = pairs_to_frames(forward + backward)

@@ -2,141 +2,123 @@
 
 from __future__ import annotations
 
+import math
+import warnings
+from numbers import Integral
+from typing import Any, SupportsFloat, get_args
+
 import numpy as np
-import soxr
 import torch
-from pydantic import Field
 from torch import Tensor
 
-from soundini.base.boxes import Box
+from soundini.base.boxes import Box, bounds
 from soundini.base.memory import FREE_FRACTION, free_bytes
 from soundini.config.presets import load_preset
 from soundini.config.recipe import ComputeConfig
-from soundini.config.section import Section, settings_from
+from soundini.conversion import (
+    FramesLike,
+    GivenFrames,
+    MaskLike,
+    OutputType,
+    SoundLike,
+    as_mask,
+    as_rate,
+    as_sound,
+)
 from soundini.errors import ConfigError, MaskError, MediaError
-from soundini.models.config import read_config
-from soundini.models.store import SMALL_PACK, UNETS
+from soundini.media.sound import Sound
 from soundini.paper.geometry import mask_to_model, to_model
-from soundini.paper.guidance.terms import AugmentConfig
 from soundini.paper.packs.pack import ModelPack
+from soundini.paper.pipeline.config import PipelineConfig
 from soundini.paper.sampling.footprint import footprint
 from soundini.paper.sampling.paste import paste_change
 from soundini.paper.sampling.plan import edit_size
 
-Array = np.ndarray | Tensor
-_PAPER = load_preset("paper")
-
-
-class PipelineConfig(Section):
-    """The settings of the pipeline. The defaults are those of the paper's networks."""
-
-    num_inference_steps: int = Field(default=_PAPER.sampling.steps, ge=1, le=1000)
-    strength: float = Field(default=_PAPER.sampling.start, gt=0, le=1)
-    lambda_sound: float = Field(default=_PAPER.guidance.lambda_sound, ge=0)
-    lambda_directional: float = Field(default=_PAPER.guidance.lambda_directional, ge=0)
-    lambda_flow: float = Field(default=_PAPER.guidance.lambda_flow, ge=0)
-    lambda_background: float = Field(default=_PAPER.guidance.lambda_background, ge=0)
-    lambda_range: float = _PAPER.guidance.lambda_range
-    min_change: float = _PAPER.guidance.min_change
-    perceptual: str = _PAPER.guidance.perceptual
-    views: AugmentConfig = AugmentConfig(**_PAPER.guidance.augment.model_dump())
-    size: int = _PAPER.region.size
-    """Longest side in pixels at which frames are sampled."""
-    segment_seconds: float | None = None
-    """Length of the sound around a frame, or None for the encoder's own."""
-
-    @classmethod
-    def of(cls, pack: ModelPack) -> PipelineConfig:
-        """Return the defaults of a pack. A folder has them under ``pipeline`` in its ``pack.json``."""
-        if pack.folder is not None:
-            return settings_from(read_config(pack.folder).get("pipeline", {}), cls)
-        if pack.name in UNETS:
-            return cls(size=load_preset(pack.name).region.size)
-        return _SMALL if pack.name == SMALL_PACK else cls()
-
-    def with_given(self, **values: float | None) -> PipelineConfig:
-        return self.replace(**{name: value for name, value in values.items() if value is not None})
-
-
-_SMALL = PipelineConfig(
-    num_inference_steps=24,
-    strength=0.8,
-    lambda_sound=10_000,
-    lambda_directional=5000,
-    lambda_flow=15_000,
-    lambda_background=1000,
-    min_change=0.05,
-    perceptual="none",
-    views=AugmentConfig(views=8, min_scale=0.3, max_scale=0.8, size=64, noise=0.05),
-    size=128,
-    segment_seconds=1,
-)
+_MIN_AREA = 16
+"""Pixels that a mask has to cover, at the size of sampling, to show anything."""
 
 
 class MaskedVideo:
-    """A video and its masks, with the height and the width at which they are sampled."""
+    """A video and its masks, with the crop that is sampled and its size."""
 
-    def __init__(self, video: Array, mask: Array, longest: int, stride: int) -> None:
-        self._device = video.device if isinstance(video, Tensor) else None
-        self.frames = frames = _to_numpy(video)
-        if frames.dtype != np.uint8 or frames.shape[3:] != (3,) or not frames.size:
-            raise MediaError(
-                "the video is {dtype} {shape}; give uint8 [N, H, W, 3]",
-                dtype=frames.dtype,
-                shape=list(frames.shape),
-            )
-        mask, shape = _to_numpy(mask), frames.shape[:3]
-        if mask.shape not in (shape, shape[1:], (1, *shape[1:])):
-            raise MaskError(
-                "the mask is {shape}; give {one} for all frames, or {each}",
-                shape=list(mask.shape),
-                one=list(shape[1:]),
-                each=list(shape),
-            )
-        mask = mask / np.float32(255 if mask.dtype == np.uint8 and mask.max() > 1 else 1)
-        if not (mask.min() >= 0 and 0 < mask.max() <= 1):
-            raise MaskError(
-                "the mask is empty or out of range; give 1 where to edit, and 0 elsewhere"
-            )
-        self._masks = np.broadcast_to(mask, shape)
-        self._box = Box(0, 0, shape[2], shape[1])
-        self.size = edit_size(self._box, min(longest, max(shape[1:])), stride)
+    def __init__(
+        self,
+        video: FramesLike,
+        mask: MaskLike,
+        config: PipelineConfig,
+        stride: int,
+        output_type: OutputType | None = None,
+    ) -> None:
+        if output_type not in (None, *get_args(OutputType)):
+            raise ConfigError("output_type is {given!r}; give np, pt or pil", given=output_type)
+        self._given = GivenFrames(video)
+        self._output_type: OutputType | None = output_type
+        self.frames = self._given.rgb
+        count, height, width, _ = self.frames.shape
+        masks = as_mask(mask, (count, height, width)).reshape(-1, height, width)
+        if (covered := bounds(masks.max(0))) is None:
+            raise MaskError("the mask is empty; give 1 where to edit, and 0 elsewhere")
+        self._masks = np.broadcast_to(masks, (count, height, width))
+        self._box = Box(0, 0, width, height)
+        self.size = edit_size(self._box, min(config.size, max(height, width)), stride)
+        if (margin := config.padding_mask_crop) is not None:
+            left, top = max(0, covered.x - margin), max(0, covered.y - margin)
+            right, bottom = min(width, covered.right + margin), min(height, covered.bottom + margin)
+            self._box = Box(left, top, right - left, bottom - top)
+            self.size = _largest_size(self._box, math.prod(self.size), stride)
+        scale = math.prod(self.size) / (self._box.width * self._box.height)
+        if min(scale, 1) * np.count_nonzero(masks, (1, 2)).max() < _MIN_AREA:
+            warnings.warn("the mask is too small to show an edit; enlarge it", stacklevel=5)
 
     def tensors(self, device: torch.device) -> tuple[Tensor, Tensor]:
         """Return the frames, ``[N, 3, h, w]`` in [-1, 1], and the masks, ``[N, 1, h, w]``."""
         frames = to_model(map(np.copy, self.frames), self._box, self.size, device=device)
         return frames, mask_to_model(map(np.copy, self._masks), self._box, self.size, device=device)
 
-    def paste(self, edited: Tensor, source: Tensor) -> Array:
-        """Add what sampling has changed to the frames as they were given."""
-        each = zip(self.frames, edited, source, self._masks > 0, strict=True)
+    def paste(self, edited: Tensor, source: Tensor) -> Any:
+        """Add what sampling has changed to the frames as they were given, weighted by their masks."""
+        each = zip(self.frames, edited, source, self._masks, strict=True)
         frames = np.stack([paste_change(*frame, self._box) for frame in each])
-        return frames if self._device is None else torch.from_numpy(frames).to(self._device)
+        return self._given.restore(frames, self._output_type)
 
 
-def read_audio(audio: Array, sample_rate: int, fps: float, frames: int, rate: int) -> Tensor:
-    """Return a sound that reaches the last frame as mono at another rate, with a peak of 1."""
-    samples = np.atleast_2d(_to_numpy(audio)).astype(np.float32)
-    if samples.ndim != 2 or not 0 < len(samples) <= samples.shape[1]:
-        raise MediaError(
-            "the audio is {shape}; give [samples] or [channels, samples]", shape=list(samples.shape)
-        )
-    if not (0 < sample_rate < np.inf and 0 < fps < np.inf):
-        raise ConfigError("sample_rate and fps must be above 0; give both per second")
-    if (seconds := samples.shape[1] / sample_rate) < (frames - 1) / fps:
+def _largest_size(box: Box, pixels: int, stride: int) -> tuple[int, int]:
+    """Return the largest size of a crop that has at most so many pixels."""
+    sizes = (edit_size(box, side, stride) for side in range(stride, pixels // stride + 1, stride))
+    return max(size for size in sizes if math.prod(size) <= pixels)
+
+
+def read_audio(
+    audio: SoundLike, sample_rate: int | None, fps: SupportsFloat, frames: int
+) -> tuple[Sound, np.ndarray]:
+    """Return a sound as mono with a peak of 1, and the second at the middle of each frame."""
+    sound, fps = as_sound(audio, sample_rate).mono(), as_rate(fps, "fps")
+    if sound.duration < (frames - 1) / fps:
         raise MediaError(
             "the audio ends after {seconds:.2f} s, before the last frame; give more of it, or fewer frames",
-            seconds=seconds,
+            seconds=sound.duration,
         )
-    mono = samples.mean(0)
-    if not 0 < (peak := np.abs(mono).max()) < np.inf:
+    if not 0 < sound.peak < math.inf:
         raise MediaError("the audio is silent or not finite; give another sound")
-    return torch.from_numpy(soxr.resample(mono / peak, sample_rate, rate))
+    return Sound(sound.samples / sound.peak, sound.sample_rate), (np.arange(frames) + 0.5) / fps
+
+
+def draw_seed(generator: object) -> int:
+    """Draw the seed of a call from a generator, from a list of one, or from the generator of a seed."""
+    if generator is None:
+        return 0
+    if isinstance(generator, list) and len(generator) == 1:
+        (generator,) = generator
+    if isinstance(generator, Integral):
+        generator = torch.Generator().manual_seed(int(generator) % 2**64)
+    if not isinstance(generator, torch.Generator):
+        raise ConfigError("generator must be one torch.Generator or a seed; a call makes one video")
+    return int(torch.randint(2**62, (), generator=generator, device=generator.device))
 
 
 def check_memory(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> bool:
     """Return whether all frames can pass the prior at once, and refuse more than fit even one by one."""
-    recipe = _PAPER.replace(
+    recipe = load_preset("paper").replace(
         guidance__augment__views=config.views.views,
         guidance__augment__size=config.views.size,
         guidance__perceptual=config.perceptual,
@@ -151,7 +133,3 @@ def check_memory(pack: ModelPack, config: PipelineConfig, clip: MaskedVideo) -> 
             most=most,
         )
     return taken.need(count, ComputeConfig(), exact=True) <= free
-
-
-def _to_numpy(array: Array) -> np.ndarray:
-    return array.numpy(force=True) if isinstance(array, Tensor) else np.asarray(array)

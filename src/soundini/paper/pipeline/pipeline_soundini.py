@@ -7,38 +7,40 @@ of images and sounds, and d_cos is 1 minus the cosine. ``paper/README.md`` says 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import Path
-from typing import Self
+from typing import Any, SupportsFloat
 
-import numpy as np
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 from tqdm.auto import tqdm
 
-from soundini.errors import ModelError
-from soundini.models.compute import pick_device
-from soundini.paper.arithmetic import check_sampling
+from soundini.conversion import FramesLike, MaskLike, OutputType, SoundLike
+from soundini.errors import NotFiniteError
+from soundini.media.sound import resample
 from soundini.paper.diffusion.noise import FrameNoise, stable_seed
 from soundini.paper.diffusion.sampling import ddpm_step
 from soundini.paper.diffusion.schedule import plan_transitions
 from soundini.paper.flow.pairs import estimate_pairs
-from soundini.paper.flow.raft import RAFTFlow
-from soundini.paper.guidance import terms
-from soundini.paper.joint.phrases import PhraseSpace
-from soundini.paper.packs.loading import load_pack
-from soundini.paper.packs.pack import ModelPack
-from soundini.paper.perceptual.distances import load_perceptual
-from soundini.paper.pipeline.inputs import (
-    Array,
-    MaskedVideo,
-    PipelineConfig,
-    check_memory,
-    read_audio,
+from soundini.paper.geometry import binary
+from soundini.paper.guidance.compose import WeightedTerm
+from soundini.paper.guidance.terms import (
+    BackgroundGuidance,
+    DirectionalSoundGuidance,
+    FlowGuidance,
+    GuidanceContext,
+    RangeGuidance,
+    RegionEmbeddings,
+    SoundGuidance,
 )
+from soundini.paper.joint.phrases import PhraseSpace
+from soundini.paper.perceptual.distances import load_perceptual
+from soundini.paper.pipeline.aids import levels_of, prepare_start
+from soundini.paper.pipeline.base import BasePipeline
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo, check_memory, draw_seed, read_audio
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,74 +48,61 @@ class SoundiniPipelineOutput:
     """The result of :class:`SoundiniPipeline`.
 
     Args:
-        frames: of the same type, shape and device as the video.
-        losses: the unweighted mean of ``sound``, ``directional``, ``flow``, ``background`` and ``range`` at each step.
+        frames: in the form of the video, or as ``output_type`` says.
+        losses: the unweighted mean of ``sound``, ``directional``, ``flow``, ``background``, ``range`` and your own terms
+            at each step.
     """
 
-    frames: Array
+    frames: Any
     losses: dict[str, list[float]]
 
 
-class SoundiniPipeline:
-    """Edits a few frames by a sound, with the paper's loop and nothing else.
+class SoundiniPipeline(BasePipeline):
+    """Edits a few frames by a sound, with the paper's loop.
 
     Attributes:
-        config: the pack's defaults.
+        config: the pack's defaults, and the aids that its networks get. It is immutable, so change it as in
+            ``pipe.config = pipe.config.replace(size=192)``.
     """
-
-    def __init__(self, pack: ModelPack) -> None:
-        if not pack.has_prior or pack.samples_materials or pack.denoiser.is_latent:
-            raise ModelError(
-                "{models} has no diffusion model of pixels; use paper-small or paper-256",
-                models=pack.name,
-            )
-        self.pack = pack
-        self.config = PipelineConfig.of(pack)
-
-    @classmethod
-    def from_pretrained(cls, name: str | Path = "paper-small") -> Self:
-        """Load ``paper-small``, ``paper-256`` or a pack's folder onto the CPU.
-
-        ``paper-256`` has only been run with random weights.
-        """
-        return cls(load_pack(name))
-
-    def to(self, device: torch.device | str) -> Self:
-        """Move the networks in place, and return the pipeline."""
-        device = pick_device(str(device))
-        check_sampling(device)
-        for network in (self.pack.denoiser, self.pack.joint, self.pack.flow):
-            if isinstance(network, nn.Module | RAFTFlow):
-                network.to(device)
-        return self
 
     @torch.inference_mode(False)
     @torch.no_grad()
     def __call__(
         self,
-        video: Array,
-        audio: Array,
-        mask: Array,
+        video: FramesLike,
+        audio: SoundLike,
+        mask: MaskLike,
         *,
-        sample_rate: int,
-        fps: float,
+        sample_rate: int | None = None,
+        fps: SupportsFloat,
         num_inference_steps: int | None = None,
         strength: float | None = None,
-        generator: torch.Generator | None = None,
+        generator: torch.Generator | int | None = None,
         lambda_sound: float | None = None,
         lambda_directional: float | None = None,
         lambda_flow: float | None = None,
         lambda_background: float | None = None,
+        terms: Sequence[WeightedTerm] = (),
+        output_type: OutputType | None = None,
+        callback_on_step_end: Callable[..., dict[str, Tensor] | None] | None = None,
     ) -> SoundiniPipelineOutput:
         """Edit the masked region of a video. What is None is taken from :attr:`config`.
 
         Args:
-            video: RGB, ``uint8 [N, H, W, 3]``. Frames larger than ``config.size`` are sampled at that size.
-            audio: ``[samples]`` or ``[channels, samples]``. It starts with the first frame.
-            mask: 1 = edit, ``[H, W]`` or ``[N, H, W]``. Where it is 0, the frames stay exactly as they are.
-            num_inference_steps: denoising steps, which are all taken whatever the strength.
+            video: RGB frames: a list of PIL images, or an array or a tensor ``[N, H, W, 3]`` or ``[N, 3, H, W]``, of ``uint8`` or
+                floats. Frames larger than ``config.size`` are sampled at that size.
+            audio: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
+                It starts with the first frame.
+            mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. Grey is the
+                opacity of the edit, and where the mask is 0, the frames stay exactly as they are.
+            num_inference_steps: denoising steps. A lower strength takes as many, as long as there are timesteps for them.
             strength: noise level at which sampling starts, up to 1. The higher, the less of the region survives.
-            generator: seeds the noise and the views. Without one, every call gives the same frames.
+            generator: a generator or a seed, for the noise and the views. Without one, every call on a CPU gives the same frames.
+            terms: losses of your own, which are added to the total.
+            output_type: as in diffusers, ``pil`` for images, ``np`` for floats ``[N, H, W, 3]`` from 0 to 1, and ``pt`` for such
+                a tensor ``[N, 3, H, W]``. By default, the frames come back in the form of ``video``.
+            callback_on_step_end: called as ``callback(pipe, step, timestep, tensors)``. The dictionary holds the noisy frames as
+                ``latents``, and ``pred_xstart``. If the callback returns one with other ``latents``, sampling goes on from those.
 
         Raises:
             SoundiniError: an argument has a wrong shape or value, or the frames do not fit into memory.
@@ -121,6 +110,7 @@ class SoundiniPipeline:
         config = self.config.with_given(
             num_inference_steps=num_inference_steps,
             strength=strength,
+            whole_frame_strength=strength,
             lambda_sound=lambda_sound,
             lambda_directional=lambda_directional,
             lambda_flow=lambda_flow,
@@ -130,25 +120,27 @@ class SoundiniPipeline:
         T = schedule.num_timesteps
 
         # 1. Prepare the frames x_i, the masks m_i, and z_i = f_s(s_i).
-        clip = MaskedVideo(video, mask, config.size, prior.stride)
+        clip = MaskedVideo(video, mask, config, prior.stride, output_type)
         fits_at_once = check_memory(self.pack, config, clip)
-        source, m = clip.tensors(prior.device)
-        z = self.encode_audio(audio, len(source), sample_rate=sample_rate, fps=fps)
+        source, weights = clip.tensors(self.device)
+        sound, times = read_audio(audio, sample_rate, fps, len(source))
+        z = self.encode_audio(sound, len(source), fps=fps)
+        # In the paper, sampling starts from the source and fills the mask. Our small networks get aids here.
+        start = prepare_start(source, weights, z, levels_of(sound, times), self.pack, config)
+        m = binary(start.matte)
         total_loss = self.prepare_loss(source, m, z, config)
 
-        # 2. Noise the frames, all alike: x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε.
-        seed = 0
-        if generator is not None:
-            seed = int(torch.randint(2**62, (), generator=generator, device=generator.device))
-        noise = FrameNoise(seed, tuple(range(len(source))), clip.size, "shared", device=m.device)
-        start = max(1, round(config.strength * T))
-        steps = plan_transitions(prior.timesteps(config.num_inference_steps, start))
+        # 2. Noise the frames, all by the same ε: x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε.
+        seed = draw_seed(generator)
+        noise = FrameNoise(seed, tuple(range(len(m))), clip.size, "shared_start", device=m.device)
+        noisiest = max(1, round(start.strength * T))
+        steps = plan_transitions(prior.timesteps(config.num_inference_steps, noisiest))
         eps = noise(0)
-        x = schedule.q_sample(source, eps, steps[0].t)
+        x = schedule.q_sample(start.frames, eps, steps[0].t)
 
         # 3. Denoise them together.
         curves: dict[str, list[float]] = {}
-        for i, step in enumerate(tqdm(steps)):
+        for i, step in enumerate(tqdm(steps, **self._progress_bar_config)):
             t, abar = step.t, schedule.abar(step.t)
             with torch.enable_grad():
                 x = x.detach().contiguous().requires_grad_()
@@ -158,23 +150,35 @@ class SoundiniPipeline:
                 sigma = math.sqrt(1 - abar)
                 x_in = sigma * prediction.pred_xstart + (1 - sigma) * x
                 views = torch.Generator().manual_seed(stable_seed(seed, i + 1))
-                context = terms.GuidanceContext(x, prediction.pred_xstart, x_in, t, T, views)
+                context = GuidanceContext(x, prediction.pred_xstart, x_in, t, T, views)
                 loss, parts = total_loss(context)
+                for own in terms:
+                    parts[own.term.name] = own.term(context)
+                    loss = loss + own.weight * parts[own.term.name].sum()
                 # ∇L with respect to x_t, through the U-Net
                 (gradient,) = torch.autograd.grad(loss, x)
-            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ)
+            # x_{t−1} ~ N(μ_θ(x_t, t) − Σ ∇L, Σ), with new noise for each frame
             guided = replace(prediction, score_shift=-gradient)
             x = ddpm_step(x, guided, abar, schedule.abar(step.t_next), partial(noise, 2 * i + 1))
             # x_{t−1} ← m · x_{t−1} + (1 − m) · the source at that noise level
             x = m * x + (1 - m) * schedule.q_sample(source, eps, step.t_next)
+            if not x.isfinite().all():
+                raise NotFiniteError(
+                    "sampling gave values that are not numbers; use torch.float32, or smaller weights"
+                )
+            if callback_on_step_end is not None:
+                tensors = {"latents": x, "pred_xstart": prediction.pred_xstart.detach()}
+                x = (callback_on_step_end(self, i, t, tensors) or tensors).get("latents", x)
             for name, part in parts.items():
                 curves.setdefault(name, []).append(float(part.mean()))
 
-        return SoundiniPipelineOutput(clip.paste(x.clamp(-1, 1), source), curves)
+        # 4. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
+        edited = torch.lerp(source, x.clamp(-1, 1), start.matte)
+        return SoundiniPipelineOutput(clip.paste(edited, source), curves)
 
     def prepare_loss(
         self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig
-    ) -> Callable[[terms.GuidanceContext], tuple[Tensor, dict[str, Tensor]]]:
+    ) -> Callable[[GuidanceContext], tuple[Tensor, dict[str, Tensor]]]:
         """Return a function that computes the total loss of a step, and each loss of each frame.
 
         Shape:
@@ -182,25 +186,25 @@ class SoundiniPipeline:
         """
         pack = self.pack
         # v_i = f_v(x̂_i · m_i), of several random views
-        v = terms.RegionEmbeddings(pack.joint, m, config.views)
-        # F_{i→i+1} and F_{i+1→i}: by RAFT on x̂ at each step, or else once on the source
+        v = RegionEmbeddings(pack.joint, m, config.views)
+        # F_{i→i+1} and F_{i+1→i}, as constants: by RAFT on x̂ at each step, or else once on the source
         flow_of = partial(estimate_pairs, estimator=pack.flow)
         flows = flow_of if pack.flow.differentiable else flow_of(source)
         lpips = load_perceptual(config.perceptual, pack.perceptual_folder)
         losses = (
             # L_SG = d_cos(v_i, z_i)
-            terms.SoundGuidance(v, z),
+            SoundGuidance(v, z),
             # L_DSG = d_cos(v_{i+1} − v_i, z_{i+1} − z_i)
-            terms.DirectionalSoundGuidance(v, z, config.min_change),
+            DirectionalSoundGuidance(v, z, config.min_change),
             # L_flow = L2(x̂_i, warp(x̂_{i+1}, F_{i→i+1})) + L2(x̂_{i+1}, warp(x̂_i, F_{i+1→i}))
-            terms.FlowGuidance(flows, ramp=False),
+            FlowGuidance(flows, ramp=False),
             # L_back = (L1 + LPIPS)(x̂_i · (1 − m_i), x_i · (1 − m_i))
-            terms.BackgroundGuidance(source, m, lpips),
+            BackgroundGuidance(source, m, lpips),
             # (x̂_i − clamp(x̂_i, −1, 1))², from the authors' research code
-            terms.RangeGuidance(),
+            RangeGuidance(),
         )
 
-        def total_loss(context: terms.GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
+        def total_loss(context: GuidanceContext) -> tuple[Tensor, dict[str, Tensor]]:
             L = {loss.name: loss(context) for loss in losses}
             T, t = context.num_timesteps, context.t
             # L = λ_SG L_SG + λ_DSG L_DSG + (T − t)/T λ_flow L_flow + λ_back L_back
@@ -216,12 +220,14 @@ class SoundiniPipeline:
 
         return total_loss
 
-    def encode_audio(self, audio: Array, frames: int, *, sample_rate: int, fps: float) -> Tensor:
+    def encode_audio(
+        self, audio: SoundLike, frames: int, *, sample_rate: int | None = None, fps: SupportsFloat
+    ) -> Tensor:
         """Embed the segment of sound around each frame, ``[frames, D]``."""
         joint = self.pack.joint
-        waveform = read_audio(audio, sample_rate, fps, frames, joint.sample_rate)
-        middles = torch.from_numpy((np.arange(frames) + 0.5) / fps)
-        z = joint.embed_sound(waveform, middles, self.config.segment_seconds)
+        sound, times = read_audio(audio, sample_rate, fps, frames)
+        waveform = torch.from_numpy(resample(sound, joint.sample_rate).samples[0])
+        z = joint.embed_sound(waveform, torch.from_numpy(times), self.config.segment_seconds)
         if isinstance(joint, PhraseSpace):  # it embeds words, which alone would lead to paintings
             z = self.pack.looks.targets(z)
         return z.to(self.pack.device)

@@ -36,7 +36,6 @@ class Footprint:
         network_recomputed: the same with ``compute.checkpoint``.
         working: of each frame that passes it without a gradient.
         losses: kept of each frame of a window by the losses.
-        losses_recomputed: the same with ``compute.checkpoint``.
         offloaded: what ``compute.offload`` moves off the device, once; 0 on a CPU.
     """
 
@@ -44,7 +43,6 @@ class Footprint:
     network_recomputed: int
     working: int
     losses: int
-    losses_recomputed: int
     offloaded: int
 
     def need(self, frames: int, compute: ComputeConfig, *, exact: bool) -> int:
@@ -55,10 +53,9 @@ class Footprint:
             compute: how it is computed.
             exact: whether the gradient passes through the network.
         """
-        losses = self.losses_recomputed if compute.recomputes else self.losses
         network = self.network_recomputed if compute.recomputes else self.network
         together = min(compute.frames_at_once or frames, frames)
-        held = frames * losses + together * (network if exact else self.working)
+        held = frames * self.losses + together * (network if exact else self.working)
         return held - (self.offloaded if compute.offloads else 0)
 
 
@@ -85,17 +82,11 @@ def footprint(pack: ModelPack, recipe: Recipe, size: tuple[int, int]) -> Footpri
         towers = joint.offloadable()
     alone = _loss_bytes(pack, recipe, size, 1)
     losses = max(_loss_bytes(pack, recipe, size, 2) - alone, alone)
-    # with compute.checkpoint nothing of RAFT is kept, as if the flow were measured beforehand
-    measured = recipe.guidance.model_copy(update={"flow_on": "source"})
-    without = recipe.model_copy(update={"guidance": measured})
-    lean_losses = max(_loss_bytes(pack, without, size, 2) - alone, alone)
     return Footprint(
         once,
         again,
         _WORKING * largest,
         losses + decoding,
-        # while the flow one way is computed again, its activations take memory too
-        (losses + lean_losses) // 2 + decoding,
         sum(p.numel() * p.element_size() for tower in towers for p in tower.parameters()),
     )
 

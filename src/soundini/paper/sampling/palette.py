@@ -29,6 +29,7 @@ COLOURS = {
     "something purple": (0.42, 0.2, 0.58),
     "something brown": (0.38, 0.25, 0.14),
     "something beige": (0.8, 0.7, 0.55),
+    "a fiery explosion": (0.78, 0.4, 0.14),
     "ocean waves": (0.16, 0.47, 0.56),
     "a river": (0.27, 0.46, 0.49),
     "storm clouds": (0.24, 0.27, 0.34),

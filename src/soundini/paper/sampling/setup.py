@@ -1,13 +1,7 @@
 """Check a recipe against a pack, and prepare the pack's networks for it."""
 
-from functools import partial
-from typing import cast
-
-from torch.utils.checkpoint import checkpoint
-
 from soundini.config.recipe import Recipe
 from soundini.errors import ConfigError
-from soundini.paper.flow.pairs import EstimateFlow
 from soundini.paper.flow.raft import RAFTFlow
 from soundini.paper.joint.protocol import OffloadsTowers
 from soundini.paper.packs.pack import ModelPack
@@ -38,9 +32,3 @@ def set_up_models(pack: ModelPack, recipe: Recipe) -> None:
             pack.joint.offload()
         if isinstance(pack.flow, RAFTFlow) and recipe.guidance.flow_on == "source":
             pack.flow.to("cpu")  # it follows its frames when the next window asks
-
-
-def flow_of(pack: ModelPack, recipe: Recipe) -> EstimateFlow:
-    """Return the flow estimator of guidance. With ``compute.checkpoint``, the backward pass computes its activations again."""
-    recomputed = partial(checkpoint, pack.flow, use_reentrant=False)
-    return cast("EstimateFlow", recomputed) if recipe.compute.recomputes else pack.flow

@@ -18,7 +18,7 @@ from soundini.paper.diffusion.sampling import SamplingState, SamplingStep, sampl
 from soundini.paper.diffusion.schedule import CLEAN, NoiseSchedule, Transition, plan_transitions
 from soundini.paper.diffusion.transfer import send
 from soundini.paper.flow.pairs import FlowPairs, carry_noise, estimate_pairs, smooth_along
-from soundini.paper.geometry import blurred, resized
+from soundini.paper.geometry import binary, blurred, resized
 from soundini.paper.guidance.compose import Decoded, GuidedDenoiser, HeldFrames, WeightedTerm
 from soundini.paper.guidance.terms import (
     AugmentConfig,
@@ -34,7 +34,7 @@ from soundini.paper.joint.paper import ClipTowers
 from soundini.paper.packs.pack import ModelPack
 from soundini.paper.perceptual.distances import load_perceptual
 from soundini.paper.sampling.paste import detail_gain
-from soundini.paper.sampling.setup import flow_of, set_up_models
+from soundini.paper.sampling.setup import set_up_models
 from soundini.paper.sampling.stages import stages_of
 
 _LEAST_SIGNAL = 5e-4
@@ -52,7 +52,7 @@ class WindowInputs:
     Args:
         indices: index of each frame in the video; the noise depends on it.
         source: the frames to sample, in [-1, 1].
-        mask: 1 = edit.
+        mask: above 0 = edit. Whoever pastes the result applies its weights.
         sound_embeds: target of each frame.
         strength: envelope of each frame in [0, 1].
         pairs: optical flow between neighbours; with an anchor, its pair comes first.
@@ -253,7 +253,7 @@ def _decoded(prior: Prior, inputs: WindowInputs, step: SamplingStep) -> Sampling
         return step
     frames = prior.decode(step.x)
     prior.check(frames)
-    inside = inputs.mask * (inputs.strength > 0).to(frames).view(-1, 1, 1, 1)
+    inside = binary(inputs.mask) * (inputs.strength > 0).to(frames).view(-1, 1, 1, 1)
     return replace(step, x=torch.lerp(inputs.source, frames, inside).contiguous(), history=None)
 
 
@@ -320,7 +320,7 @@ def _hold_source(
     The background is held at every step, or in the clean frame only.
     """
     source = inputs.source
-    mask = inputs.mask
+    mask = binary(inputs.mask)
     audible = inputs.strength > 0
 
     def hold(x: Tensor, t: int) -> Tensor:
@@ -349,8 +349,8 @@ def noisiest_guided(recipe: Recipe, schedule: NoiseSchedule) -> int:
 def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> list[WeightedTerm]:
     """Return the terms whose lambda is not zero, and the caller's."""
     config = recipe.guidance
-    focus = torch.ones_like(inputs.mask) if inputs.is_material else inputs.mask
-    free = inputs.mask
+    free = binary(inputs.mask)
+    focus = torch.ones_like(free) if inputs.is_material else free
     if inputs.focus is not None:
         focus = inputs.focus
         free = focus * inputs.strength.to(focus).view(-1, 1, 1, 1)
@@ -378,9 +378,8 @@ def guidance_terms(pack: ModelPack, inputs: WindowInputs, recipe: Recipe) -> lis
         words = space.embed_text([config.words])[0].to(inputs.mask.device)
         terms.append(WeightedTerm(config.lambda_text, TextGuidance(seen, words)))
     if config.lambda_flow and len(inputs.pairs):
-        estimator = flow_of(pack, recipe)
         pairs = (
-            (lambda frames: estimate_pairs(frames, estimator))
+            (lambda frames: estimate_pairs(frames, pack.flow))
             if config.flow_on == "predicted" and pack.flow.differentiable
             else inputs.pairs
         )
@@ -405,7 +404,8 @@ def _noise(inputs: WindowInputs, recipe: Recipe) -> Callable[[int], Tensor]:
     device = inputs.source.device
     size = (inputs.source.shape[-2], inputs.source.shape[-1])
     channels = inputs.source.shape[1]
-    kind = "shared" if config.noise == "warped" else config.noise
+    kind = "shared_start" if config.noise == "shared" else config.noise
+    kind = "shared" if kind == "warped" else kind
     noise = FrameNoise(seed, frames, size, kind, config.noise_period, device, channels)
     if config.noise != "warped":
         return noise

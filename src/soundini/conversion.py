@@ -1,0 +1,226 @@
+"""Convert frames, masks and sounds from the forms in which other libraries hold them. It needs no torch."""
+
+from __future__ import annotations
+
+import math
+import os
+import sys
+from collections.abc import Sequence
+from numbers import Real
+from typing import TYPE_CHECKING, Any, Literal, SupportsFloat, TypeAlias
+
+import numpy as np
+from PIL import Image
+
+from soundini.errors import ConfigError, MaskError, MediaError
+from soundini.masks.pictures import of_image, of_rgb
+from soundini.masks.values import Meaning, Picture
+from soundini.media.sound import Sound, load_sound
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+Array: TypeAlias = "np.ndarray | Tensor"
+FramesLike: TypeAlias = "Array | Sequence[Array | Image.Image]"
+MaskLike: TypeAlias = "FramesLike | Image.Image"
+SoundLike: TypeAlias = (
+    "Sound | Array | str | os.PathLike[str] | tuple[Array, int] | tuple[int, Array]"
+)
+OutputType = Literal["np", "pt", "pil"]
+
+_OVERSHOOT = 0.1
+"""Share of their range by which floats may leave it, as they do after a bicubic resize."""
+_MAX_CHANNELS = 32
+
+
+class GivenFrames:
+    """Frames as a caller holds them.
+
+    Attributes:
+        rgb: ``uint8 [N, H, W, 3]``.
+    """
+
+    def __init__(self, frames: FramesLike) -> None:
+        self._given: Any = frames
+        self._are_images = _are_images(frames)
+        values = _to_numpy(
+            [image.convert("RGB") for image in self._given] if self._are_images else frames, "video"
+        )
+        self._shape = values.shape
+        if values.ndim == 5 and len(values) == 1:  # a batch of one video, as diffusers returns it
+            values = values[0]
+        if values.ndim != 4 or 3 not in values.shape[1::2] or not values.size:
+            raise MediaError(
+                "the video is {shape}; give RGB frames as [N, H, W, 3] or [N, 3, H, W]",
+                shape=list(self._shape),
+            )
+        self._channel_axis = 3 if values.shape[3] == 3 else 1
+        self._values = self.rgb = np.moveaxis(values, self._channel_axis, 3)
+        if values.dtype != np.uint8:
+            self._black, white = _value_range(values)
+            self._step = (white - self._black) / 255
+            levels = np.rint((self._values.astype(np.float32) - self._black) / self._step)
+            self.rgb = levels.clip(0, 255).astype(np.uint8)
+        if not self.rgb[0].flags.c_contiguous:
+            self.rgb = np.ascontiguousarray(self.rgb)
+
+    def restore(self, edited: np.ndarray, output_type: OutputType | None = None) -> Any:
+        """Convert an edit of :attr:`rgb` to the caller's form, or to one of diffusers'. Unchanged floats stay exact."""
+        if output_type == "pil" or (self._are_images and output_type is None):
+            return [Image.fromarray(frame) for frame in edited]
+        if output_type == "np":
+            return edited / np.float32(255)
+        if output_type == "pt":
+            import torch
+
+            return torch.from_numpy(edited).permute(0, 3, 1, 2) / 255
+        if (dtype := self._values.dtype) != np.uint8:
+            scaled = (self._black + np.float32(self._step) * edited).astype(dtype)
+            edited = np.where(edited == self.rgb, self._values, scaled)
+        edited = np.moveaxis(edited, 3, self._channel_axis).reshape(self._shape)
+        return self._given[0].new_tensor(edited) if _is_tensor(self._given[0]) else edited
+
+
+def _value_range(values: np.ndarray) -> tuple[int, int]:
+    """Return the values of black and white."""
+    low, high = float(values.min()), float(values.max())
+    for black, white in ((0, 1), (-1, 1)) if values.dtype.kind == "f" else ():
+        margin = _OVERSHOOT * (white - black)
+        if black - margin <= low and high <= white + margin:
+            return black, white
+    if low >= 0 and _OVERSHOOT * 255 < high <= 255:
+        return 0, 255
+    raise MediaError(
+        "the video is {dtype} from {low:.3g} to {high:.3g}, so black and white are unclear; give uint8, or floats from 0 to 1",
+        dtype=values.dtype,
+        low=low,
+        high=high,
+    )
+
+
+def as_mask(mask: MaskLike, shape: tuple[int, ...]) -> np.ndarray:
+    """Convert a mask by the same rules as mask files: every label or colour is edited, and grey is a weight.
+
+    Args:
+        shape: number, height and width of the frames.
+
+    Returns:
+        ``float32`` in [0, 1]: ``[H, W]`` for all frames, or ``[N, H, W]``.
+    """
+    images: Any = [mask] if isinstance(mask, Image.Image) else mask
+    if _are_images(images):
+        mask = _weights([of_image(image) for image in images])
+    values = _channels_last(_to_numpy(mask, "mask"), shape)
+    weights = _weights([_picture_of(one) for one in values])
+    return weights[0] if len(weights) == 1 else np.stack(weights)
+
+
+def _channels_last(values: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
+    """Return masks as ``[1 or N, H, W, channels]``."""
+    size = shape[1:]
+    for count in ((), shape[:1], (1,)):
+        if values.shape == (*count, *size):
+            return values.reshape(-1, *size, 1)
+    for count in ((), shape[:1], (1,)):
+        for channels in (1, 3, 4):
+            if values.shape == (*count, *size, channels):
+                return values.reshape(-1, *size, channels)
+            # Three planes that differ may as well be the masks of too few frames.
+            is_first = values.shape == (*count, channels, *size)
+            if is_first and (count or (channels == 3 and (values == values[0]).all())):
+                return np.moveaxis(values, -3, -1).reshape(-1, *size, channels)
+    raise MaskError(
+        "the mask is {shape}; give {one} for all frames, or {each}",
+        shape=list(values.shape),
+        one=list(size),
+        each=list(shape),
+    )
+
+
+def _picture_of(values: np.ndarray) -> Picture:
+    is_float = values.dtype.kind in "fb"
+    if not (values == values[..., :1]).all():
+        levels = (values * (255 if is_float and values.max() <= 1 else 1)).astype(np.uint8)
+        return of_rgb(levels[..., :3], levels[..., 3] if levels.shape[2] == 4 else None)
+    if is_float:
+        return Picture(values[..., 0].astype(np.float32), "float")
+    return Picture(values[..., 0], "grey" if values.dtype == np.uint8 else "integer")
+
+
+def _weights(pictures: list[Picture]) -> list[np.ndarray]:
+    meaning = Meaning("array")
+    for picture in pictures:
+        meaning.see(picture)
+    # No compression has touched the levels of an array.
+    meaning.is_exact = not meaning.has_grey_labels
+    return [meaning.mask(picture) for picture in pictures]
+
+
+def as_sound(sound: SoundLike, sample_rate: SupportsFloat | None) -> Sound:
+    """Convert a file, samples, or samples with their rate as soundfile, scipy and torchaudio return them."""
+    if isinstance(sound, str | os.PathLike):
+        return load_sound(os.fspath(sound))
+    if isinstance(sound, Sound):
+        return sound
+    given: Any = sound
+    if isinstance(sound, tuple) and len(given) == 2 and any(isinstance(x, Real) for x in given):
+        given, sample_rate = given[::-1] if isinstance(given[0], Real) else given
+    if sample_rate is None:
+        raise MediaError("a sound given as an array needs its sample_rate in Hz")
+    values = np.atleast_2d(_to_numpy(given, "sound"))
+    if values.ndim != 2 or not 0 < min(values.shape) <= _MAX_CHANNELS:
+        raise MediaError(
+            "the sound is {shape}; give [samples], [channels, samples] or [samples, channels]",
+            shape=list(values.shape),
+        )
+    samples = np.ascontiguousarray(values.T if len(values) > len(values.T) else values, np.float32)
+    if values.dtype.kind in "iu":
+        # Python's integers and widened samples have more bits than they use.
+        bits = min(8 * values.itemsize, 16 if np.abs(samples).max() <= 2**16 else 32)
+        samples = samples / 2 ** (bits - 1) - (values.dtype.kind == "u")
+    if not np.isfinite(samples).all():
+        raise MediaError("the sound has values that are not finite; correct or cut them")
+    if len(samples) > 2:
+        samples = samples.mean(0, keepdims=True)
+    return Sound(samples.astype(np.float32), math.ceil(as_rate(sample_rate, "sample_rate")))
+
+
+def as_rate(rate: SupportsFloat, name: str) -> float:
+    try:
+        number = float(rate)
+    except (TypeError, ValueError, RuntimeError):
+        number = math.nan
+    if not 0 < number < math.inf:
+        raise ConfigError("{name} must be a number above 0; give it per second", name=name)
+    return number
+
+
+def _to_numpy(values: Any, name: str) -> np.ndarray:
+    if _is_tensor(values):  # NumPy has no bfloat16
+        is_half = values.is_floating_point() and values.itemsize < 4
+        values = (values.float() if is_half else values).numpy(force=True)
+    elif isinstance(values, list | tuple) and values and _is_tensor(values[0]):
+        values = [_to_numpy(one, name) for one in values]
+    try:
+        array = np.asarray(values)
+    except ValueError:
+        raise MediaError(
+            "the parts of the {name} differ in size; make them equal", name=name
+        ) from None
+    if array.dtype.kind not in "biuf":
+        raise MediaError(
+            "the {name} is of type {kind}, and holds no numbers; give an array or a tensor",
+            name=name,
+            kind=type(values).__name__,
+        )
+    return array
+
+
+def _is_tensor(value: object) -> bool:
+    return isinstance(value, getattr(sys.modules.get("torch"), "Tensor", ()))
+
+
+def _are_images(values: object) -> bool:
+    if not (isinstance(values, list | tuple) and values):
+        return False
+    return all(isinstance(one, Image.Image) for one in values)

@@ -1,0 +1,46 @@
+"""The matte by which the pipeline follows the loudness and hides a box."""
+
+import numpy as np
+import pytest
+import torch
+
+from soundini import Sound
+from soundini.paper.pipeline.aids import levels_of, uncover
+from soundini.paper.pipeline.config import PipelineConfig
+from soundini.paper.pipeline.inputs import MaskedVideo
+
+BOX = torch.zeros(64, 96)
+BOX[12:60, 20:80] = 1
+
+
+def test_a_box_shows_none_of_its_edges():
+    inside = uncover(BOX, 1, round_boxes=True)[12:60, 20:80]
+    assert inside.mean() > 0.5
+    assert max(inside[[0, -1]].mean(), inside[:, [0, -1]].mean()) < 0.05
+
+
+def test_other_outlines_are_kept_at_the_full_level():
+    assert torch.equal(uncover(BOX.tril(20), 1, round_boxes=True), BOX.tril(20))
+    assert torch.equal(uncover(BOX, 1, round_boxes=False), BOX)
+
+
+@pytest.mark.parametrize("region", [BOX, BOX.tril(20), torch.ones(64, 96)])
+def test_a_sound_that_swells_uncovers_ever_more(region):
+    swell = np.random.default_rng(0).normal(size=(1, 32_000)) * np.logspace(-24 / 20, 0, 32_000)
+    levels = levels_of(Sound(swell.astype(np.float32), 16_000), np.linspace(0.05, 1.95, 5))
+    mattes = torch.stack([uncover(region, level, round_boxes=True) for level in levels.tolist()])
+    assert (mattes.diff(dim=0) >= 0).all()
+    assert mattes[-1].sum() > 2 * mattes[0].sum() > 0
+    assert not uncover(region, 0, round_boxes=True).any()
+
+
+def test_a_crop_gives_a_small_mask_more_pixels_at_no_more_cost():
+    video, mask = np.zeros((1, 360, 640, 3), np.uint8), np.pad(BOX, ((0, 296), (544, 0)))
+    whole, cropped = (
+        MaskedVideo(video, mask, PipelineConfig(size=128, padding_mask_crop=margin), 16).tensors(
+            "cpu"
+        )[1]
+        for margin in (None, 16)
+    )
+    assert cropped.numel() <= whole.numel()
+    assert cropped.sum() > 10 * whole.sum()

@@ -396,3 +396,13 @@ def test_only_the_target_of_a_sky_leaves_the_land(pack):
     leads = pack.looks.likeness(torch.stack([sky, ground]), LAND).mean(1)
     leads -= pack.looks.likeness(torch.stack([sky, ground]), OPEN_SKY).mean(1)
     assert leads[0] < leads[1]
+
+
+@pytest.mark.long
+def test_a_grey_weight_counts_once(fire):
+    editor, frames = SoundEditor.from_pretrained("paper-small"), make.texture(64, 96, 0)[None]
+    full, half = (
+        editor(frames, fire, mask=weight * MASK, recipe=RECIPE).frames - frames.astype(int)
+        for weight in (1, 0.5)
+    )
+    assert np.abs(half).sum() / np.abs(full).sum() == pytest.approx(0.5, abs=0.1)

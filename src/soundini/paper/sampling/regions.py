@@ -75,7 +75,7 @@ def core_of(mask: np.ndarray) -> np.ndarray:
     for spot in (small * (labels == label) for label in range(1, count)):
         soft = blur(spot, RIM * math.sqrt(spot.sum()))
         core = np.maximum(core, 2 * soft / soft.max() - 1)
-    return mask * cv2.resize(core, mask.shape[::-1])
+    return mask / max(mask.max(), 1e-6) * cv2.resize(core, mask.shape[::-1])
 
 
 def choose_blend(chain: ChainSampler, frame: Frame, look: Look) -> Blend:

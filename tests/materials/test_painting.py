@@ -178,3 +178,16 @@ def test_a_material_finishes_spreading_although_the_sound_wavers():
     turns = turns_of(heard, np.ones(7), np.arange(7) / 5)
     assert [turn.new for turn in turns] == ["gold", *["ice"] * 6]
     assert [turn.share for turn in turns] == pytest.approx([1, 0, 0.25, 0.5, 0.75, 1, 1])
+
+
+@pytest.mark.long
+def test_gold_takes_a_thing_on_a_plain_backdrop_and_stays_gold_on_the_backdrop():
+    frames = np.full((1, 96, 128, 3), 255, np.uint8)
+    frames[:, 30:70, 50:80] = 30, 60, 200
+    editor = SoundEditor.from_pretrained("materials")
+    (thing,) = editor(frames, text="gold").frames
+    assert thing[:, :30].min() == 255
+    assert thing[35:65, 55:75, 0].mean() > thing[35:65, 55:75, 2].mean() + 40
+    (backdrop,) = editor(frames, text="gold", region="background").frames
+    red, green, blue = backdrop[:, :30].mean((0, 1))
+    assert green > 0.7 * red > blue

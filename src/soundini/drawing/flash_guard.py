@@ -9,6 +9,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from soundini.base.pixels import grey, smoothstep
 from soundini.drawing.stream import Frame
 from soundini.kit.flashes import (
     FLASH_STEP,
@@ -28,6 +29,10 @@ RESTLESS = 3
 """Reversals of the source within a second from which an area is left alone. Holding it would leave ghosts of what moves."""
 HELD = (0.4, 0.7, 1.0, 1.0)
 """Fractions of the last frame's change that are tried in turn."""
+MOVED = (15, 50)
+"""Change of the source, in grey levels, between which a place comes to count as moved."""
+GHOST = 0.08
+"""Size of the detail that does not last there, in frame heights."""
 _LINEAR = linear(np.arange(256, dtype=np.float32) / 255)
 
 
@@ -82,10 +87,21 @@ class FlashGuard:
                 break
             areas |= flashing
             weight = share * allowed * _softly_covering(areas, allowed.shape)
-            change = cv2.subtract(self._before.edited, self._before.source, dtype=cv2.CV_16S)
-            lasting = cv2.add(frame.source, change, dtype=cv2.CV_8U)
+            lasting = _with_change_of(self._before, frame)
             held = replace(frame, edited=cv2.blendLinear(lasting, frame.edited, weight, 1 - weight))
         return held
+
+
+def _with_change_of(before: Frame, frame: Frame) -> np.ndarray:
+    """Add the change of an earlier frame to a source. Where that has moved, only the light lasts: detail would be a ghost."""
+    change = cv2.subtract(before.edited, before.source, dtype=cv2.CV_16S)
+    lasting = cv2.add(frame.source, change, dtype=cv2.CV_8U)
+    side = max(3, round(GHOST * len(lasting)))
+    missing = cv2.subtract(lasting, frame.edited, dtype=cv2.CV_16S)
+    relit = cv2.add(frame.edited, cv2.blur(missing, (side, side)), dtype=cv2.CV_8U)
+    moved = cv2.dilate(grey(cv2.absdiff(before.source, frame.source)), np.ones((side, side)))
+    weight = smoothstep(cv2.blur(moved, (side, side)), *MOVED)
+    return cv2.blendLinear(relit, lasting, weight, 1 - weight)
 
 
 def _luminance(picture: np.ndarray) -> np.ndarray:

@@ -195,7 +195,7 @@ class Pass:
         if kept is not None and mattes is not None and self.shows_water:
             still = stage.inside(self.placements.of_frame(int(self.cues.frames[row])).still_kept)
             waders = find_waders(stage.inside(kept), still, mattes)
-            kept = stage.framed(bare_feet(stage.inside(kept), waders), kept)
+            kept = stage.framed(bare_feet(stage.inside(kept), waders, mattes), kept)
         added = added if added is not None and self.takes_added and added.any() else None
         return replace(frame.passed_on(mask), front=kept, waders=waders, added=added)
 

@@ -24,7 +24,9 @@ from soundini.paper.packs import with_prior
 from soundini.placement.region import Region
 from soundini.request.edit import MaskRequest
 from soundini.scene.footage import FootageReader
+from soundini.scene.objects.followed import subjects_of
 from soundini.scene.parts import FOREGROUND, PARTS
+from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 from soundini.scene.tracking import FLOW_SIDE
 from soundini.soundtrack.align import PlacedSound
@@ -39,6 +41,8 @@ LEAST_FIGURE = 0.01
 """The same for the figures that a ready material takes."""
 LITTLE_GROUND = 0.2
 """Share of ground and water below which a subject is chosen instead."""
+PLAIN_BORDER = 0.8
+"""Share of the border of a picture from which a plain backdrop surrounds its subject."""
 
 
 @dataclass(frozen=True)
@@ -89,7 +93,7 @@ def suited_regions(
     """Name the parts of each shot that suit what a pack for laptops samples.
 
     The background is the last resort: a shot gets it only if nothing suits any other. A title gets nothing but its figures.
-    What is kept does not count.
+    A ready material takes a thing in front of a plain backdrop. What is kept does not count.
     """
     is_drawn = recipe.effect.name or recipe.method == "drawn"
     if is_drawn or not pack.is_described or not (pack.has_prior or isinstance(pack, ReadyPack)):
@@ -100,9 +104,13 @@ def suited_regions(
     for shot in shots:
         shares = np.mean([_free_shares(reader, shot, n, kept) for n in shot.glimpses(GLIMPSES)], 0)
         region = _suited(track, pack, recipe.guidance.words, dict(zip(PARTS, shares, strict=True)))
-        has_figure = region == SUBJECT or (region != BACKGROUND and has_alpha(region))
-        ranks.append(0 if shot.is_card and not has_figure else 1 if region == BACKGROUND else 2)
+        ranks.append(
+            0 if shot.is_card and not _has_figure(region) else 1 if region == BACKGROUND else 2
+        )
         regions.append(region)
+    is_unsuited = isinstance(pack, ReadyPack) and not kept and not any(map(_has_figure, regions))
+    if is_unsuited and all(_shows_lone_thing(shot, reader) for shot in shots):
+        return SuitedRegions((SUBJECT,) * sum(map(len, shots)))
     by_frame = [
         region if rank == max(ranks) else ""
         for shot, rank, region in zip(shots, ranks, regions, strict=True)
@@ -113,6 +121,17 @@ def suited_regions(
         return SuitedRegions(tuple(region and SUBJECT for region in by_frame))
     figures = ",".join(FOREGROUND)
     return SuitedRegions(tuple(figures if region == SUBJECT else region for region in by_frame))
+
+
+def _has_figure(region: str) -> bool:
+    return region == SUBJECT or (region != BACKGROUND and has_alpha(region))
+
+
+def _shows_lone_thing(shot: ShotFootage, reader: FootageReader) -> bool:
+    """Return whether a shot shows something with a plain backdrop all around it, as the picture of a product does."""
+    plain = find_backdrop(shot.picture(next(iter(shot.copies))))
+    border = np.concatenate([plain[0], plain[-1], plain[:, 0], plain[:, -1]])
+    return border.mean() > PLAIN_BORDER and bool(subjects_of(shot, reader.mattes))
 
 
 def name_sampled_effect(

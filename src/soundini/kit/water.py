@@ -5,6 +5,7 @@ Waves and reflections are wider than high, so they are computed at every second 
 ``[R, w]`` goes on below the picture, because waves can rise into it from there.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 import cv2
@@ -25,7 +26,8 @@ from soundini.base.resize import shrink
 from soundini.kit.ground import FARTHEST, in_view, nearness
 from soundini.kit.region import region_mean
 from soundini.kit.scene import Scene
-from soundini.scene.parts import FOREGROUND
+from soundini.scene.legs import find_dry_part
+from soundini.scene.parts import FOREGROUND, total_share
 
 HAS_WATER = 0.2  # fraction of the region from which its own water changes, and no flood comes
 HAS_GROUND = 0.1  # fraction of the region that must be ground for water to cover it
@@ -226,8 +228,19 @@ def covered(
         highest = people.bottom - wade * (people.bottom - people.top) - basin.first
         hidden = wet * np.clip(seen - feet + 1, 0, 1)
         hidden *= level >= highest.astype(np.float32)[people.labels[basin.first :]]
+        for dry in _dry_parts_of_animals(scene):
+            hidden *= 1 - cv2.resize(dry, people.labels.shape[::-1])[basin.first :]
         cover += front * (cv2.resize(hidden, size) - cover)
     return cover
+
+
+def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
+    """Yield where water must not cover each animal that the parser sees, since it may have lowered its head there."""
+    animals = total_share(scene.layers.shares, "animal")
+    for figure in scene.layers.figures or ():
+        alpha = shrink(figure.alpha, animals.shape[::-1])
+        if not figure.exact_part and (animals * alpha).sum() > 0.5 * alpha.sum():
+            yield find_dry_part(alpha)
 
 
 def pour(scene: Scene, picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:

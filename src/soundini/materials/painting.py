@@ -58,7 +58,7 @@ class Painting:
     @property
     def is_shaded(self) -> bool:
         """Whether the region is a thing where it is first seen."""
-        return self.placements.first.is_a(self.is_thing)
+        return self._shades(self.placements.first)
 
     def picked(self, frames: list[int], *, neighbours: bool) -> Painting:
         return replace(self, course=self.course[frames], is_continuous=neighbours)
@@ -69,7 +69,7 @@ class Painting:
             return is_read
         is_fluid = is_water(self.look) or is_sky(self.look)
         in_all = cache(
-            lambda each: bool(_find_occluders(each)) or (is_fluid and not each.is_a(self.is_thing))
+            lambda each: bool(_find_occluders(each)) or (is_fluid and not self._shades(each))
         )
         few = is_read & [in_all(self.placements.of_frame(frame)) for frame in cues.frames.tolist()]
         for start, stop in pairwise(self._borders(cues)):
@@ -94,7 +94,7 @@ class Painting:
                 return lambda: frame
             at = Backdrop(frame, cues[[row]], self.placements.of_frame(int(cues.frames[row])))
             if row in borders:
-                follower = Follower() if at.placement.is_a(self.is_thing) else None
+                follower = Follower() if self._shades(at.placement) else None
             if follower is None:
                 return self._begin_tiles(at, row, tiles)
             is_clear = any(material.finish.is_clear for material in self.materials.values())
@@ -102,6 +102,10 @@ class Painting:
             return partial(self._coat, at, row, pose, _find_occluders(at.placement))
 
         return edit_in_threads(stream, len(cues), begin, 1, spent)
+
+    def _shades(self, placement: Placement) -> bool:
+        """Return whether a region gets the shader. A plain backdrop has no form for it, and would mirror one flat colour."""
+        return placement.is_a(self.is_thing) and not placement.is_backdrop
 
     def _begin_tiles(
         self, at: Backdrop, row: int, tiles: Callable[[str, float], Tile]

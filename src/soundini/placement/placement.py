@@ -43,6 +43,7 @@ from soundini.scene.footage import Footage, Seen
 from soundini.scene.layers import bystanders
 from soundini.scene.mattes import Mattes
 from soundini.scene.parts import FOREGROUND, LIVING, PARTS
+from soundini.scene.picture import find_backdrop
 from soundini.scene.shot import ShotFootage
 
 SAMPLES = 3
@@ -51,6 +52,8 @@ ZONES = (("sky",), ("ground", "water"))
 """Parts of the scene in which some sounds cannot be."""
 MOSTLY = 0.75
 """Fraction of a region from which it lies in a zone, and fraction of the frame from which it is the whole scene."""
+LEAST_BACKDROP = 0.15
+"""Fraction of the frame from which a plain region is a backdrop."""
 PLANE_ROWS = 90
 """Rows of the masks that a plane is fitted to."""
 HIDDEN = 0.35
@@ -141,6 +144,17 @@ class Placement:
         named = self.region.named
         is_tight = bool(named) and (self.recipe.region.tight or has_alpha(named))
         return self.region.is_object or (is_tight and BACKGROUND not in names_in(named))
+
+    @cached_property
+    def is_backdrop(self) -> bool:
+        """Whether the region is mostly a plain backdrop, such as a studio's wall or a clear sky."""
+        shot, region = self.shot, self.region
+        if region.is_object or {*names_in(region.named)} & {*FOREGROUND}:
+            return False
+        frame = next(iter(shot.copies))
+        plain = find_backdrop(shot.picture(frame))
+        mask = shrink(shot.stage(frame).inside(region.masks[shot.first + frame]), plain.shape[::-1])
+        return bool(mask[plain].sum() > max(mask[~plain].sum(), LEAST_BACKDROP * mask.size))
 
     @cached_property
     def still_kept(self) -> np.ndarray:

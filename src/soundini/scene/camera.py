@@ -81,6 +81,7 @@ class _Interrupted:
         waited: frames since then that show something.
         steady: those of them that are no break.
         is_swept: whether something came into the picture bit by bit. That is a part of the scene, and spoils no frame.
+        broken: the frame of the break.
     """
 
     number: int
@@ -90,6 +91,7 @@ class _Interrupted:
     waited: int = 0
     steady: int = 0
     is_swept: bool = False
+    broken: Glimpse | None = None
 
 
 class CameraPath:
@@ -193,6 +195,7 @@ class CameraPath:
             )
             self._interrupted = [self._recent[0], *clear][-1]
             self._interrupted.is_swept = self._interrupted is not self._recent[-1]
+            self._interrupted.broken = glimpse
             self._interrupted.needed = max(BACK, 0.4 * (match.likeness + usual))
         if match.likeness < LOST:
             self._background = Background()
@@ -210,10 +213,16 @@ class CameraPath:
         last.steady += not self._steps[-1].is_break
         if match.likeness >= last.needed:
             even = Motion(match.motion.shift / apart, match.motion.twist / apart)
+            # After a jump cut the background is back too, but the figures stay where the break has put them.
+            is_jump = (
+                last.broken is not None
+                and last.steady == apart - 1
+                and (2 * glimpse.change_from(last.broken) < glimpse.change_from(last.glimpse))
+            )
             for step in self._steps[-apart:]:
                 step.match = Match(even, match.likeness)
                 step.is_break = False
-                step.is_hidden = step is not self._steps[-1] and not last.is_swept
+                step.is_hidden = step is not self._steps[-1] and not (last.is_swept or is_jump)
             for number in range(last.number + 1, last.number + apart * last.is_swept):
                 self._copies.pop(number, None)
             self._background = background

@@ -14,6 +14,7 @@ from soundini.scene.footage import Footage
 from soundini.scene.large_parser import LargeParser
 from soundini.scene.mattes import KEYFRAME_STEP, Correct, Mattes, ParsedMattes, SizedFrame
 from soundini.scene.parts import FOREGROUND, total_share, with_front
+from soundini.scene.picture import brighten
 from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
 from soundini.scene.store import StoredClip
@@ -47,7 +48,9 @@ class FineMattes:
         return self._source(None if is_one_picture else shot).follow(pictures, first, tracker)
 
     def _new_source(self, shot: ShotFootage | None, *, is_rough: bool = False) -> ParsedMattes:
-        glimpses = [shot.picture(frame) for frame in shot.glimpses(GLIMPSES)] if shot else []
+        glimpses = (
+            [brighten(shot.picture(frame)) for frame in shot.glimpses(GLIMPSES)] if shot else []
+        )
         parser = LargeParser(self.parser, glimpses, is_rough=is_rough)
         return CroppingMattes(parser, self._video and StoredClip(self._video, parser.fingerprint))
 

@@ -26,6 +26,7 @@ from soundini.scene.layers import Layers
 from soundini.scene.outlines import Outlines
 from soundini.scene.parser import Parser, load_parser
 from soundini.scene.parts import FOREGROUND, PARTS, total_share
+from soundini.scene.picture import brighten
 from soundini.scene.propagation import Carried, Guesses, carry, mix, propagate
 from soundini.scene.stage import Stage
 from soundini.scene.store import StoredClip
@@ -44,6 +45,9 @@ LEAST_CONFIDENCE = 0.15
 
 SAME_SHOT = 0.5
 """Mean confidence below which a frame does not follow from its neighbour."""
+
+JUMP = (0.004, 3.0)
+"""The flow loses more at a jump cut than in the frames around it: by this fraction of the frame, and by this factor."""
 
 SMALL_FIGURES = 0.2
 """Fraction of the frame up to which figures get a finer flow. Their legs and arms would move with the background."""
@@ -151,7 +155,7 @@ class MatteSource(Protocol):
 
 @dataclass(frozen=True)
 class SizedFrame:
-    """A frame as it was read and at the size of the network's input, and its luminance at the size of the output; ``uint8``."""
+    """A well exposed frame, the same as the network's input, and its luminance at the size of the output; ``uint8``."""
 
     source: np.ndarray
     picture: np.ndarray
@@ -167,6 +171,7 @@ class ParsedMattes(Generic[ParserT]):
 
     Only keyframes are parsed: frames 5, 11, 17 and so on, and the first and the last. The flow from frame to frame carries
     their probabilities to the others from both sides, and on into the next keyframe. Fast figures get a keyframe between.
+    A jump cut gets one on each side.
 
     Attributes:
         agreement: overlap of the figures that are carried from two keyframes to their middle, below which that is corrected.
@@ -226,6 +231,7 @@ class ParsedMattes(Generic[ParserT]):
         return values.astype(np.float32)
 
     def _frame(self, picture: np.ndarray) -> SizedFrame:
+        picture = brighten(picture)
         small = shrink(picture, self.parser.input_size(picture))
         return SizedFrame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
 
@@ -280,6 +286,11 @@ class ParsedMattes(Generic[ParserT]):
             return place, correct(frames[rows[place]], mix(*both, place / (len(rows) - 1)), both)
 
         rows = range(len(frames))
+        if jump := _find_jump([warp(*pair).lost for pair in pairwise(rows)]):
+            _, before = self._reach(first, frames[:jump])
+            fresh = self.keyframe(frames[jump])
+            last, after = self._reach(fresh, frames[jump:])
+            return last, lambda: [*before(), (fresh, None), *after()]
         forwards = list(carry(first, rows, move))
         last = self.keyframe(frames[-1], forwards[-1])
         correct = self.corrector((frames[0], first), (frames[-1], last))
@@ -297,6 +308,16 @@ def groups_of(
         yield group
         first += len(group)
         count = step - first % step
+
+
+def _find_jump(lost: Sequence[float]) -> int | None:
+    """Return the first frame after a jump cut, given the fraction of each frame but the first that the flow loses."""
+    least, factor = JUMP
+    for step, own in enumerate(lost):
+        around = [*lost[max(0, step - 3) : step], *lost[step + 1 : step + 4]]
+        if around and own > least + factor * max(around):
+            return step + 1
+    return None
 
 
 def _overlap(*guesses: Carried) -> float:
@@ -324,6 +345,7 @@ class _Warp:
         self._places = y, x = flow_ends(flow)
         difference = cv2.absdiff(read(here, y, x), there).astype(np.float32) / 255
         match = np.clip(1.5 - cv2.blur(difference, (5, 5)) / MAX_DIFFERENCE, 0, 1)
+        self.lost = 1 - float(match.mean())
         match[(x < -0.5) | (y < -0.5) | (x > here.shape[1] - 0.5) | (y > len(here) - 0.5)] = 0
         self._confidence = lerp(LEAST_CONFIDENCE, 1, match) * (match.mean() > SAME_SHOT)
 

@@ -13,6 +13,7 @@ from soundini.base.pixels import box_above, flow_ends, grey, read
 from soundini.base.resize import fit_within, shrink
 from soundini.scene.figures import Figure
 from soundini.scene.parts import FOREGROUND, total_share
+from soundini.scene.picture import brighten
 
 FIT_SIDE = 320
 """Longer side of the small picture in which outlines are fitted. The sizes below are in its pixels."""
@@ -89,7 +90,9 @@ class FittedOutlines:
     @cached_property
     def _small(self) -> np.ndarray:
         small = fit_within(self.picture, FIT_SIDE)
-        return np.multiply(small, np.float32(1 / 255)) if small.dtype == np.uint8 else small
+        return (
+            np.multiply(brighten(small), np.float32(1 / 255)) if small.dtype == np.uint8 else small
+        )
 
     @cached_property
     def _bins(self) -> np.ndarray:

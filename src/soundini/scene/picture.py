@@ -1,4 +1,4 @@
-"""What was done to a shot after it was filmed: black bars, fades, and the loss of its colours."""
+"""What was done to a shot after it was filmed: black bars, fades, and the loss of its colours. Also dim and flat pictures."""
 
 from collections.abc import Sequence
 from itertools import product
@@ -6,7 +6,7 @@ from itertools import product
 import cv2
 import numpy as np
 
-from soundini.base.resize import shrink
+from soundini.base.resize import fit_within, shrink
 
 BLACK = 24
 """Grey level up to which a bar is black."""
@@ -55,6 +55,16 @@ BURNT = 16
 """Range of the highlights in which sepia clips, and the levels by which that changes their tint."""
 TINT_BLUR = 0.06
 """Fraction by which a tint may be off in addition, since video keeps colours coarser than light."""
+DIM = (60, 130)
+EXPOSED = (190, 130)
+"""Grey levels of the highlights of a dim picture, and those to which they are raised. A brighter one stays as it is."""
+MAX_GAIN = 10.0
+DENOISING = ((1.5, 4.0), (0.1, 1.1))
+"""Gains, and the blur in pixels against the noise that they bring out. DINOv2 loses heads in it."""
+PLAIN_SIDE = 128
+"""Longer side in pixels at which a plain backdrop has no grain."""
+PAGE = 0.3
+"""Fraction of the upper and of the lower third of a screen that have the one colour of its page, at least."""
 
 Edges = tuple[float, float, float, float]
 
@@ -262,3 +272,35 @@ def is_card(picture: np.ndarray) -> bool:
     colors = picture[::2, ::2].reshape(-1, 3)
     is_ground = np.abs(colors - np.median(colors, 0)).max(1) <= BAR_NOISE
     return bool(is_ground.mean() >= EVEN_BAR)
+
+
+def is_page(picture: np.ndarray) -> bool:
+    """Return whether one exact grey runs through a picture from top to bottom. A burnt-out sky is only above."""
+    colors = picture[::2, ::2]
+    light = cv2.cvtColor(colors, cv2.COLOR_RGB2GRAY)
+    is_paper = np.abs(light.astype(int) - np.bincount(light.ravel()).argmax()) <= 1
+    is_paper &= np.ptp(colors, axis=2) <= BLACK
+    third = max(1, len(light) // 3)
+    return bool(min(is_paper[:third].mean(), is_paper[-third:].mean()) >= PAGE)
+
+
+def find_backdrop(picture: np.ndarray) -> np.ndarray:
+    """Return a small mask of the plain areas that reach the border of a picture. Their light may fall off gradually."""
+    small = brighten(fit_within(picture, PLAIN_SIDE))
+    contrast = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).max(2)
+    is_plain = np.pad(contrast <= BAR_NOISE, 1, constant_values=True)
+    labels = cv2.connectedComponents(is_plain.view(np.uint8))[1]
+    return labels[1:-1, 1:-1] == labels[0, 0]
+
+
+def brighten(picture: np.ndarray) -> np.ndarray:
+    """Expose a dim ``uint8`` picture as the networks know pictures. A lamp in it does not count, and does not burn out."""
+    step = 1 + max(picture.shape) // 64
+    light = picture[::step, ::step].max(2)
+    light = np.sort(light[light > BAR_NOISE])  # a black backdrop says nothing of the light
+    if not len(light) or (highlights := float(light[len(light) * 9 // 10])) >= DIM[1]:
+        return picture
+    raised = min(float(np.interp(highlights, DIM, EXPOSED)), MAX_GAIN * highlights)
+    curve = np.interp(np.arange(256), (0, 1.25 * highlights, 255), (0, 1.25 * raised, 255))
+    grain = float(np.interp(raised / highlights, *DENOISING))
+    return cv2.GaussianBlur(cv2.LUT(picture, np.rint(curve).astype(np.uint8)), (5, 5), grain)

@@ -18,6 +18,7 @@ from soundini.scene.picture import (
     fades,
     has_bars,
     is_card,
+    is_page,
     monochrome_tones,
     picture_edges,
     within,
@@ -38,6 +39,8 @@ LEVELLING_WAY = 0.3
 """Way to the side, picture heights, after which a third of the roll is left."""
 SHAKE_FRAMES = 25
 """Frames over which a shaking camera gets nowhere."""
+STRAIGHT = 0.03
+"""Movement across the direction of scrolling, as a fraction of that along it, at most. No hand holds a camera so straight."""
 MARK_LEVELS = 8
 """Grey levels that count as one brightness in the mark of a frame."""
 
@@ -205,13 +208,17 @@ def shots_of(
         is_free = ~_between_bars(overlays[first - lead : stop], edges).any(0)
         shown = fades(inside[first - lead : stop, is_free | ~is_free.any()])[lead:]
         clear = CLEAR * shown[np.subtract(kept, first), 0].max()
+        pictures = [each[within(edges, each.shape)] for each in samples]
+        own = matches[first + 1 : stop]
+        if _scrolls(own) and all(map(is_page, pictures)):
+            own = [Match(Motion(), match.likeness) for match in own]
         shots.append(
             ShotFootage(
                 first,
                 frame_aspect,
                 edges,
-                monochrome_tones([each[within(edges, each.shape)] for each in samples]),
-                matches[first + 1 : stop],
+                monochrome_tones(pictures),
+                own,
                 shown,
                 is_hidden[first:stop],
                 _marks(inside[first:stop]),
@@ -260,6 +267,13 @@ def unpack_shots(arrays: Mapping[str, np.ndarray], facts: Sequence[Any]) -> list
         )
         for first, frame_aspect, edges, likeness, copies in facts
     ]
+
+
+def _scrolls(matches: Sequence[Match]) -> bool:
+    """Return whether a picture moves, and in most such frames straight along its rows or its columns."""
+    shifts = [sorted((abs(m.motion.shift.real), abs(m.motion.shift.imag))) for m in matches]
+    straight = sum(along for across, along in shifts if across < STRAIGHT * along)
+    return straight > 0.5 * sum(along for _, along in shifts)
 
 
 def _between_bars(light: np.ndarray, edges: Edges) -> np.ndarray:

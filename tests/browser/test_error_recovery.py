@@ -212,3 +212,27 @@ def test_an_unexpected_error_is_shown_and_not_tried_again(visit, media):
     visitor.page.get_by_text("Something went wrong: no blobs").wait_for()
     visitor.page.wait_for_timeout(4000)  # a lost connection is tried again by then
     assert "no blobs" in visitor.uncaught.pop()
+
+
+def test_starting_over_keeps_the_draft(visit, media, axe):
+    visitor = visit().bring(media)
+    page = visitor.page
+    strength = page.get_by_role("slider", name="Strength", exact=True)
+    drafts = page.locator(".drafts .job-open")
+    strength.fill("0.5")
+    visitor.click("Start over")
+    page.reload()
+    drafts.wait_for()
+    drafts.click()
+    visitor.drawn()
+    assert strength.input_value() == "0.5"
+    strength.fill("0.25")
+    drafts.click()
+    drafts.nth(1).wait_for()
+    assert strength.input_value() == "0.5"
+    visitor.click("Start over")
+    visitor.click("Delete", within=".drafts")
+    assert drafts.count() == 1
+    visitor.click("Undo", within=".toast")
+    assert drafts.count() == 2
+    assert visitor.faults(axe) == visitor.trouble == []

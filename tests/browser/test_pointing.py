@@ -167,17 +167,23 @@ def test_the_papers_method_forms_is_stopped_and_is_downloaded_as_it_played(
     visitor.click("Pause")
     assert not page.evaluate(SHADED)
     page.get_by_role("slider", name="Strength", exact=True).fill("0.5")
-    page.get_by_text("Not generated yet").wait_for()
-    assert not page.locator(".stage .edited").is_visible()
+    page.get_by_text("Out of date").wait_for()
+    assert page.locator(".stage .edited").is_visible()
+    with page.expect_download():
+        visitor.save("film")
+    page.get_by_text("lacks your latest changes").wait_for()
     page.reload()
+    visitor.drawn()
+    page.get_by_text("Out of date").wait_for()
     visitor.click("Undo")
+    page.get_by_text("Out of date").wait_for(state="hidden")
     visitor.drawn()
     assert visitor.has_touch or visitor.faults(axe) == []
     assert page.evaluate(BEYOND) == []
 
     strip = page.locator(".strip").get_attribute("src")
     visitor.click("Start over")
-    page.locator(".job-open").first.click()
+    page.locator("[data-state] .job-open").first.click()
     visitor.click("Put its settings back")
     visitor.drawn()
     assert page.locator(".strip").get_attribute("src") == strip

@@ -129,6 +129,8 @@ def test_the_download_changes_the_region(visit, server, clip, way, region):
         visitor.until(PLAYS)
         visitor.click("Pause")
     visitor.drawn()
+    if way == "effect" and region is kept:
+        visitor.page.get_by_text("A kept figure wades").wait_for()
     frames = downloaded(visitor)
     assert len(frames) == 6
     changes = [change_at(point, frames[3], source) for point in (*changed, *unchanged)]
@@ -219,3 +221,46 @@ def test_fine_mattes_are_offered_and_a_click_keeps_from_every_bar(visit, clip):
     red, green, _ = frame[round(BALL[1] * source.shape[0]), round(BALL[0] * source.shape[1])]
     assert green < red / 2  # no gold, though it takes the light of the rain
     assert visitor.trouble == []
+
+
+def test_the_box_of_a_fire_is_its_region_and_follows_what_is_kept(visit, clip):
+    visitor = visit()
+    page = visitor.page
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    visitor.take("fire")
+    visitor.settled()
+    stage, foot = (page.locator(each).bounding_box() for each in (".stage", ".spot-foot"))
+    visitor.drag(
+        ".spot",
+        stage["x"] + BALL[0] * stage["width"] - foot["x"],
+        stage["y"] + 0.83 * stage["height"] - foot["y"],
+    )
+    for _ in range(6):
+        page.locator(".spot").press("-")
+    outlined(visitor)
+    assert visitor.painted(BALL, NEAR, GROUND, SKY) == [255, 0, 0, 0]
+    held = []
+    page.route("**/followings", lambda route: held.append(route))
+    click(visitor, BALL, "stays as it is")
+    visitor.settled()
+    with page.expect_request("**/marks?*"):
+        held[0].continue_()
+    page.get_by_text("What you kept hides the effect").wait_for()
+
+
+def test_long_first_waits_are_explained_and_space_pauses_after_a_click(visit, clip):
+    visitor = visit()
+    page = visitor.page
+    visitor.choose("video", clip[0])
+    visitor.frame(0)
+    for unanswered in ("**/plays?*", "**/picks"):
+        page.route(unanswered, lambda _: None)
+    visitor.click("rain", within=".tiles")
+    visitor.until(PLAYS)
+    page.get_by_text("The first preview can take").wait_for()
+    page.keyboard.press("Space")
+    visitor.until(f"!({PLAYS})")
+    visitor.tap(*BALL)
+    page.get_by_text("The first time can take").wait_for()
+    page.unroute_all(behavior="ignoreErrors")

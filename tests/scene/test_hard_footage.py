@@ -80,7 +80,8 @@ def test_a_flash_that_is_held_back_leaves_no_earlier_words():
     *_, last = (guard.guarded(frame, n / 24, mask) for n, frame in enumerate(frames))
     assert last.edited.mean() < 0.8 * last.source.mean()
     paper, was_ink = pages[-1] == 255, pages[0] < 60
-    assert last.edited[paper & was_ink].mean() < last.edited[paper].mean() + 25
+    beside = np.roll(was_ink, 2, 1) & (pages[0] == 255)
+    assert last.edited[paper & was_ink].mean() < last.edited[paper & beside].mean() + 5
 
 
 @pytest.mark.parametrize(("column", "radius"), [(138, 13), (172, 5)], ids=["dog", "goose"])

@@ -35,6 +35,7 @@ from soundini.scene.fine_mattes import FineMattes
 from soundini.scene.footage import seen_along
 from soundini.scene.mattes import KEYFRAME_STEP
 from soundini.scene.parts import PARTS
+from soundini.scene.picture import within
 from soundini.web.downloads import refuse_while_installing
 from soundini.web.edit_requests import preview_frames
 from soundini.web.footage import FadedMattes, reading
@@ -242,11 +243,15 @@ class FramePlayer:
             is_movable = one.has_place and not one.has_region
             is_wanted = with_handle and played.form.at in edit.frames
             handle = handle_of(edit, played.form.at, sound) if is_wanted else None
+            shots = (each for each in one.placements.shots if played.form.at in each.frames)
+            is_hidden = is_movable and any(each.is_hidden(one.effects) for each in shots)
         return Marks(
             times=markers and markers.used,
             detected=markers and markers.detected,
             is_movable=is_movable,
             handle=handle and HandleView.model_validate(vars(handle)),
+            is_hidden=is_hidden,
+            wades=one.shows_water and one.region.kept is not None,
         )
 
     def wants_fine_mattes(self, played: Played) -> bool:
@@ -256,15 +261,20 @@ class FramePlayer:
         return needs_fine(played.request) or self._plan(played).covers_ground
 
     def region(self, played: Played) -> np.ndarray:
-        """Return the mask of the first sound in frame ``form.at``, or what an effect changes there if it places itself."""
+        """Return the mask of the first sound in frame ``form.at``, or else its site, or else what its effect changes there."""
         edit = self._plan(played).within(_OUTLINED_SIDE, is_rough=False)
         shown = preview_frames(
             played.form.model_copy(update={"scope": "frame"}), edit.passes[0].footage.frames
         )
-        edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
+        has_mask = played.form.is_described or played.request.mask.has_region
         with self._working:
-            if played.form.is_described or played.request.mask.has_region:
+            handle = None if has_mask else handle_of(edit, shown.start)
+            edit = edit.cut([shown.start - edit.frames[0]], neighbours=False)
+            if has_mask or handle:
                 mask, kept = edit.passes[0].region.of_frame(0)
+                if handle:  # its glow and sparks would be specks all over the picture
+                    mask = np.zeros_like(mask)
+                    mask[within(np.clip(handle.box, 0, 1).tolist(), mask.shape)] = 1
                 return mask if kept is None else mask * (1 - kept)
             (source,) = (frame.rgb for frame in edit.sources())
             (edited,) = (event.rgb for event in edit.run([source]) if isinstance(event, FrameDone))

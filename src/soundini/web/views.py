@@ -199,6 +199,10 @@ class Marks(JsonRecord):
     """Whether ``place`` moves it."""
     handle: HandleView | None = None
     """Where it stands in frame ``at``."""
+    is_hidden: bool = False
+    """Whether what is kept hides it there."""
+    wades: bool = False
+    """Whether it is water, and something is kept that may wade in it."""
 
 
 class Following(JsonRecord):

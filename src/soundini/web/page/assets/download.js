@@ -20,7 +20,7 @@ import {
   submit,
   watchJobs,
 } from "./jobs.js";
-import { generatedFilm, isGenerated, isReady, jobOf } from "./generated.js";
+import { generatedFilm, isGenerated, isReady, jobOf, outdatedFilm } from "./generated.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
 import { offer } from "./toast.js";
 import { arrived } from "./media.js";
@@ -76,7 +76,7 @@ menu.addEventListener("keydown", (event) => {
 });
 
 const save = (job, kind, index = null) => {
-  const [warning] = job.summary.warnings;
+  const [warning] = job === outdatedFilm() ? [text("save.outdated")] : job.summary.warnings;
   offer(
     warning ? text("save.warned", { warning: sentence(warning) }) : text("save.done"),
     () => showJob(job.id),
@@ -87,6 +87,10 @@ const save = (job, kind, index = null) => {
     href: KINDS[kind].address(job.id, index),
     download: kind === "picture" ? `${fileNameOf(job)}.png` : "",
   }).click();
+};
+const saveGenerated = (film, kind) => {
+  const index = draft.frame - framesBefore(partOf(film.form)[0]);
+  save(film, kind, Math.min(Math.max(0, index), film.summary.frames - 1));
 };
 const missing = ({ layer }) => {
   if (!draft.video) return ["video", text("need.video")];
@@ -116,13 +120,13 @@ const take = async (kind) => {
   refuse("");
   try {
     await arrived(); // uploads may still be running
+    if (outdatedFilm() && !KINDS[kind].layer) return saveGenerated(outdatedFilm(), kind);
     const lacks = missing(KINDS[kind]);
     if (lacks) throw new Problem(lacks[1], 0, lacks[0]);
     const { scope, layer } = KINDS[kind];
     const film = !layer && generatedFilm();
     const form = { ...(await wholeForm(scope)), layer, film: film ? film.id : "" };
-    if (film && (kind === "picture" || cutOf(form) === cutOf(film.form)))
-      return save(film, kind, Math.max(0, draft.frame - framesBefore(partOf(film.form)[0])));
+    if (film && (kind === "picture" || cutOf(form) === cutOf(film.form))) return saveGenerated(film, kind);
     const isAsSeen = ({ summary }) => mattes === "quick" || summary.mattes === "fine"; // their model may have come since
     const made = jobs.find((job) => job.state === "done" && isAsSeen(job) && isSame(job.form, form));
     if (made) return save(made, kind);

@@ -155,7 +155,7 @@ export const redo = step(undone, past);
 export const undoable = () => past.length > 0;
 export const redoable = () => undone.length > 0;
 export const changed = () => past.at(-1)?.time ?? 0; // when something was changed last
-export const forget = () => change({ ...NOTHING });
+export const replaceDraft = (fields = {}) => change({ ...NOTHING, ...fields });
 
 export const rows = () => [...draft.others.slice(0, draft.row), rowOf(draft), ...draft.others.slice(draft.row)];
 export const soundRows = () => rows().filter((row) => row.sound);

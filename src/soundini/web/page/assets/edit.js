@@ -5,7 +5,7 @@ import { choosing, watchChoosing } from "./choosing.js";
 import { draft, facts, frameAt, lastFrame, madeFrom, partSeconds, partStart, soundRows, watch } from "./draft.js";
 import { debounce } from "./dom.js";
 import * as following from "./following.js";
-import { generatedFilm } from "./generated.js";
+import { shownFilm } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { isPlayed, wholeForm } from "./layers.js";
 import { complain, showRefusal } from "./problems.js";
@@ -57,6 +57,7 @@ export let mattes = "quick"; // then "fine", or "failed" if no fine frames came
 
 export const isRefined = () => partSeconds() <= LONG_PART; // whether the preview gets the fine mattes of its download
 const readyRows = () => soundRows().filter(isPlayed);
+const hasEdit = () => readyRows().length > 0 || shownFilm() !== null;
 // Return the picture of a frame. While playing, the last one before it stands in for one that is missing.
 export const pictureOf = (frame) => {
   for (let back = 0, most = playing === null ? 1 : frameCount(); back < most; back++) {
@@ -109,7 +110,7 @@ const keep = (number, jpeg, itsLevel) => {
 };
 const drawFrom = async (frame, itsLevel) => {
   stop();
-  if (!facts() || !readyRows().length || choosing) return report(null);
+  if (!facts() || !hasEdit() || choosing) return report(null);
   const asked = performance.now();
   const mine = { abort: new AbortController(), level: itsLevel, arrivals: [], last: frame };
   stream = mine;
@@ -127,7 +128,7 @@ const drawFrom = async (frame, itsLevel) => {
     report(number);
   };
   try {
-    const film = generatedFilm();
+    const film = shownFilm();
     const form = film?.form ?? (await wholeForm("all"));
     const how = { ...LEVELS[itsLevel], job: film?.id };
     const at = Math.min(lastFrame(), Math.max(firstFrame(), frame));
@@ -171,7 +172,7 @@ const forgetFar = (frame) => {
 export const playAt = (frame) => {
   playing = frame;
   if (frame % Math.round(facts().frame_rate) === 0) forgetFar(frame);
-  if (pending || exhausted || !readyRows().length) return undefined;
+  if (pending || exhausted || !hasEdit()) return undefined;
   const ready = countFrom(frame, isDrawn);
   const lead = (latency + LEAD) * facts().frame_rate;
   if (ready === frameCount()) {
@@ -207,7 +208,7 @@ const showMattes = (state) => {
 // Draw a short edit once more with the fine mattes of its download, if it has any, and show all of these frames at once.
 const refine = debounce(async () => {
   const isBusy = isDrawing() || choosing || isDraft() || following.share() !== null;
-  if (refining || isBusy || !pictures.size || generatedFilm() || !isRefined()) return;
+  if (refining || isBusy || !pictures.size || shownFilm() || !isRefined()) return;
   const { signal } = (refining = new AbortController());
   const fine = new Map();
   const take = (number, jpeg) => fine.set(number, { jpeg, level: SHARP, isOld: false });
@@ -234,20 +235,20 @@ const drawSoon = debounce(() => {
   report(null);
 }, SETTLE);
 // Draw all frames again after a change of the edit.
-const shownEdit = () => generatedFilm()?.id ?? madeFrom(readyRows()) + [draft.start, draft.end];
+const shownEdit = () => shownFilm()?.id ?? madeFrom(readyRows()) + [draft.start, draft.end];
 let drawnFrom = shownEdit();
 const firstLevel = () => (facts()?.width * facts()?.height > LARGE ? SHARP + 1 : SHARP);
 const drawAgain = (names = []) => {
   stop();
   if (names.includes("video")) level = firstLevel();
   for (const picture of pictures.values()) picture.isOld = true;
-  if (playing === null || names.includes("video") || !readyRows().length) pictures.clear();
+  if (playing === null || names.includes("video") || !hasEdit()) pictures.clear();
   unknown.clear();
   refining?.abort();
   [refining, mattes] = [null, "quick"];
   failures = 0;
   exhausted = false;
-  pending = Boolean(facts() && readyRows().length && !choosing);
+  pending = Boolean(facts() && hasEdit() && !choosing);
   report(null);
   drawSoon();
 };

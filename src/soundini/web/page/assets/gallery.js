@@ -1,21 +1,68 @@
-// List all edits, the newest first. They can be opened, renamed and deleted.
+// List the drafts that were put aside and all edits, the newest first. They can be opened, renamed and deleted.
 import { url } from "./api.js";
 import { brief, icon, ICONS, language, make, text } from "./dom.js";
+import { soundName } from "./effects.js";
 import { BUSY, cancel, hide, jobs, rename, sheetKey, show, shown, stopping, titleOf, watchJobs } from "./jobs.js";
 import { factsOf } from "./live.js";
+import { openDraft } from "./media.js";
+import { discard, shelve, shelved, watchShelf } from "./shelf.js";
 import { offer } from "./toast.js";
 
 const list = make("ul", { class: "jobs" });
+const drafts = make("ul", { class: "jobs drafts" });
 const none = make("p", { class: "hint" }, text("jobs.none"));
 export const element = make(
   "section",
   { class: "panel gallery", "aria-label": text("step_jobs") },
   make("h2", {}, text("step_jobs")),
   none,
+  drafts,
   list,
 );
 const cards = new Map();
 const clock = new Intl.DateTimeFormat(language, { hour: "2-digit", minute: "2-digit", day: "numeric", month: "short" });
+
+const tool = (key, path, work) =>
+  make(
+    "button",
+    { type: "button", class: "tool", title: text(key), "aria-label": text(key), onclick: work },
+    icon(path),
+  );
+const showNone = () => (none.hidden = jobs.length + drafts.children.length > 0);
+
+const draftCard = (entry) => {
+  const { video, frame, others } = entry.fields;
+  const bars = [entry.fields, ...others]
+    .filter(({ sound }) => sound)
+    .map(
+      ({ description, heardAs, sound }) => description || (/^\w+$/.test(heardAs) ? soundName(heardAs) : sound.label),
+    );
+  const name = [bars.join(" + "), video.label].filter(Boolean).join(" · ");
+  const picture = make("img", { alt: "", src: url.frame(video.id, frame, 160), onerror: () => picture.remove() });
+  const open = make(
+    "button",
+    { type: "button", class: "job-open", onclick: () => openDraft(entry) },
+    make("span", { class: "thumb" }, picture, make("span", { class: "badge" }, text("draft.title"))),
+    make(
+      "span",
+      { class: "job-words" },
+      make("span", { class: "job-name" }, name),
+      make("span", { class: "job-facts" }, clock.format(entry.time)),
+    ),
+  );
+  const drop = tool("action.delete", ICONS.clear, () => {
+    discard(entry);
+    offer(text("jobs.deleted", { name }), () => shelve(entry));
+  });
+  return make("li", { class: "job" }, open, make("div", { class: "job-tools" }, drop));
+};
+const showDrafts = () => {
+  drafts.replaceChildren(...shelved().map(draftCard));
+  drafts.hidden = !drafts.children.length;
+  showNone();
+};
+watchShelf(showDrafts);
+showDrafts();
 
 const part = (job, facts) => {
   if (job.scope !== "all") return text(`scope.${job.scope}`);
@@ -70,12 +117,6 @@ const card = (key) => {
     if (event.key === "Enter" || event.key === "Escape") close(event.key === "Enter");
   });
   field.addEventListener("blur", () => close(true));
-  const tool = (key, path, work) =>
-    make(
-      "button",
-      { type: "button", class: "tool", title: text(key), "aria-label": text(key), onclick: work },
-      icon(path),
-    );
   const edit = tool("jobs.rename", ICONS.rename, () => {
     field.value = sheet()[0].label;
     field.hidden = false;
@@ -126,7 +167,7 @@ const fill = async (shownCard, sheet) => {
   shownCard.facts.textContent = details.filter(Boolean).join(" · ");
 };
 watchJobs(() => {
-  none.hidden = jobs.length > 0;
+  showNone();
   const keys = [...new Set(jobs.map(sheetKey))];
   for (const [key, { element: gone }] of cards) {
     if (keys.includes(key)) continue;

@@ -1,9 +1,10 @@
 // The paper's method makes the whole film in one job. Remember which job was made from which draft, so that undoing finds it again.
-import { draft, madeFrom, partEnd, partOf, partStart, rows, soundRows } from "./draft.js";
+import { draft, madeFrom, partEnd, partOf, partStart, rows, soundRows, watch } from "./draft.js";
 import { READY } from "./effects.js";
-import { find, notify } from "./jobs.js";
+import { find, notify, watchJobs } from "./jobs.js";
 
 const STORE = "soundini-generated";
+const LAST = "soundini-last-film";
 const KEPT = 100;
 const stored = () => JSON.parse(localStorage.getItem(STORE) ?? "[]");
 let made = stored(); // [fingerprint, id of the job]
@@ -38,6 +39,19 @@ export const generatedJob = () => {
   return made.map(([from, id]) => from === now && find(id)).findLast((job) => job && holdsPart(job)) ?? null;
 };
 export const generatedFilm = () => (generatedJob()?.state === "done" ? generatedJob() : null);
+// Return the film that was shown last, if the draft has changed since. It stays in sight until another is generated.
+export const outdatedFilm = () => {
+  const last = find(sessionStorage.getItem(LAST));
+  const isWanted = last?.form.video === draft.video?.id && soundRows().some(({ generate }) => generate);
+  return isWanted && !generatedFilm() ? last : null;
+};
+export const shownFilm = () => generatedFilm() ?? outdatedFilm();
+const noteShown = (names = []) => {
+  if (generatedFilm()) sessionStorage.setItem(LAST, generatedFilm().id);
+  else if (names.includes("video")) sessionStorage.removeItem(LAST);
+};
+watch(null, noteShown);
+watchJobs(noteShown);
 // Return the job that samples the description of a row, or null.
 export const jobOf = (row) => (row.generate ? generatedJob() : find(row.material));
 // Return whether a row can be played: its effect is drawn, or the picture of its description is made.

@@ -9,7 +9,7 @@ const INSIDE = 0.04; // share of the frame that is shown of it at least
 let shown = null; // {effect, x, y, box, size, frame, other_places}, as the server says or as it was moved since
 let held = null; // {from, x, y, grows} while it is dragged
 let wasDragged = false;
-let isMovable = false;
+let advice = "object.tip";
 
 const corner = make("div", { class: "spot-corner", title: text("spot.grow") });
 const foot = make("div", { class: "spot-foot" });
@@ -25,7 +25,8 @@ export const tip = make("p", { class: "stage-hint stage-tip", hidden: true }); /
 const between = (value, least, most) => Math.min(most, Math.max(least, value));
 const draw = () => {
   element.hidden = !shown || shown.frame !== draft.frame;
-  tip.textContent = text(isMovable ? "spot.hint" : "object.tip");
+  tip.textContent = text(advice);
+  tip.classList.toggle("is-warning", advice === "spot.hidden");
   hint.hidden = tip.hidden = !draft.sound;
   if (element.hidden) return;
   const [left, top] = shown.box.slice(0, 2).map((edge) => between(edge, 0, 1 - INSIDE));
@@ -85,8 +86,9 @@ element.addEventListener("keydown", (event) => {
 });
 
 export const show = (marks) => {
-  if (held) return;
-  ({ handle: shown, is_movable: isMovable } = marks);
+  if (!held) shown = marks.handle;
+  if (marks.is_movable) advice = marks.is_hidden ? "spot.hidden" : "spot.hint";
+  else advice = marks.wades ? "object.wades" : "object.tip";
   draw();
 };
 watch(["frame"], draw);

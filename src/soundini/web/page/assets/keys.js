@@ -17,13 +17,14 @@ const WORK = {
   arrowleft: () => goTo(draft.frame - 1),
   arrowright: () => goTo(draft.frame + 1),
 };
+// Browsers count any focus as visible once a key is down, so ask when it arrives.
+let reached = null;
+addEventListener("focusin", ({ target }) => (reached = target.matches(":focus-visible") ? target : null));
+addEventListener("pointerdown", () => (reached = null));
 // Fields need all of these keys, sliders the arrows, and buttons that were reached with the keyboard need Space.
 const isTaken = (target, key) => {
   if (target.matches("input[type=range], [role=slider]")) return key.startsWith("arrow");
-  return (
-    target.matches("input, textarea, select, canvas") ||
-    (key === " " && target !== document.body && target.matches(":focus-visible"))
-  );
+  return target.matches("input, textarea, select, canvas") || (key === " " && target === reached);
 };
 
 addEventListener("keydown", (event) => {

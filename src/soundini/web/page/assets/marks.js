@@ -3,6 +3,7 @@ import { orElse, post } from "./api.js";
 import { draft, facts, watch } from "./draft.js";
 import { debounce, make } from "./dom.js";
 import { isStarting } from "./edit.js";
+import * as following from "./following.js";
 import * as handle from "./handle.js";
 import * as hits from "./hits.js";
 import { isPlayed, isWanted, wholeForm } from "./layers.js";
@@ -47,5 +48,6 @@ const refresh = () => {
 };
 watch(null, refresh);
 watchReading((isNew) => isNew && refresh());
+following.watchFollowing(() => following.share() === null && refresh()); // an effect steps aside for what is kept
 source.addEventListener("pause", () => refresh());
 export const start = refresh;

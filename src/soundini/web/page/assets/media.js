@@ -1,6 +1,18 @@
 // Receive videos, sounds, masks and recipes that are dropped, chosen or recorded, and examples.
 import { get, post, Problem, upload } from "./api.js";
-import { addRow, change, draft, facts, fieldsOf, forget, MOST_ROWS, NO_EFFECT, put, undo, watch } from "./draft.js";
+import {
+  addRow,
+  change,
+  draft,
+  facts,
+  fieldsOf,
+  MOST_ROWS,
+  NO_EFFECT,
+  put,
+  replaceDraft,
+  undo,
+  watch,
+} from "./draft.js";
 import { brief, icon, ICONS, make, text } from "./dom.js";
 import { isSynthetic, NO_SOUND } from "./effects.js";
 import { loadTimes } from "./frames.js";
@@ -9,6 +21,7 @@ import { jobs, submit } from "./jobs.js";
 import { setBase } from "./layers.js";
 import { closing, problemOf } from "./problems.js";
 import { allowSounds } from "./audios.js";
+import { shelve } from "./shelf.js";
 import { spanFor, synthetic } from "./synthetic.js";
 import { play, playEdit } from "./playback.js";
 import { offer, withdraw } from "./toast.js";
@@ -368,9 +381,20 @@ export const restoreForm = async (form, signal = claim("video", "sound")) => {
 export const startOver = () => {
   claim("video", "sound");
   say("");
-  if (!draft.video && !draft.sound) return forget();
-  forget();
-  return offer(text("toast.anew"), undo);
+  if (!draft.video && !draft.sound) return replaceDraft();
+  const isKept = shelve();
+  replaceDraft();
+  return offer(text(isKept ? "toast.shelved" : "toast.anew"), undo);
+};
+// Go on with a draft that was put aside. The current one is put aside in turn.
+export const openDraft = async ({ fields }) => {
+  const signal = claim("video", "sound");
+  await loadTimes(fields.video);
+  if (signal.aborted) return;
+  shelve();
+  replaceDraft(fields);
+  await lookAfter();
+  if (!draft.video) sayWrong(text("draft.gone", { name: fields.video.label }));
 };
 
 // Remove files that the server no longer has.
@@ -450,7 +474,7 @@ export const takeExample = async (name) => {
     if (!signal.aborted) sayWrong(problem.message);
   }
 };
-watch(["video", "sound", "layers"], () => withdraw(text("toast.anew")));
+watch(["video", "sound", "layers"], () => [text("toast.anew"), text("toast.shelved")].forEach(withdraw));
 const dropTitle = make("strong", {});
 const dropHere = make(
   "button",

@@ -6,7 +6,7 @@ import { choose, choosing, watchChoosing } from "./choosing.js";
 import * as suited from "./chosen.js";
 import { mattes } from "./edit.js";
 import * as following from "./following.js";
-import { isReady } from "./generated.js";
+import { isReady, outdatedFilm } from "./generated.js";
 import { watchJobs } from "./jobs.js";
 import { addStroke, clear, dropPart, isRepair, isWanted, layerAt, namesIn, onlyParts, paintLayer } from "./layers.js";
 import { plays, toggle } from "./playback.js";
@@ -15,6 +15,7 @@ import * as objects from "./objects.js";
 import { button as zoomButton, zoomByKey, zoomTo } from "./zoom.js";
 
 const DRAGGED = 8; // pixels from which a press draws a box around an object
+const SLOW = 3000; // milliseconds after which the wait for an outline is explained
 const EDGE = 2; // pixels of the outline
 const SHADE_SIDE = 1280; // most pixels of a side
 let tool = "choose";
@@ -135,7 +136,7 @@ let guessed = null; // the rough outline that shows while the server looks for t
 let drawings = 0;
 let isOutlined = false;
 // The region stays in sight until there is an edit to show in it.
-const isShaded = () => choosing || !draft.sound || !isReady(draft);
+const isShaded = () => choosing || !draft.sound || !(isReady(draft) || outdatedFilm());
 const placesItself = () => !draft.object && !draft.layers.length && draft.description === null;
 let found = null; // {picture, items}: the region as the server found it, and the strokes since
 let looks = 0;
@@ -188,7 +189,7 @@ const aim = () => {
 };
 const say = (words) => {
   notice = words;
-  screen.classList.toggle("is-looking", words === text("object.looking"));
+  screen.classList.toggle("is-looking", [text("object.looking"), text("object.loading")].includes(words));
   showTools();
 };
 const click = async (first, last) => {
@@ -196,6 +197,7 @@ const click = async (first, last) => {
   const isBox = from.every((share, i) => Math.abs(to[i] - share) * above.clientWidth > DRAGGED);
   const box = [...from.map((share, i) => Math.min(share, to[i])), ...from.map((share, i) => Math.abs(to[i] - share))];
   say(text("object.looking"));
+  const slow = setTimeout(() => notice === text("object.looking") && say(text("object.loading")), SLOW);
   let isFound = false;
   const show = (object) => {
     guessed = isFound ? null : object;
@@ -207,6 +209,7 @@ const click = async (first, last) => {
   } catch (error) {
     say(sentence(error.message));
   }
+  clearTimeout(slow);
   isFound = true;
   show();
 };

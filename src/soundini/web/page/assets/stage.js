@@ -1,9 +1,9 @@
 // The viewer: a frame of the video, and its edit with a wipe.
 import { url } from "./api.js";
-import { barOf, draft, facts, timeOf, watch } from "./draft.js";
+import { barOf, draft, facts, partOf, timeOf, watch } from "./draft.js";
 import { debounce, make, text } from "./dom.js";
 import { isDrawing, pictureOf, watchEdit } from "./edit.js";
-import { generatedFilm } from "./generated.js";
+import { generatedFilm, outdatedFilm } from "./generated.js";
 import { element as spot, tip } from "./handle.js";
 import { load } from "./playable.js";
 import { wipeOf } from "./wipe.js";
@@ -40,8 +40,9 @@ const showWipe = () => {
 };
 export const showEdit = async (frame) => {
   const mine = ++requested;
-  const [begin, end] = barOf(draft);
-  const isCut = !draft.others.length && !(begin <= timeOf(frame + 0.5) && timeOf(frame + 0.5) < end) && generatedFilm();
+  const isOutside = ([begin, end]) => timeOf(frame + 0.5) < begin || timeOf(frame + 0.5) >= end;
+  const old = outdatedFilm();
+  const isCut = old ? isOutside(partOf(old.form)) : !draft.others.length && isOutside(barOf(draft)) && generatedFilm();
   const drawn = isCut ? null : pictureOf(frame);
   if (!drawn) {
     painted = mine;

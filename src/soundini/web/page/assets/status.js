@@ -3,9 +3,9 @@ import { orElse, post } from "./api.js";
 import { choosing, watchChoosing } from "./choosing.js";
 import { draft, formOf, soundRows, timeOf, watch } from "./draft.js";
 import { debounce, seconds, text } from "./dom.js";
-import { isDrawing, isDrawn, isRefined, mattes, watchEdit } from "./edit.js";
+import { isDrawing, isDrawn, isRefined, mattes, pictureOf, watchEdit } from "./edit.js";
 import * as following from "./following.js";
-import { generatedFilm, generatedJob, isReady, jobOf } from "./generated.js";
+import { generatedFilm, generatedJob, isReady, jobOf, outdatedFilm } from "./generated.js";
 import { BUSY, watchJobs } from "./jobs.js";
 import { takesFine, watchMattes } from "./objects.js";
 import { isConverting } from "./playable.js";
@@ -14,11 +14,16 @@ import * as reading from "./reading.js";
 import { screen, source, status } from "./stage.js";
 
 const SETTLE = 300; // milliseconds after a change, in which another may follow
+const SLOW = 2000; // and after which the wait for the first frame of all is explained
+let firstWait = 0;
+let isSlow = false;
 let isSampled = false; // whether the settings ask for sampling, which playing leaves out
 
 const difference = () => {
   const unmade = soundRows().find((row) => !isReady(row));
-  if (unmade && BUSY.includes(jobOf(unmade)?.state)) return text("job.starting");
+  const isBusy = unmade && BUSY.includes(jobOf(unmade)?.state);
+  if (outdatedFilm()) return text(isBusy ? "time.renewing" : "time.outdated");
+  if (isBusy) return text("job.starting");
   if (unmade) return text(unmade.generate ? "time.ungenerated" : "time.unmade");
   if (!soundRows().length || generatedFilm()) return "";
   if (isSampled && soundRows().every(({ description }) => description === null)) return text("time.sampled");
@@ -32,7 +37,8 @@ const lacking = () => {
   const job = draft.generate && !plays && !choosing && generatedJob();
   if (job?.preview_box) return text("time.forming", { time: seconds(timeOf(job.preview_frame)) });
   if (isConverting(source)) return text("time.converting");
-  if (isDrawing() && !isDrawn(frameNow()) && (!plays || screen.matches(".is-stale"))) return text("time.drawing");
+  const isSeen = plays && pictureOf(frameNow()) && !screen.matches(".is-stale");
+  if (isDrawing() && !isDrawn(frameNow()) && !isSeen) return text(isSlow ? "time.first" : "time.drawing");
   if (reading.share !== null && (soundRows().length || draft.object)) return text("time.draft", percent(reading.share));
   return following.share() === null ? difference() : text("time.following", percent(following.share()));
 };
@@ -40,6 +46,16 @@ const show = () => {
   const words = lacking();
   if (status.textContent !== words) status.textContent = words;
 };
+watchEdit((frame) => {
+  if (frame !== null) {
+    clearTimeout(firstWait);
+    isSlow = false;
+  } else if (isDrawing())
+    firstWait ||= setTimeout(() => {
+      isSlow = true;
+      show();
+    }, SLOW);
+});
 export const start = debounce(async () => {
   if (!draft.video) return;
   const { video, preset, settings } = formOf("all");

@@ -36,8 +36,8 @@ from soundini.editing.models import load_listener
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, read_table
 from soundini.hearing.tagger import Tagger
-from soundini.legacy.joint import EmbeddedJointSpace
 from soundini.media.sound import load_sound
+from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.soundtrack.hearing import hear
 from soundini_lab.data import read_manifest
 from soundini_lab.recordings import rains_throughout

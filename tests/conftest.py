@@ -17,8 +17,8 @@ from soundini.scene.parser import SceneParser
 
 TOGETHER = ("browser", "cluster")
 """Folders whose tests share a browser or a cluster."""
-LONG = ("baselines", "lab", "legacy")
-"""Folders that no edit of today needs. Their tests count as ``long``."""
+LONG = ("baselines", "embedded", "lab")
+"""Folders that no default edit needs. Their tests count as ``long``."""
 FIRST = (*TOGETHER, "test_installation.py", "fuzz", "lab", "docs", "cli", "editing", "web", "paper")
 """Folders that take longest; what takes long must not begin last."""
 

@@ -24,8 +24,6 @@ BASE = {"errors", "events", "base"}
 """What every package may import."""
 DOORS = {
     ("drawing/draw.py", "soundini.legacy.effects"),
-    ("paper/packs/loading.py", "soundini.legacy.packs"),
-    ("paper/sampling/choice.py", "soundini.legacy.finishing"),
     ("paper/sampling/choice.py", "soundini.legacy.planner"),
     ("paper/sampling/choice.py", "soundini.baselines.filling"),
     ("paper/sampling/methods.py", "soundini.baselines.methods"),

@@ -18,7 +18,7 @@ from torch.nn.utils.fusion import fuse_linear_bn_eval
 from soundini.config.section import Share
 from soundini.hearing.table import NONE_LOGIT, SoundClass
 from soundini.hearing.tagger import TAGGER_FILE, Tagger
-from soundini.legacy.joint import (
+from soundini.paper.joint.embedded import (
     EmbeddedJointSpace,
     ResidualSoundNetwork,
     SoundHead,

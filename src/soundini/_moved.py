@@ -30,8 +30,6 @@ MOVED = {
         f"soundini.paper.weights.{name}": (f"soundini.checkpoints.{name}",)
         for name in ("fetching", "files", "formats", "importing")
     },
-    "soundini.paper.joint.embedded": ("soundini.legacy.joint",),
-    "soundini.paper.packs.debug": ("soundini.legacy.packs",),
     "soundini.parsing.layers": ("soundini.scene.layers",),
     "soundini.perceptual.protocol": ("soundini.paper.perceptual.protocol",),
     "soundini.training.joint": ("soundini_lab.joint",),

@@ -23,9 +23,9 @@ from soundini.editing.editor import SoundEditor
 from soundini.errors import ConfigError, MediaError, Option
 from soundini.events import EditDone
 from soundini.hearing.listener import NO_EFFECT
-from soundini.legacy.joint import EmbeddedJointSpace
 from soundini.media.loudness import HOP, MOMENT, HopStatistics
 from soundini.media.sound import Sound, fit_sound, load_sound
+from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.paper.joint.listener import JointListener
 from soundini.paper.packs.pack import Encoders, ModelPack
 from soundini.soundtrack.align import PlacedSound

@@ -12,14 +12,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from soundini.hearing.listener import NO_EFFECT
-from soundini.legacy.joint import (
-    TEMPERATURE,
-    EmbeddedJointSpace,
-    ImageTower,
-    ResidualSoundNetwork,
-    SoundHead,
-    SoundNetwork,
-)
 from soundini.paper.diffusion.denoiser import UNetDenoiser
 from soundini.paper.diffusion.sampling import sample
 from soundini.paper.diffusion.schedule import NoiseSchedule, plan_transitions, respace
@@ -29,6 +21,14 @@ from soundini.paper.guidance.terms import (
     RangeGuidance,
     RegionEmbeddings,
     SoundGuidance,
+)
+from soundini.paper.joint.embedded import (
+    TEMPERATURE,
+    EmbeddedJointSpace,
+    ImageTower,
+    ResidualSoundNetwork,
+    SoundHead,
+    SoundNetwork,
 )
 from soundini.paper.packs.pack import ModelPack
 from soundini_lab.data import CLASSES, IMAGE_CLASS, IMAGE_WEIGHTS

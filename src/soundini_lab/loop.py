@@ -25,10 +25,10 @@ from torch.distributed.nn.functional import all_gather
 from soundini.base.files import PartialFile, make_folder_of, write_whole
 from soundini.base.settings_files import read_json
 from soundini.errors import ConfigError
-from soundini.legacy.joint import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.models.config import PACK_FILE, embedded_folder
 from soundini.paper.diffusion.adm import WEIGHTS_FILE as UNET_FILE
 from soundini.paper.diffusion.denoiser import CONDITION_FILE, UNetDenoiser
+from soundini.paper.joint.embedded import PROTOTYPES_FILE, EmbeddedJointSpace
 from soundini.paper.packs.pack import ModelPack
 from soundini_lab.recipes import TrainRecipe
 

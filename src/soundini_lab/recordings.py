@@ -15,9 +15,9 @@ from torch import Tensor
 
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import MelConfig
-from soundini.legacy.joint import EmbeddedJointSpace
-from soundini.legacy.pooling import pool_steps, step_levels
 from soundini.media.sound import load_sound, resample
+from soundini.paper.joint.embedded import EmbeddedJointSpace
+from soundini.paper.joint.pooling import pool_steps, step_levels
 from soundini.paper.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini_lab.data import (
     CLASSES,
@@ -204,7 +204,7 @@ _SECOND_CLASSES = {
 """For each label, possible second classes with a regular expression for the name of the recording."""
 
 _RAIN_BAND = 3
-"""Band from 3.3 to 6.4 kHz in :func:`soundini.legacy.pooling.step_levels`, in which rain is steady and thunder is not."""
+"""Band from 3.3 to 6.4 kHz in :func:`soundini.paper.joint.pooling.step_levels`, in which rain is steady and thunder is not."""
 
 _RAIN_DB = -46.0
 """Level of the quiet moments in this band, relative to the loudest moment, from which a recording of thunder also has rain.

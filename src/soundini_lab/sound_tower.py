@@ -18,8 +18,8 @@ from torch.nn.utils.fusion import fuse_conv_bn_weights
 from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import LOG_SCALE
-from soundini.legacy.joint import TEMPERATURE, EmbeddedJointSpace, SoundHead, SoundNetwork
-from soundini.legacy.pooling import SoundSteps, pool_features, pool_steps
+from soundini.paper.joint.embedded import TEMPERATURE, EmbeddedJointSpace, SoundHead, SoundNetwork
+from soundini.paper.joint.pooling import SoundSteps, pool_features, pool_steps
 from soundini.paper.joint.spectrogram import log_power
 from soundini_lab.data import CLASSES
 from soundini_lab.loop import Trainer, TrainEvent, Workers, adamw, lr_factor

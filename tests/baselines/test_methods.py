@@ -12,8 +12,8 @@ from soundini.config.presets import load_preset, override
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
 from soundini.events import FrameDone, MasksReady, StepDone
-from soundini.legacy.packs import debug_pack
 from soundini.media.sound import Sound
+from soundini.paper.packs.debug import debug_pack
 from soundini.paper.sampling.methods import method_of
 
 SAMPLED = ["soundini", *BASELINES]

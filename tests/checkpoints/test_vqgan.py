@@ -21,9 +21,9 @@ from soundini.checkpoints.files import read_checkpoint
 from soundini.checkpoints.formats import recognise, vqgan_format
 from soundini.checkpoints.importing import import_checkpoint
 from soundini.errors import ModelError
-from soundini.legacy.packs import debug_pack
 from soundini.models.config import embedded_folder
 from soundini.models.store import models_folder
+from soundini.paper.packs.debug import debug_pack
 
 TINY = VQGANConfig(32, (1, 2), 1, (16,), 32, 8, 24, resolution=32)
 FORMATS = (vqgan_format("vqgan_tiny", TINY),)

@@ -14,7 +14,7 @@ from soundini.config.presets import override
 from soundini.config.recipe import Recipe
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.jobs.job import Job
-from soundini.legacy.packs import debug_pack
+from soundini.paper.packs.debug import debug_pack
 from soundini.request.edit import EditRequest, MaskRequest
 
 SIZE = (32, 48)

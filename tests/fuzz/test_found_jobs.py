@@ -12,7 +12,7 @@ from soundini.editing.files import prepare_edit
 from soundini.errors import ConfigError, MediaError
 from soundini.jobs.job import Job, list_jobs
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
-from soundini.paper.sampling.window_files import WINDOWS, WindowFiles
+from soundini.jobs.window_files import WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest, MaskRequest
 
 from .conftest import BOX

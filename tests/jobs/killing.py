@@ -28,9 +28,9 @@ import torch
 from soundini.base.generators import finish
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.jobs.job import RECORD, Job
+from soundini.jobs.window_files import STATE, WINDOWS
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.packs.pack import ModelPack
-from soundini.paper.sampling.window_files import STATE, WINDOWS
 from soundini.request.edit import EditRequest
 
 

@@ -14,8 +14,8 @@ from soundini.cues.sheet import write_cues
 from soundini.editing.files import prepare_edit, run_edit
 from soundini.errors import ConfigError
 from soundini.jobs.job import Job, read_record
+from soundini.jobs.window_files import WINDOWS
 from soundini.media.synthetic.sounds import crackle
-from soundini.paper.sampling.window_files import WINDOWS
 from soundini.placement import survey
 from soundini.request.edit import EditRequest, preset_for
 

@@ -11,7 +11,7 @@ from soundini.errors import ConfigError, MediaError
 from soundini.events import FileDone, StepDone
 from soundini.jobs.job import RECORD, Job, find_job, is_running, jobs_folder, read_record
 from soundini.jobs.log import LOG, LOSSES
-from soundini.paper.sampling.window_files import STATE, WINDOWS
+from soundini.jobs.window_files import STATE, WINDOWS
 
 pytestmark = pytest.mark.long
 

@@ -7,8 +7,8 @@ import torch
 import media_factory as make
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.mel import MelConfig
-from soundini.legacy.packs import debug_pack
 from soundini.paper.joint.spectrogram import mel_power
+from soundini.paper.packs.debug import debug_pack
 from soundini_lab.data import CLASSES
 from soundini_lab.recordings import (
     Recording,

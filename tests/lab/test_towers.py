@@ -12,8 +12,8 @@ from torch import nn
 from soundini.cli import main
 from soundini.errors import ModelError
 from soundini.hearing.listener import NO_EFFECT
-from soundini.legacy.joint import EmbeddedJointSpace, SoundHead, SoundNetwork
-from soundini.legacy.packs import debug_pack
+from soundini.paper.joint.embedded import EmbeddedJointSpace, SoundHead, SoundNetwork
+from soundini.paper.packs.debug import debug_pack
 from soundini.paper.packs.loading import load_pack
 from soundini_lab.data import CLASSES
 from soundini_lab.joint import Attacks, attack, face_directions, fit_image_head

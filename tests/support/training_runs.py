@@ -11,8 +11,8 @@ import torch
 
 import media_factory as make
 from soundini.hearing.networks import STRIDE
-from soundini.legacy.joint import SoundHead
-from soundini.legacy.packs import debug_pack
+from soundini.paper.joint.embedded import SoundHead
+from soundini.paper.packs.debug import debug_pack
 from soundini_lab.composites import CompositeCrops
 from soundini_lab.data import CLASSES
 from soundini_lab.joint import train_image_tower

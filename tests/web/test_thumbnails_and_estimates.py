@@ -9,9 +9,9 @@ from PIL import Image
 import media_factory as make
 from soundini.config.presets import load_preset, override
 from soundini.errors import MaskError
-from soundini.legacy.packs import debug_pack
 from soundini.media.video import Video
 from soundini.models.pack import embedded_pack
+from soundini.paper.packs.debug import debug_pack
 from soundini.scene.parts import PARTS
 from soundini.web.examples import example_names
 from soundini.web.limits import MissingError

@@ -1,6 +1,6 @@
 """The embedded sound network, for inference.
 
-It is trained as ``ResidualSoundNetwork`` of :mod:`soundini.legacy.joint`.
+It is trained as ``ResidualSoundNetwork`` of :mod:`soundini.paper.joint.embedded`.
 """
 
 from pathlib import Path

@@ -35,10 +35,10 @@ from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
+from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
-from soundini.paper.sampling.window_files import STATE, WINDOWS, WindowFiles
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs

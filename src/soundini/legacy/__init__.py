@@ -1,4 +1,4 @@
-"""What only old programs and stored data need: the embedded joint space, finishing a drawing, and the look of release 0.4.
+"""What only stored recipes and jobs need: the effects of release 0.4, and the sampling plans of 0.9 to 0.13.
 
-Today's code has one way into each: ``paper.packs.loading``, ``paper.sampling.choice`` and ``drawing.draw``.
+``drawing.draw`` and ``paper.sampling.choice`` choose them by ``effect.look``. No new edit reaches them.
 """

@@ -19,7 +19,7 @@ from soundini.errors import ConfigError, first_few
 from soundini.models.store import ready_weights
 
 if TYPE_CHECKING:
-    from soundini.legacy.joint import EmbeddedJointSpace
+    from soundini.paper.joint.embedded import EmbeddedJointSpace
     from soundini.paper.packs.pack import ModelPack
     from soundini_lab.loop import Workers
     from soundini_lab.recipes import RecipeT, SoundEncoderRecipe

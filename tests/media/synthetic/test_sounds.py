@@ -24,8 +24,8 @@ def test_pops_are_louder_than_the_flames():
 
 
 def test_the_joint_space_recognises_fire():
-    from soundini.legacy.joint import EmbeddedJointSpace
     from soundini.models.config import embedded_folder
+    from soundini.paper.joint.embedded import EmbeddedJointSpace
 
     joint = EmbeddedJointSpace.from_folder(embedded_folder() / "joint")
     for seed in (0, 1):

@@ -3,10 +3,10 @@
 import pytest
 import torch
 
-from soundini.legacy.packs import debug_pack
 from soundini.paper.diffusion.denoiser import ConditionEmbedding
 from soundini.paper.guidance.compose import GuidedDenoiser, HeldFrames, WeightedTerm
 from soundini.paper.guidance.terms import RangeGuidance
+from soundini.paper.packs.debug import debug_pack
 
 DIM = 8
 

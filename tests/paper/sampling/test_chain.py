@@ -13,6 +13,7 @@ from soundini.base.boxes import Box
 from soundini.cli import main
 from soundini.editing import files
 from soundini.events import FrameDone, StepDone
+from soundini.jobs.window_files import WindowFiles
 from soundini.materials.looks import LOOKS
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
@@ -30,7 +31,6 @@ from soundini.paper.sampling.stages import (
 )
 from soundini.paper.sampling.warm_start import match_colours, refill
 from soundini.paper.sampling.window import count_steps
-from soundini.paper.sampling.window_files import WindowFiles
 from soundini.paper.surfaces.looks import LAND, OPEN_SKY
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.store import clear as clear_store

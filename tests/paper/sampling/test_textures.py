@@ -148,7 +148,7 @@ def frames_of(path):
 
 @pytest.mark.long
 def test_a_resumed_edit_has_the_same_frames(pack, media, tmp_path, monkeypatch):
-    from soundini.paper.sampling.window_files import WindowFiles
+    from soundini.jobs.window_files import WindowFiles
 
     recipe = RECIPE.replace(window__stride=3, output__crf=0)
 

@@ -278,7 +278,7 @@ def load_encoders(
     """Load a pack without its prior, which has most of the weights. See :func:`load_pack`."""
     if str(name) in PACKS:
         return _paper_encoders(str(name), device, flow, sound_encoder)
-    from soundini.legacy.packs import debug_pack, load_joint
+    from soundini.paper.packs.debug import debug_pack, load_joint
 
     check_sound_encoder(name, sound_encoder)
     if str(name) == "debug":

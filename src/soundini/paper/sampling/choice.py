@@ -16,6 +16,7 @@ from soundini.paper.joint.phrases import PhraseSpace
 from soundini.paper.packs.pack import ModelPack, paints
 from soundini.paper.sampling.chain import ChainSampler, Planner
 from soundini.paper.sampling.dynamics import Dynamics, name_categories
+from soundini.paper.sampling.finishing import FinishingSampler
 from soundini.paper.sampling.frames import FrameSampler
 from soundini.paper.sampling.methods import refines
 from soundini.paper.sampling.palette import Palette
@@ -72,8 +73,6 @@ def plan_sampling(
     if not paints(pack) and not is_chained:
         embeds = typical_targets(embed_track(track, pack.joint), pack.joint, recipe.sound.typical)
         if refines(pack, recipe):
-            from soundini.legacy.finishing import FinishingSampler
-
             return FinishingSampler(embeds=embeds, **common).planned(recipe, bounds), None
         return FrameSampler(embeds=embeds, **common).planned(recipe, bounds), None
     if paints(pack) and recipe.method in ("auto", "soundini"):

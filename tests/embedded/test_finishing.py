@@ -3,7 +3,7 @@ import torch
 
 from soundini import SoundEditor, load_preset
 from soundini.config.presets import override
-from soundini.legacy.finishing import carry_smoothly
+from soundini.paper.flow.interpolation import carry_smoothly
 from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.packs.loading import load_pack
 from soundini.paper.sampling.methods import refines

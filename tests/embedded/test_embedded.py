@@ -9,14 +9,14 @@ from safetensors.torch import save_file
 from soundini.errors import ModelError
 from soundini.hearing.networks import FeatureNetwork
 from soundini.hearing.tagger import TAGGER_FILE
-from soundini.legacy.joint import (
+from soundini.models.config import embedded_folder
+from soundini.paper.joint.embedded import (
     EmbeddedJointSpace,
     ImageTower,
     SoundHead,
     SoundNetwork,
 )
-from soundini.legacy.pooling import SoundSteps, pool_features, pool_steps
-from soundini.models.config import embedded_folder
+from soundini.paper.joint.pooling import SoundSteps, pool_features, pool_steps
 from soundini.paper.joint.protocol import (
     JointSpace,
     KnowsSoundClasses,

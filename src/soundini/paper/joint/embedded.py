@@ -19,7 +19,7 @@ from soundini.hearing.mel import MelConfig, log_mel, mel_spectrogram
 from soundini.hearing.networks import STRIDE
 from soundini.hearing.segments import segment_steps, sharpen, smooth
 from soundini.hearing.tagger import TAG_LAYERS
-from soundini.legacy.pooling import SoundSteps, pool_around, pooled_width
+from soundini.paper.joint.pooling import SoundSteps, pool_around, pooled_width
 from soundini.paper.joint.spectrogram import log_power, mel_power, sliding_windows
 from soundini.paper.state_files import loading
 

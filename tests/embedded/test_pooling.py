@@ -2,7 +2,7 @@ import numpy as np
 from numpy.testing import assert_allclose
 
 from soundini.hearing.networks import STRIDE
-from soundini.legacy.pooling import (
+from soundini.paper.joint.pooling import (
     TEXTURE_BANDS,
     SoundSteps,
     level_statistics,

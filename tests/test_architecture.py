@@ -165,6 +165,16 @@ def test_the_files_of_the_kit_form_no_circle():
     graphlib.TopologicalSorter(arrows).prepare()
 
 
+def test_the_files_of_the_paper_form_no_circle():
+    arrows = {
+        ".".join(path.relative_to(SOURCE.parent).with_suffix("").parts): set(imported(tree))
+        for path, tree in trees().items()
+        if package_of(path) == "paper"
+    }
+    assert "soundini.paper.sampling.chain" in arrows["soundini.paper.sampling.planner"]
+    graphlib.TopologicalSorter(arrows).prepare()
+
+
 def scripts():
     return sorted((SOURCE / "web/page/assets").glob("*.js"))
 

@@ -22,7 +22,7 @@ def test_only_stored_recipes_without_a_look_get_the_first(tmp_path):
         return read_request(path)["recipe"].effect.look
 
     whole = RECIPE.model_dump(mode="json")
-    assert look(whole) == look({"effect": {"name": "fire"}}) == 2
+    assert look(whole) == look({"effect": {"name": "fire"}}) == 5
     del whole["effect"]["look"]
     assert look(whole) == 1
 

@@ -1,5 +1,7 @@
 """Sampled fires stand where drawn ones do, and every way follows what is kept, added and heard."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -8,10 +10,12 @@ import paper_factory
 from cue_factory import footage, turned
 from lawn import HEIGHT, PERSON, WIDTH, parse_by_colour, view, with_person
 from soundini import Recipe, SoundEditor, load_preset
+from soundini.effects.fire import fire
 from soundini.media.sound import Sound
 from soundini.placement.placement import Placements
 from soundini.placement.sites import Site, find_pieces
 from soundini.request.edit import preset_for
+from soundini.scene.mattes import ParsedMattes
 from soundini.scene.parser import SceneParser
 
 RATE = 8
@@ -124,6 +128,42 @@ def test_each_shot_chooses_its_canvas(editor):
         np.array(frames), NOISE, heard_as="fire", mask=masks, recipe=SAMPLED, frame_rate=RATE
     )
     assert "plate" in end.sampled
+
+
+@pytest.mark.long
+@BOTH
+def test_each_shot_decides_whether_its_region_is_a_place(editor, is_drawn):
+    frames = [view()] * 8 + [view(0, 50, 5, 60)[::-1]] * 8
+    after_empty, after_white = (
+        edit(editor, frames, "fire", is_drawn, mask=np.stack([first] * 8 + [box(100, 126)] * 8))[-1]
+        for first in (box(0, 0), 1 - box(0, 0))
+    )
+    assert middle_of(after_white) == pytest.approx(middle_of(after_empty), abs=0.03)
+    assert burning(after_white).sum() == pytest.approx(burning(after_empty).sum(), rel=0.3)
+
+
+def test_other_mattes_get_another_survey():
+    class UpsideDown(ParsedMattes):
+        def parts(self, picture):
+            return super().parts(picture[::-1].copy())
+
+    def site_in(film):
+        return Placements(film, Recipe()).layouts([fire])[0].sites
+
+    surveyed, fresh = (footage(2, pictures=[view()] * 2) for _ in range(2))
+    quick, other = site_in(surveyed), UpsideDown(fresh.mattes.parser)
+    assert (
+        site_in(replace(surveyed, mattes=other)) == site_in(replace(fresh, mattes=other)) != quick
+    )
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("width", "options"), [(44, {}), (WIDTH, {"place": (0.22, 0.92)})])
+def test_a_sampled_fire_leaves_the_person_behind_it_in_view(editor, width, options):
+    frame = with_person(view(column=100), 14, 20, np.s_[26:52])[:, :width]
+    flames = burning(edit(editor, [frame], "fire", **options)[0])
+    assert flames[26:42, 14:34].mean() < 0.1
+    assert flames[52:64, 14:34].mean() > 0.3
 
 
 @BOTH

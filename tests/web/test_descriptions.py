@@ -18,6 +18,8 @@ from soundini.cli import main
 from soundini.errors import ConfigError, ModelError
 from soundini.media.synthetic.sounds import crackle
 from soundini.media.video import Video
+from soundini.scene.mattes import ParsedMattes
+from soundini.scene.parts import PARTS
 from soundini.web.form import EditForm
 from soundini.web.limits import OWN_MACHINE, MissingError
 from soundini.web.service import EditService
@@ -212,6 +214,28 @@ def test_a_fire_that_is_to_be_generated_has_a_handle_and_a_sea_a_region(service,
     assert service.regions(ME, fire) == ()
     assert service.marks(ME, sea).handle is None
     assert all(service.regions(ME, sea))
+
+
+@pytest.mark.parametrize("side", [0, 1], ids=["left", "right"])
+def test_the_handle_of_a_generated_fire_follows_the_mattes_of_its_job(
+    service, form, home, monkeypatch, side
+):
+    class GroundOnOneSide(ParsedMattes):
+        def parse(self, frame):
+            parts = np.zeros_like(super().parse(frame))
+            is_ground = abs(np.linspace(0, 1, parts.shape[2]) - side) < 0.35
+            parts[PARTS.index("ground")], parts[PARTS.index("sky")] = is_ground, ~is_ground
+            return parts
+
+    paper_factory.import_tiny_clip(home)
+    monkeypatch.setattr("soundini.request.mattes.has_large_parser", lambda: True)
+    monkeypatch.setattr(
+        "soundini.editing.inputs.FineMattes", lambda plain, _: GroundOnOneSide(plain.mattes.parser)
+    )
+    fire = EditForm.model_validate(
+        dict(form) | {"description": "", "generate": True, "heard_as": "fire"}
+    )
+    assert service.marks(ME, fire).handle.x == pytest.approx(side, abs=0.35)
 
 
 def test_words_are_generated_beside_a_drawn_effect_and_the_film_is_played(service, form, home):

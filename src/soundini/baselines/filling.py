@@ -1,6 +1,5 @@
 """Fill a region with a new surface in the frame. The baselines do so for ``region.fill=true``, since they sample no tile."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -131,8 +130,8 @@ def _shadows(light: Tensor, mask: Tensor) -> Tensor:
     return (shade * (brightest / DARK).clamp(max=1)).clamp(max=1)
 
 
-def _split(chain: ChainSampler, bounds: Sequence[Box | None]) -> list[Window]:
-    return split_windows(chain, bounds, None if chain.pack.denoiser.is_latent else TIGHT_ASPECT)
+def _split(chain: ChainSampler) -> list[Window]:
+    return split_windows(chain, None if chain.pack.denoiser.is_latent else TIGHT_ASPECT)
 
 
 def _fill(chain: ChainSampler, frame: Frame, look: Look) -> Blend:

@@ -143,19 +143,28 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
     if (sampler := one.sampler) is None:
         return
     frames = one.cues.frames
-    windows = sampler.windows
-    busy = [window for window in windows if window.box is not None]
-    height, width = windows[0].size
-    print(f"windows      {len(windows)}, {len(busy)} of them edited, at {width}x{height}")
+    plan = sampler.plan
+    busy = [each for each in plan if each.window.box is not None]
+    height, width = plan[0].window.size
+    print(f"windows      {len(plan)}, {len(busy)} of them edited, at {width}x{height}")
     if one.recipe.window.stride > 1:
-        picked = {w.start + i for w in windows for i in w.sampled}
-        print(f"keyframes    {len(picked)} of {len(frames)} frames; the others are interpolated")
-    for window in busy if boxes else ():
-        box = window.box
+        sampled = {row for each in plan for row in each.rows}
+        print(f"keyframes    {len(sampled)} of {len(frames)} frames; the others are interpolated")
+    for each in busy if boxes else ():
+        window, box = each.window, each.window.box
         assert box is not None
-        a = frames[window.start]
-        b = frames[window.stop - 1]
-        print(f"  frames {a} to {b}: {box.width}x{box.height} pixels at {box.x},{box.y}")
+        what = [] if each.is_layer else [f"{box.width}x{box.height} pixels at {box.x},{box.y}"]
+        if not each.rows:
+            what.append("nothing is sampled")
+        elif one.recipe.window.chained:
+            start = "noise"
+            if each.predecessor is not None and each.noise_level < 1:
+                start = (
+                    f"the {plan[each.predecessor].kind} before, at noise level {each.noise_level}"
+                )
+            at = ", ".join(map(str, frames[each.rows]))
+            what.append(f"{each.kind} at {at} from {start}, {sampler.steps_of(each)} steps")
+        print(f"  frames {frames[window.start]} to {frames[window.stop - 1]}: {'; '.join(what)}")
     steps = sampler.window_steps
     passes = sampler.evaluations
     print(f"evaluations  {steps} steps from noise, {passes} passes of the network in all")

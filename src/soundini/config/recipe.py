@@ -348,9 +348,9 @@ class EffectConfig(Section):
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
-    look: int = Field(default=2, ge=1, le=5)
-    """Version of the look. Recipes and jobs of releases up to 0.4 have 1, which draws logs, stones and a beach. ``paper-small``
-    has 5, which follows the hits of drawn effects; it had 4 in 0.13, 3 in 0.11 and 0.12, and 2 before."""
+    look: int = Field(default=5, ge=1, le=5)
+    """Version of the look, by which stored recipes and jobs keep theirs. 1 draws the logs, stones and beach of releases up to
+    0.4. The others differ only with ``window.chained``: 2 samples as releases 0.9 and 0.10, 3 as 0.11 and 0.12, and 4 as 0.13."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
@@ -585,6 +585,8 @@ class Recipe(Section):
         """Turn sampling on if one of its settings is given. A text may name a material or an effect instead."""
         turns_on = self.method == "auto" and any(map(is_of_sampling, {*names} - {"guidance.text"}))
         implied: dict[str, Any] = {"method": "soundini"} if turns_on else {}
+        if "window.chained" in names and not self.window.chained and self.effect.look > 1:
+            implied["effect.look"] = EffectConfig().look  # there is no earlier chain to repeat
         return implied | ({"region.explicit_feather": True} if "region.feather" in names else {})
 
 

@@ -128,8 +128,7 @@ class Drawing:
             return lambda: frame
         layout = cues.layouts[row] if cues.layouts else None
         placement = self.placements and self.placements.of_frame(int(cues.frames[row]))
-        is_given = placement and placement.region.is_given(self.recipe.region)
-        occluders = placement.occluders if placement and is_given else None
+        occluders = placement.occluders if placement and placement.is_given else None
         return partial(self._draw, frame, cues[[row]], layout, occluders)
 
     @staticmethod
@@ -241,7 +240,7 @@ class _Pass:
             None if frame.added is None else stage.levelled(shrink(frame.added, mask.shape[::-1]))
         )
         velocity = drawing.velocities.get(int(cue.frames[0]), (0.0, 0.0))
-        region = drawing.placements and drawing.placements.region
+        placement = drawing.placements and drawing.placements.of_frame(int(cue.frames[0]))
         self._effects = Composition(
             Seen(self._staged.picture, seen.mattes.levelled(stage)),
             mask,
@@ -249,8 +248,8 @@ class _Pass:
             seed=recipe.seed,
             spread=recipe.region.spread,
             layout=layout,
-            is_cut_out=bool(region and region.only_leaves_out(recipe.region)),
-            thing=Thing(mask, velocity) if region and region.is_object else None,
+            is_cut_out=bool(placement and placement.only_leaves_out),
+            thing=Thing(mask, velocity) if placement and placement.region.is_object else None,
             occluders=occluders,
             added=added,
             holds_still=frame.front is not None,

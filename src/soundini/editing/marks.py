@@ -99,7 +99,7 @@ def handle_of(edit: FileEdit, frame: int, sound: int = 0) -> Handle | None:
             first=frames[0],
             last=frames[-1],
         )
-    if not one.has_place or one.has_region:
+    if not one.has_place or one.placements.of_frame(frame).is_given:
         return None
     row = frames.index(frame)
     few = edit.cut([row], neighbours=False)

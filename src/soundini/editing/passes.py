@@ -131,14 +131,14 @@ class Pass:
 
     @property
     def has_region(self) -> bool:
-        """Whether the user has chosen a part of the picture as its place."""
-        return self.placements.region.is_given(self.recipe.region)
+        """Whether the user has chosen a part of the picture as its place, in every shot."""
+        return all(each.is_given for each in self.placements.shots)
 
     @property
     def takes_added(self) -> bool:
         """Whether what is added can change more. An edit of the whole frame has no more to take, unless it chooses its place."""
         chooses = self.drawing and any(each.spot or covered_part(each) for each in self.effects)
-        return bool(chooses) or self.placements.region.has_edge
+        return bool(chooses) or self.placements.has_edge
 
     @cached_property
     def shows_water(self) -> bool:
@@ -284,6 +284,7 @@ def plan_pass(
     """
     moments = moments_of(footage.times)
     placements = Placements(footage, recipe, region)
+    _ = placements.has_edge  # kept for the warnings, which may be read after the masks are closed
     parts = () if recipe.effect.name else placements.first.zone
     track = with_wind(track_of(pack, recipe, sound.along(*moments), parts), footage, recipe)
     driving = track.aligned if driver is None else driver.along(*moments)
@@ -311,7 +312,6 @@ def plan_pass(
         painting = plan_ready(recipe, track, cues, driving, placements)
     if is_drawn:
         size = region_size(region.bounds, region.frame_size, recipe.region)
-        _ = region.has_edge  # kept for the warnings, which may be read after the masks are closed
         settings = _settings(cues, recipe)
         shown = fades_along(driving, cues.times, list(cues.effects.values()), recipe)
         fades = {int(cues.frames[row]): float(shown[row]) for row in np.flatnonzero(shown < 1)}

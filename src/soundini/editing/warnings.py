@@ -156,7 +156,7 @@ def unused_options(one: Pass, mask: MaskRequest) -> Iterator[Message]:
             "{option} changes nothing: this effect has no place; these have one: {names}",
             {**place, "names": names},
         )
-    elif one.recipe.effect.place and one.has_region:
+    elif one.recipe.effect.place and all(x.is_given for x in one.placements.shots if x.point):
         yield Message(
             "{option} changes nothing: the effect goes into the chosen region; give one of the two",
             place,
@@ -185,10 +185,10 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
     stands = (
         one.has_place and not one.drawing and "thunderstorm" not in (x.name for x in one.effects)
     )
-    has_edge = mask.has_region or (region.has_edge and not (stands and not one.has_region))
+    has_edge = mask.has_region or (one.placements.has_edge and not (stands and not one.has_region))
     unused = {
         "label": config.label and not has_files,
-        "track": config.track and not (has_files or (region.has_edge and not is_found)),
+        "track": config.track and not (has_files or (one.placements.has_edge and not is_found)),
         "dilate": config.dilate and not has_edge,
         "feather": config.explicit_feather and config.feather and not has_edge,
         "spread": config.spread and (region.chosen or not has_edge),
@@ -199,7 +199,7 @@ def _unused_by_region(one: Pass, mask: MaskRequest) -> Iterator[Message]:
             {"option": Option(f"region.{name}"), "mask": Option("mask")},
         )
     stays = one.drawing and not (region.is_object or any(each.spreads for each in one.effects))
-    if config.spread and stays and region.has_edge and not is_found:
+    if config.spread and stays and one.placements.has_edge and not is_found:
         yield Message(
             "{option} changes little: this effect stays in its region",
             {"option": Option("region.spread")},

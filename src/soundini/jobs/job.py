@@ -35,7 +35,8 @@ from soundini.events import EditEvent, FileDone, MaskMade, StepDone
 from soundini.jobs.cues import stored_cues
 from soundini.jobs.log import LOG, LOSSES, JobLog, last_step
 from soundini.jobs.moved import Moves
-from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles
+from soundini.jobs.plans import with_stored_plan
+from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows_folder
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
@@ -48,7 +49,7 @@ JOB_PATIENCE = 0.5
 """Seconds to wait for a lock. Processes that check whether a job is running hold it briefly."""
 SECONDS_BETWEEN_STATES = 5.0
 _LOCK = "lock"
-_WINDOW_FILES = r"(\d{5,}|(cues|places)-\d+)\.safetensors"
+_WINDOW_FILES = r"(\d{5,}|(cues|places|plan)-\d+)\.safetensors"
 _FILES = "|".join(map(re.escape, (STATE, RECORD, LOG, LOSSES)))
 _MARKS = {
     RECORD: rb'"token": "[0-9a-f]{8}",\s*"created": |"created": "[^"]*",\s*"request": \{\s*"video": ',
@@ -126,7 +127,7 @@ class JobRecord(BaseModel):
         """
         presets = [load_preset(name) for name in preset_names()]
         with_old_recipe = request.model_copy(update={"recipe": self.request.recipe})
-        return with_old_recipe.absolute() == self.request.absolute() and all(
+        return with_old_recipe.is_same(self.request) and all(
             any(value == setting(preset, name) for preset in presets)
             for name, value in differing(request.recipe, self.request.recipe).items()
             if name != "region.explicit_feather"
@@ -403,7 +404,7 @@ class Job:
                     seconds_between_states,
                     lambda sentence: log.report("damaged", what=sentence),
                 )
-                edit = self._with_stored_cues(edit)
+                edit = self.as_stored(edit)
                 with closing(run_edit(edit, files, self.record.token)) as events:
                     for event in events:
                         if isinstance(event, StepDone):
@@ -419,9 +420,11 @@ class Job:
                     self._note_end(log, None if stopped else error)
                 raise
 
-    def _with_stored_cues(self, edit: FileEdit) -> FileEdit:
+    def as_stored(self, edit: FileEdit) -> FileEdit:
+        """Return an edit with the cue sheets and the plans with which the job began. A new job stores them."""
+        folder = make_windows_folder(self.folder)
         passes = (
-            one.cued(stored_cues(one.cues, self.folder / WINDOWS, number))
+            with_stored_plan(one.cued(stored_cues(one.cues, folder, number)), folder, number)
             for number, one in enumerate(edit.passes)
         )
         return replace(edit, passes=tuple(passes))

@@ -18,6 +18,15 @@ WINDOWS = "windows"
 STATE = "state.safetensors"
 
 
+def make_windows_folder(folder: Path) -> Path:
+    if (folder / WINDOWS).is_symlink():
+        raise ConfigError(
+            "{file} is a symbolic link; delete it and resume again", file=folder / WINDOWS
+        )
+    (folder / WINDOWS).mkdir(exist_ok=True)
+    return folder / WINDOWS
+
+
 class WindowFiles:
     """A :class:`soundini.paper.sampling.store.WindowStore` in a folder.
 
@@ -42,11 +51,7 @@ class WindowFiles:
         self._seconds_between_states = seconds_between_states
         self._report = report
         self._last_save = time.monotonic()
-        if (folder / WINDOWS).is_symlink():
-            raise ConfigError(
-                "{file} is a symbolic link; delete it and resume again", file=folder / WINDOWS
-            )
-        (folder / WINDOWS).mkdir(exist_ok=True)
+        make_windows_folder(folder)
 
     def load(self, number: int) -> FinishedWindow | RunningWindow | None:
         if (stored := self._read(self._path(number), number)) is not None:

@@ -4,7 +4,7 @@ With 2, a surface fills its box in the frame. With 3, it has a tile with any pri
 4, hits are not those of the drawn effects. Windows are planned and composited as they were, so that finished ones still fit.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -12,7 +12,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.boxes import MAX_ASPECT, Box
+from soundini.base.boxes import MAX_ASPECT
 from soundini.baselines.filling import TIGHT_ASPECT, Filling
 from soundini.config.recipe import Recipe
 from soundini.drawing.stream import Frame
@@ -85,11 +85,11 @@ def _fills(chain: ChainSampler, looks: Iterable[Look]) -> bool:
     return not (chain.placements.region.is_object or any(map(stands, looks)))
 
 
-def _split(chain: ChainSampler, bounds: Sequence[Box | None]) -> list[Window]:
+def _split(chain: ChainSampler) -> list[Window]:
     if chain.recipe.effect.look > 2 and chain.pack.denoiser.is_latent:
-        return split_windows(chain, bounds)
+        return split_windows(chain)
     aspect = TIGHT_ASPECT if _fills(chain, chain.dynamics.look) else MAX_ASPECT
-    return split_windows(chain, bounds, aspect)
+    return split_windows(chain, aspect)
 
 
 def _plan(chain: ChainSampler) -> list[Keyframe]:
@@ -152,7 +152,7 @@ class _ShownPlate:
         if batch.keyframe.target == "cooling":
             element = _CloudCopies()
             hits = np.flatnonzero(chain.dynamics.is_hit[window.start : window.stop]).tolist()
-        plates = batch.inherited or Cutouts(SpriteCompositor(element), sampled[:1], sampled[:1])
+        plates = batch.inherited or Cutouts(SpriteCompositor(element, 1), sampled[:1], sampled[:1])
         pictures, plates.last = morph_canvas(chain, batch.keyframe, plates.last, sampled, hits)
         return composite_layer(chain, batch, plates.render, pictures), plates
 

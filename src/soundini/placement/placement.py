@@ -35,6 +35,7 @@ from soundini.placement.sites import (
     Site,
     find_pieces,
     measure_cover,
+    measure_headroom,
     point_in_frame,
     point_on_stage,
 )
@@ -54,6 +55,8 @@ MOSTLY = 0.75
 """Fraction of a region from which it lies in a zone, and fraction of the frame from which it is the whole scene."""
 LEAST_BACKDROP = 0.15
 """Fraction of the frame from which a plain region is a backdrop."""
+SMALL_HOLE = 0.2
+"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
 PLANE_ROWS = 90
 """Rows of the masks that a plane is fitted to."""
 HIDDEN = 0.35
@@ -97,6 +100,30 @@ class Placement:
     def spills(self) -> bool:
         """Whether the edit may reach beyond its region, and light what is around it."""
         return bool(self.region.chosen) or self.region.is_object or self.recipe.region.spread
+
+    @property
+    def is_given(self) -> bool:
+        """Whether the user has chosen the region as the place of the edit. Otherwise an effect finds its own."""
+        if self.region.chosen and not self.region.is_object:
+            return False
+        return self.has_edge and not self.only_leaves_out
+
+    @property
+    def has_edge(self) -> bool:
+        """Whether the region is less than the whole frame."""
+        return self._first_mask[0] < 1
+
+    @property
+    def only_leaves_out(self) -> bool:
+        """Whether the region only spares something small, such as a logo or a subtitle."""
+        return not self.recipe.region.spread and self._first_mask[1] > 1 - SMALL_HOLE
+
+    @cached_property
+    def _first_mask(self) -> tuple[float, float]:
+        """The minimum and the mean of the first mask of the shot that is not empty."""
+        rows = range(self.shot.first, self.shot.first + len(self.shot))
+        mask = self.region.masks[next((i for i in rows if self.region.bounds[i]), rows[0])]
+        return float(mask.min()), float(mask.mean())
 
     def samples(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the arguments of a :data:`RegionTest` in a few early frames that have a mask. The survey parses the same ones."""
@@ -192,6 +219,27 @@ class Placement:
             self._layouts[key] = self._survey.lay_out(effects, self._aim(effects))
         return self._layouts[key]
 
+    def restore_layouts(self, effect: Effect, layouts: list[ShotLayout]) -> None:
+        """Take the layouts that a job has stored for an effect, in place of those of a new survey."""
+        self._layouts[(effect,)] = layouts
+
+    def find_headroom(self, effect: Effect) -> float:
+        """Return the factor on the height of an effect's own site at which something opaque leaves the subject in view.
+
+        One factor serves the whole shot, so that nothing shrinks as people move. The user's size applies on top of it.
+        """
+        if self.is_given:
+            return 1.0
+        settings, layouts, factors = effect.read_settings({}), self.lay_out([effect]), []
+        for view in self._survey.shot.views:
+            seen = Seen(view.picture, Mattes(view.shares))
+            scene = self._stage_scene(effect, settings, seen, layouts, view.frame, 0, view.frame)
+            if spot := effect.spot_in(scene):
+                depth = scene.depth_of(spot.row * scene.size[0])
+                figures, in_front = (scene.layers.hiding(row, LIVING) for row in (0, depth))
+                factors.append(measure_headroom(figures, in_front, spot))
+        return float(np.quantile(factors or [1], 0.25))
+
     def find_sites(
         self, effect: Effect, seen: Seen, frame: int, strike: int, onset: int
     ) -> list[Site]:
@@ -202,7 +250,7 @@ class Placement:
         """
         settings = effect.read_settings(self.recipe.effect.settings)
         row = frame - self.footage.frames.start
-        if self.region.is_given(self.recipe.region):
+        if self.is_given:
             size = getattr(settings, "size", 1.0)
             sites = find_pieces(self.region.masks[row], self.occluders)
             return [replace(x, width=size * x.width, height=size * x.height) for x in sites]
@@ -246,12 +294,12 @@ class Placement:
 
     @property
     def _survey(self) -> Survey:
-        return survey_shot(self.shot, self.footage.mattes)
+        return survey_shot(self.footage, self.shot)
 
     def _aim(self, effects: Sequence[Effect]) -> Track:
         """Follow the point at which effects stand: the user's, or one beside what is kept, if that hides their own."""
         survey = self._survey
-        if self.region.is_given(self.recipe.region):
+        if self.is_given:
             return []
         if self.point and any(effect.spot for effect in effects):
             frame, point = self.point
@@ -270,7 +318,7 @@ class Placement:
 
     @property
     def _may_hide(self) -> bool:
-        return self.region.kept is not None and not self.region.is_given(self.recipe.region)
+        return self.region.kept is not None and not self.is_given
 
     def _find_hidden(
         self, effects: Sequence[Effect], layouts: Sequence[ShotLayout]
@@ -407,6 +455,11 @@ class Placements:
         """That of the first shot with a mask."""
         rows = (row for row, box in enumerate(self.region.bounds) if box is not None)
         return self._of_row[next(rows, 0)]
+
+    @cached_property
+    def has_edge(self) -> bool:
+        """Whether the region is less than the whole frame in any shot. This reads a mask of each."""
+        return sum(each.has_edge for each in self.shots) > 0
 
     def layouts(self, effects: Sequence[Effect]) -> Sequence[ShotLayout]:
         """Return the layout of each frame, or none if no effect needs it. A shot is surveyed when a frame of it is needed."""

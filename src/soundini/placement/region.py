@@ -4,18 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
 
 import numpy as np
 
 from soundini.base.boxes import Box
 from soundini.base.indexed import Indexed, Picked
 from soundini.base.resize import shrink
-from soundini.config.recipe import RegionConfig
 from soundini.masks.spool import MaskSpool
-
-SMALL_HOLE = 0.2
-"""Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -45,26 +40,6 @@ class Region:
     @classmethod
     def of_whole_frames(cls, count: int) -> Region:
         return cls([np.ones((2, 2), np.float32)] * count, [Box(0, 0, 2, 2)] * count, (2, 2))
-
-    def only_leaves_out(self, config: RegionConfig) -> bool:
-        """Return whether it only spares something small, such as a logo or a subtitle."""
-        return not config.spread and self._first[1] > 1 - SMALL_HOLE
-
-    def is_given(self, config: RegionConfig) -> bool:
-        """Return whether the user has chosen it as the place of the edit. Otherwise an effect finds its own."""
-        if self.chosen and not self.is_object:
-            return False
-        return self.has_edge and not self.only_leaves_out(config)
-
-    @property
-    def has_edge(self) -> bool:
-        """Whether it is less than the whole frame."""
-        return self._first[0] < 1
-
-    @cached_property
-    def _first(self) -> tuple[float, float]:
-        """The least and the mean of the first mask."""
-        return float(self.masks[0].min()), float(self.masks[0].mean())
 
     @property
     def spools(self) -> list[MaskSpool]:

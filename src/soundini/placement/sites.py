@@ -22,6 +22,11 @@ SMALLEST_PIECE = 0.08
 MOST_SITES = 4
 FILLED = 0.85
 """Share of its piece's height that a site takes."""
+MOST_HIDDEN = 0.25
+"""Share of the people and animals that something opaque may hide."""
+SMALL_FIGURES = 0.01
+"""Area of them that it may hide in any case, as a fraction of the frame. Distant passers-by are no subject."""
+LEAST_HEADROOM = 0.4
 
 
 @dataclass(frozen=True)
@@ -108,3 +113,13 @@ def measure_cover(kept: np.ndarray, spot: Spot) -> np.ndarray:
     high, wide = (max(1, round(0.6 * side * len(kept))) for side in (spot.height, spot.width))
     anchor = wide // 2, high - 1 if spot.is_foot else high // 2
     return cv2.blur(kept, (wide, high), anchor=anchor, borderType=cv2.BORDER_REPLICATE)
+
+
+def measure_headroom(figures: np.ndarray, in_front: np.ndarray, spot: Spot) -> float:
+    """Return the share of a spot's height up to which it hides little of the figures behind it. Mattes are on the stage."""
+    rows, columns = ((np.arange(n) + 0.5) / len(figures) for n in figures.shape)
+    heights = ((spot.row - rows) / max(spot.height, 1e-3))[::-1]
+    behind = (figures - in_front)[::-1, abs(columns - spot.column) < spot.width / 2]
+    hidden = np.cumsum(behind.sum(1) * (heights > 0))
+    allowed = max(MOST_HIDDEN * figures.sum(), SMALL_FIGURES * figures.size)
+    return max(LEAST_HEADROOM, float(heights[hidden > allowed].min(initial=1)))

@@ -18,6 +18,7 @@ from soundini.kit.effect import Effect
 from soundini.kit.ground import FOCAL_LENGTH, UNSEEN_GROUND, vanishing_row, vanishing_shift
 from soundini.kit.layout import Shot, ShotLayout, View
 from soundini.kit.water import HAS_GROUND, HAS_WATER
+from soundini.scene.footage import Footage
 from soundini.scene.matching import agreement, median_move
 from soundini.scene.mattes import MatteSource
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -53,13 +54,13 @@ LOWEST_LOOK = 0.1
 Track = list[tuple[float, float, float]]
 """Row, column and scale of a point on the stage in each frame of a shot."""
 
-_SURVEYS: WeakKeyDictionary[ShotFootage, Survey] = WeakKeyDictionary()
-"""What was found in each shot, for as long as the shot is kept."""
+_SURVEYS: WeakKeyDictionary[Footage, dict[ShotFootage, Survey]] = WeakKeyDictionary()
+"""What was found in the shots of some footage, for as long as that is kept. With other mattes, it is other footage."""
 
 
-def survey_shot(shot: ShotFootage, mattes: MatteSource) -> Survey:
+def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
     """Return the survey of a shot. Nothing is parsed before it is needed, and nothing twice."""
-    return _SURVEYS.setdefault(shot, Survey(shot.level, mattes))
+    return _SURVEYS.setdefault(footage, {}).setdefault(shot, Survey(shot.level, footage.mattes))
 
 
 def pick_views(shot: ShotFootage) -> list[int]:

@@ -318,7 +318,10 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
         window = window.model_copy(update={"frames": theirs.window.frames})
     compute = ours.compute.model_copy(update=chosen)
     mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
-    return ours.model_copy(update={"compute": compute, "window": window, "mattes": mattes})
+    filled = {"compute": compute, "window": window, "mattes": mattes}
+    if not window.chained and min(ours.effect.look, theirs.effect.look) > 1:  # these are alike
+        filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})
+    return ours.model_copy(update=filled)
 
 
 def recipe_of_next_sound(recipe: Recipe) -> Recipe:

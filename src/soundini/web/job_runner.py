@@ -75,6 +75,7 @@ def run_job(
     job, edit = yield from Job.beginning(request, folder / WORK, models.open(request))
     with job, closing(edit):
         edit = with_materials(edit, materials)
+        edit = job.as_stored(edit) if edit.steps else edit  # steps are numbered by the stored plan
         canvases = _composited_windows(edit) if form.is_generated else ()
         yield from _with_source(edit, job.run(edit), folder, canvases)
 

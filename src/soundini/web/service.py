@@ -365,13 +365,19 @@ class EditService(JobResults):
         """Return when the effect of a sound hits in an edit as it is played, and where it stands in frame ``form.at``."""
         if sound >= len(form.each):
             raise ConfigError("this edit has no sound {number}; count them from 0", number=sound)
+        is_generated = form.is_generated
         if (alone := form.each[sound]).generate:  # it will stand where the drawn effect does
             with self._overview(owner, alone) as (overview, pack):
                 if not (name := overview.name_effect(pack)):
                     return Marks()
             form, sound = alone.model_copy(update=_UNDESCRIBED | {"effect": name}), 0
         with self._playing(owner, form, draft=draft) as played, suppress(UnheardError):
-            return self._player.marks(played, sound, with_handle=handle)
+            marks = self._player.marks(played, sound, with_handle=handle)
+            if marks.handle and not played.is_draft:  # fine mattes can choose another site
+                is_needed = is_generated or self._player.wants_fine_mattes(played)
+                if mattes.chosen_mattes(played.request.recipe.mattes, is_needed, []) == "fine":
+                    return self._fine_player.marks(played, sound, with_handle=True)
+            return marks
         return Marks()
 
     @contextmanager

@@ -70,7 +70,7 @@ def add_bolt(at: PlateFrame, frame: Frame, plate: np.ndarray) -> Frame:
     column = float(room.searchsorted(room[-1] * draws.rng.uniform(0.2, 0.8))) / scene.size[0]
     top, foot, seen = box[0].start / scene.size[0], box[0].stop / scene.size[0], scene.matte
     placement = at.placement
-    if not placement.region.is_given(placement.recipe.region):
+    if not placement.is_given:
         site, *_ = at.find_sites(thunderstorm)
         column = at.spot_of(site).column
         if placement.point:

@@ -32,9 +32,13 @@ class SampledFlames:
         """Move each fire to the site that is nearest to it. A site without one kindles, and a fire without one fades."""
         size = at.level**GROWTH
         if sites := at.find_sites(fire):
+            # Sampled flames are opaque up to their tips, where drawn ones thin out.
+            sprites.headroom = scale = sprites.headroom or at.placement.find_headroom(fire)
+            own, *others = sites
+            own = replace(own, height=scale * own.height, width=scale**0.5 * own.width)
             unmatched, sprites.active = sprites.active, []
             first_size = 0.0 if unmatched else size
-            for site in sites:
+            for site in (own, *others):
                 nearest = min(unmatched, key=lambda each: each.distance(at, site), default=None)
                 if nearest and nearest.distance(at, site) <= ELSEWHERE:
                     unmatched.remove(nearest)

@@ -52,12 +52,14 @@ class Sprites:
     Args:
         active: the largest fire, or the newest cloud, first.
         count: of all that were spawned so far.
+        headroom: see :meth:`~soundini.placement.placement.Placement.find_headroom`; None until it is measured.
     """
 
     frame: int = 0
     active: list[Sprite] = field(default_factory=list)
     fading: list[Sprite] = field(default_factory=list)
     count: int = 0
+    headroom: float | None = None
 
     def carry(self, at: PlateFrame) -> Sprites:
         """Return the state in the next frame: older, moved with the ground, and without what has faded."""
@@ -65,13 +67,15 @@ class Sprites:
 
         def older(each: Sprite, fade: float) -> Sprite:
             site = each.site
-            if at.placement.spills:  # otherwise it has to stay in its mask, wherever that goes
+            # What does not spill has to stay in its mask, wherever that goes.
+            if at.placement.spills and self.frame in at.placement.frames:
                 site = at.placement.carry(site, self.frame, at.number)
             return replace(each, site=site, age=each.age + seconds, opacity=each.opacity - fade)
 
         fade = seconds / OUTLASTS
         fading = [older(each, fade) for each in self.fading if each.opacity > fade]
-        return Sprites(at.number, [older(each, 0) for each in self.active], fading, self.count)
+        active = [older(each, 0) for each in self.active]
+        return replace(self, frame=at.number, active=active, fading=fading)
 
     def spawn(self, site: Site, age: float, size: float) -> None:
         self.active.append(Sprite(site, age, size, number=self.count))
@@ -116,9 +120,9 @@ _STATES = TypeAdapter(list[Sprites])
 class SpriteCompositor:
     """Composites the sprites of one element into successive frames. Each frame is tracked once."""
 
-    def __init__(self, element: Element) -> None:
+    def __init__(self, element: Element, headroom: float | None = None) -> None:
         self._element = element
-        self._latest = Sprites()
+        self._latest = Sprites(headroom=headroom)
         self._ahead: dict[int, Sprites] = {}
         self._pictures: dict[int, np.ndarray] = {}
 

@@ -54,7 +54,7 @@ class Planner:
     """
 
     needs: Callable[[ModelPack, Recipe, bool], frozenset[str]]
-    split: Callable[[ChainSampler, Sequence[Box | None]], list[Window]]
+    split: Callable[[ChainSampler], list[Window]]
     plan: Callable[[ChainSampler], list[Keyframe]]
     renderers: Mapping[str, Callable[[ChainSampler, WindowFrames], Renderer]]
     uses_grid: bool = True
@@ -71,7 +71,6 @@ class ChainSampler(Sampler):
         steady: the target of each frame, whatever its loudness, ``[T, D]``.
         main_class: the class of sound that is shown most; empty if words say what to show.
         needs: those of :attr:`~soundini.Prior.needs` that this edit meets.
-        bounds: of the mask in each frame, once it is planned.
     """
 
     planner: Planner
@@ -82,10 +81,9 @@ class ChainSampler(Sampler):
     palette: Palette
     needs: frozenset[str]
     placements: Placements
-    bounds: Sequence[Box | None] = ()
 
-    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
-        return self.planner.split(self, bounds)
+    def split(self) -> list[Window]:
+        return self.planner.split(self)
 
     def make_plan(self) -> list[Keyframe]:
         return self.planner.plan(self)
@@ -141,9 +139,6 @@ class ChainSampler(Sampler):
         has_bolts = "thunderstorm" in self.dynamics.category
         return has_bolts or "frame" in self.kinds or "explosion" in self.kinds
 
-    def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
-        return replace(super().planned(recipe, bounds), bounds=bounds)
-
     def picked(self, frames: list[int]) -> Self:
         return replace(
             super().picked(frames),
@@ -151,7 +146,6 @@ class ChainSampler(Sampler):
             dynamics=self.dynamics[frames],
             steady=self.steady[frames],
             palette=self.palette[frames],
-            bounds=[self.bounds[i] for i in frames],
         )
 
     def at_full_strength(self) -> Self:

@@ -7,6 +7,7 @@ loudness of every frame, let it lick, light the scene by it, and put it behind n
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import count
 
 import cv2
 import numpy as np
@@ -48,6 +49,8 @@ CLOUD_RISE = 0.1
 """Upward speed of the texture within flames, and within a cloud, in crop heights a second."""
 MOST_RISE = 0.25
 """Farthest that it moves between two keyframes, in crop heights."""
+_STAND_IN = Sprite(Site(0.3, 0.9, 0.3, 0.5, 0.9), age=0, size=1)
+"""Is sampled if a keyframe has no site, because the frames after it may have one."""
 
 
 class FireRenderer:
@@ -135,17 +138,16 @@ class _SiteCrop:
     ) -> None:
         self._chain, self._batch, cutouts = chain, batch, batch.inherited
         self._is_first = isinstance(cutouts, Tensor)
+        stored = batch.stored.track if isinstance(batch.stored, FinishedWindow) else None
         if self._is_first:
-            cutouts = Cutouts(SpriteCompositor(element), cutouts, cutouts)
+            # Releases up to 0.15 stored no track, and sampled every fire at its full height.
+            headroom = 1.0 if stored == () else None
+            cutouts = Cutouts(SpriteCompositor(element, headroom), cutouts, cutouts)
         self._cutouts: Cutouts = cutouts
         self.is_sudden = self._is_first or is_hit
-        backdrops = [
-            chain.backdrop(f, row) for row, f in enumerate(batch.frames, batch.window.start)
-        ]
-        stored = batch.stored.track if isinstance(batch.stored, FinishedWindow) else ()
-        self._track = cutouts.compositor.track(
-            [at for at in backdrops[batch.shared :] if at.held], stored
-        )
+        backdrops = list(map(chain.backdrop, batch.frames, count(batch.window.start)))
+        shown = [at for at in backdrops[batch.shared :] if at.held]
+        self._track = cutouts.compositor.track(shown, stored or ())
         if not batch.keyframe.rows:
             return
         at = backdrops[batch.keyframe.rows[0] - batch.window.start]
@@ -160,10 +162,7 @@ class _SiteCrop:
     def _crop(self, at: PlateFrame, element: Element, plate: np.ndarray) -> tuple[Tensor, Tensor]:
         """Return the frame around the main sprite at the model's size, and its draft."""
         chain, picture = self._chain, at.stage.inside(at.frame.source)
-        # A fire that has no site in this frame may get one before the next keyframe.
-        sprite = self._cutouts.compositor.main_sprite(at) or Sprite(
-            Site(0.3, 0.9, 0.3, 0.5, 0.9), 0, 1
-        )
+        sprite = self._cutouts.compositor.main_sprite(at) or _STAND_IN
         sprite = Sprite(sprite.site, max(sprite.age, YOUNGEST), max(sprite.size, SMALLEST))
         extent = element.extent(at, sprite)
         height, width = (max(1, round(len(picture) * x)) for x in (extent.height, extent.width))
@@ -223,15 +222,15 @@ class _SiteCrop:
         self, finished: FinishedWindow, key: Callable[[Tensor, Tensor, Tensor], Tensor]
     ) -> tuple[list[Frame], Cutouts]:
         """Key out the keyframe by ``key(picture, source, draft)``, morph the last one into it, and render the frames."""
-        cutouts, count = self._cutouts, len(self._batch.frames)
-        pictures = [cutouts.last] * count
+        cutouts, length = self._cutouts, len(self._batch.frames)
+        pictures = [cutouts.last] * length
         if self._batch.keyframe.rows:
             draft = self.draft
             sampled = resized(torch.from_numpy(finished.result).to(draft), _size_of(draft))
             if self._chain.terms:  # a user's loss may ask for another hue
                 draft[:, :3] = draft[:, 3:] * (sampled + 1) / 2
             cutout = key(sampled, self._source, draft)
-            layers = [cutout] * count if self._is_first else self._morph(cutout)
+            layers = [cutout] * length if self._is_first else self._morph(cutout)
             pictures = [2 * each[:, :4] - 1 for each in layers]
         cutouts.last = pictures[-1]
         return composite_layer(self._chain, self._batch, cutouts.render, pictures), cutouts

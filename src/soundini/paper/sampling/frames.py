@@ -49,10 +49,10 @@ class _Sampled(Frame):
 class FrameSampler(Sampler):
     """Samples all frames of a window, or only its keyframes. The last frame before a window anchors it through L_flow."""
 
-    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
-        spans = by_stride(len(bounds), self.recipe.window)
+    def split(self) -> list[Window]:
+        spans = by_stride(len(self.bounds), self.recipe.window)
         stride = self.pack.denoiser.stride
-        return plan_windows(spans, bounds, self.frame_size, self.recipe.region, stride)
+        return plan_windows(spans, self.bounds, self.frame_size, self.recipe.region, stride)
 
     def make_plan(self) -> list[Keyframe]:
         return [self._plan_window(window) for window in self.windows]

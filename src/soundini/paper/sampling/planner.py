@@ -5,12 +5,11 @@ returns the plan. Nothing here reads a picture or runs a network.
 """
 
 import math
-from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
 
-from soundini.base.boxes import MAX_ASPECT, Box
+from soundini.base.boxes import MAX_ASPECT
 from soundini.base.resize import shrink
 from soundini.base.seeds import stable_seed
 from soundini.config.recipe import Recipe
@@ -83,9 +82,7 @@ def choose_kind(
     return "tile" if "tile" in needs and not (overlaid or stands(look)) else "frame"
 
 
-def split_windows(
-    chain: ChainSampler, bounds: Sequence[Box | None], aspect: float | None = None
-) -> list[Window]:
+def split_windows(chain: ChainSampler, aspect: float | None = None) -> list[Window]:
     """Put a keyframe at both ends of each shot, at its hits, and evenly between, at most ``window.stride`` frames apart.
 
     Tiles and fires get none at hits, because the compositor makes them follow the loudness.
@@ -101,10 +98,10 @@ def split_windows(
     else:
         is_hit = chain.dynamics.is_hit & np.isin(chain.kinds, ("frame", "explosion"))
         spans = at_hits(shots, np.flatnonzero(is_hit).tolist(), config)
-    spans = with_passages(spans, chain.dynamics.level * [box is not None for box in bounds])
+    spans = with_passages(spans, chain.dynamics.level * [box is not None for box in chain.bounds])
     return plan_windows(
         one_by_one(spans) if chain.is_warm else spans,
-        bounds,
+        chain.bounds,
         chain.frame_size,
         chain.recipe.region.replace(spread=False),
         prior.stride,

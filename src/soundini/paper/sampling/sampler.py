@@ -85,6 +85,7 @@ class Sampler(ABC):
         recipe: the settings, with the changes that its method makes.
         embeds: target of each frame, ``[T, D]``.
         frame_size: height and width of the frames.
+        bounds: of the mask in each frame, once it is planned.
         stored_plan: the plan with which a job began. It takes the place of a new one.
         terms: guidance terms in addition to the recipe's.
         phrases: for a prior that reads text, the share of each phrase in a frame, by its index in the video.
@@ -96,6 +97,7 @@ class Sampler(ABC):
     embeds: Tensor
     frame_size: tuple[int, int]
     windows: Sequence[Window] = ()
+    bounds: Sequence[Box | None] = ()
     stored_plan: Sequence[Keyframe] = ()
     terms: tuple[OwnTerm, ...] = ()
     phrases: Mapping[int, Mapping[str, float]] = field(default_factory=dict)
@@ -125,8 +127,8 @@ class Sampler(ABC):
         return False
 
     @abstractmethod
-    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
-        """Split the frames into windows, given what the mask covers in each."""
+    def split(self) -> list[Window]:
+        """Split the frames into windows."""
 
     @abstractmethod
     def make_plan(self) -> list[Keyframe]:
@@ -150,8 +152,8 @@ class Sampler(ABC):
 
     def planned(self, recipe: Recipe, bounds: Sequence[Box | None]) -> Self:
         """Return the same sampling with other settings, and windows for them."""
-        chosen = replace(self, recipe=applied(recipe))
-        return replace(chosen, windows=chosen.split(bounds))
+        chosen = replace(self, recipe=applied(recipe), bounds=bounds)
+        return replace(chosen, windows=chosen.split())
 
     def picked(self, frames: list[int]) -> Self:
         """Return the sampling of some frames, each by itself, in the box that it has in the whole."""
@@ -165,6 +167,7 @@ class Sampler(ABC):
             recipe=self.recipe.replace(**SINGLE_FRAMES),
             cues=self.cues[frames],
             embeds=self.embeds[frames],
+            bounds=[self.bounds[i] for i in frames],
             windows=[Window(i, i, i + 1, box, size) for i, box in enumerate(boxes)],
         )
 

@@ -1,6 +1,6 @@
 """Sample a flat texture once for each kind of sound, before the frames that show it are painted."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Self
@@ -9,7 +9,6 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from soundini.base.boxes import Box
 from soundini.config.recipe import Recipe
 from soundini.cues.sheet import Cues
 from soundini.drawing.stream import Frame
@@ -52,10 +51,11 @@ class TextureSampler(Sampler):
     wanted: Mapping[str, tuple[Tensor, Finish]]
     materials: dict[str, Material]
 
-    def split(self, bounds: Sequence[Box | None]) -> list[Window]:
+    def split(self) -> list[Window]:
         spans = within_shots(self.cues.shot_borders, self.recipe.window)
         whole_frame = self.recipe.region.replace(spread=True)
-        return plan_windows(spans, bounds, self.frame_size, whole_frame, self.pack.denoiser.stride)
+        stride = self.pack.denoiser.stride
+        return plan_windows(spans, self.bounds, self.frame_size, whole_frame, stride)
 
     def picked(self, frames: list[int]) -> Self:
         return replace(super().picked(frames), course=self.course[frames])

@@ -1,0 +1,141 @@
+"""The plan of a chain: what it lists, who makes it, and that a job keeps it."""
+
+import re
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import media_factory as make
+import soundini.paper
+from lawn import parse_by_colour, view
+from paper_factory import paint_instead_of_sampling
+from soundini import Recipe, load_preset
+from soundini.base.generators import finish
+from soundini.base.sealed import read_sealed, write_sealed
+from soundini.config.presets import recipe_from
+from soundini.editing.files import prepare_edit, run_edit
+from soundini.events import FrameDone
+from soundini.jobs.job import Job
+from soundini.paper.sampling.planner import PLANNER
+from soundini.placement.placement import Placement
+from soundini.placement.survey import Survey
+from soundini.request.edit import EditRequest
+from soundini.scene.parser import SceneParser
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("clip_home")]
+PRESET = load_preset("paper-small")
+
+
+@pytest.fixture(autouse=True)
+def pictures_are_parsed_once(monkeypatch):
+    monkeypatch.setattr(SceneParser, "parse_resized", parse_by_colour)
+
+
+@pytest.fixture
+def asked(monkeypatch):
+    return paint_instead_of_sampling(monkeypatch)
+
+
+@pytest.fixture
+def fire(pack, tmp_path, asked):
+    def prepare(count, recipe=PRESET, stride=3):
+        settings = {"sound__heard_as": "fire", "sound__envelope": "off", "region__size": 32}
+        request = EditRequest(
+            video=make.write_video(tmp_path / "in.mp4", [view()] * count, fps=25),
+            sound=str(make.write_sound(tmp_path / "in.wav", make.tone(2, 900))),
+            output=tmp_path / "out.mp4",
+            models="paper-small",
+            recipe=recipe.replace(window__stride=stride, **settings),
+        )
+        return prepare_edit(request, pack)
+
+    return prepare
+
+
+def frames_of(events):
+    return [event.rgb for event in events if isinstance(event, FrameDone)]
+
+
+@pytest.fixture
+def stop(fire, pack, tmp_path, asked):
+    """Stop a job before its last keyframe. Return the frames of the whole edit, and what resumes the job."""
+
+    def resume():
+        asked.clear()
+        with Job.open(tmp_path / "job") as job:
+            frames = frames_of(job.run(finish(job.preparing(pack=pack))))
+        assert [inputs.indices for inputs in asked] == [(6,)]
+        return frames
+
+    def stop():
+        whole, edit = frames_of(run_edit(fire(7))), fire(7)
+        with Job.create(edit, tmp_path / "job") as job, closing(job.run(edit)) as events:
+            next(event for event in events if isinstance(event, FrameDone) and event.index == 3)
+        return whole, resume
+
+    return stop
+
+
+def test_a_fire_of_40_frames_has_the_plan_that_the_page_shows(fire):
+    page = Path(soundini.paper.__file__).with_name("README.md").read_text("utf-8")
+    with closing(fire(40, stride=10)) as edit:
+        plan = edit.passes[0].sampler.plan
+    listed = [(each.kind, *map(str, each.rows), str(each.predecessor).lower()) for each in plan]
+    assert listed == re.findall(r"\| \d \| `(\w+)` \| (\d+) \| (\w+) \|", page)
+
+
+@pytest.mark.parametrize(
+    "recipe",
+    [
+        load_preset("paper").replace(window__chained=True, guidance__perceptual="none"),
+        recipe_from({"window": {"chained": True}}),
+        Recipe().replace(effect__look=2).replace(window__chained=True),
+    ],
+    ids=["preset", "file", "older recipe"],
+)
+def test_a_new_chain_gets_todays_planner(fire, recipe):
+    with closing(fire(1, recipe)) as edit:
+        assert edit.passes[0].sampler.planner is PLANNER
+
+
+@pytest.mark.parametrize(
+    ("look", "chained", "is_same"), [(2, False, True), (1, False, False), (2, True, False)]
+)
+def test_an_older_look_is_the_same_edit_only_where_it_changes_nothing(look, chained, is_same):
+    recipe = Recipe().replace(window__chained=chained)
+    request = EditRequest(video=Path("a.mp4"), sound="a.wav", output=Path("b.mp4"), recipe=recipe)
+    assert request.is_same(request.with_recipes([recipe.replace(effect__look=look)])) == is_same
+
+
+def test_a_job_keeps_its_plan_and_its_site_through_an_update(stop, monkeypatch):
+    whole, resume = stop()
+    lay_out, find_sites, tracked = Survey.lay_out, Placement.find_sites, []
+
+    def elsewhere(*shot):
+        site = {"row": 0.6, "left": 0.0, "right": 0.2, "height": 0.3}
+        return [
+            replace(x, sites={"fire": {"vehicle": None, "ground": [site]}}) for x in lay_out(*shot)
+        ]
+
+    monkeypatch.setattr(Survey, "lay_out", elsewhere)
+    monkeypatch.setattr(Placement, "find_sites", lambda *x: tracked.append(x[3]) or find_sites(*x))
+    monkeypatch.setattr("soundini.paper.sampling.planner.at_hits", lambda *_: [(0, 7, [0, 6])])
+    np.testing.assert_array_equal(resume(), whole)
+    assert tracked == [4, 5, 6]
+
+
+def test_a_job_without_a_plan_and_tracks_keeps_its_windows_and_its_height(
+    stop, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(Placement, "find_headroom", lambda *_: 1.0)
+    whole, resume = stop()
+    (tmp_path / "job/windows/plan-0.safetensors").write_bytes(b"damaged")
+    for path in tmp_path.glob("job/windows/0*"):
+        arrays, facts = read_sealed(path)
+        del facts["track"]
+        write_sealed(path, arrays, facts)
+    monkeypatch.setattr(Placement, "find_headroom", lambda *_: 0.5)
+    np.testing.assert_array_equal(resume(), whole)

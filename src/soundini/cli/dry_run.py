@@ -139,7 +139,7 @@ def _print_pass(one: Pass, *, boxes: bool) -> None:
         print(f"drawn        {names} in {one.edited_frames} frames, at {width}x{height}")
     if one.painting is not None:
         how = "by the shader" if one.painting.is_shaded else "as tiles"
-        print(f"painted      {one.look} in {one.edited_frames} frames, {how}")
+        print(f"painted      {one.label} in {one.edited_frames} frames, {how}")
     if (sampler := one.sampler) is None:
         return
     frames = one.cues.frames

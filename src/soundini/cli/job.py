@@ -317,10 +317,10 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     if track.described:
         ends += f"; the text describes {track.described}, so that is drawn"
     if one.is_ready_material:
-        ends += f'; it shows the ready material "{one.look}"'
-    elif look := one.look:
-        row = track.table.get(look)
-        ends += f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {look}"
+        ends += f'; it shows the ready material "{one.label}"'
+    elif label := one.label:
+        row = track.table.get(label)
+        ends += f'; it shows "{row.phrases[0]}"' if row else f"; the kind of material is {label}"
     stands = one.has_place and not one.has_region and any(each.spreads for each in one.effects)
     if (region := one.region.chosen) and not stands:
         ends += f"; the region that suits it is {region} (choose another with --region)"

@@ -184,13 +184,13 @@ class FileEdit:
         return run_passes(self.passes, frames, store)
 
     def cut(self, chosen: Sequence[int], *, neighbours: bool = True) -> FileEdit:
-        """Return the edit of a few of the frames, see :meth:`Pass.picked`. Both share their masks: closing one closes both."""
+        """Return the edit of a few of the frames, see :meth:`Pass.select`. Both share their masks: closing one closes both."""
         picked = list(chosen)
         began = self.times[picked[0]]
         edges = [*(self.times[i] for i in picked), self.times[picked[-1] + 1]]
         return replace(
             self,
-            passes=tuple(one.picked(picked, neighbours=neighbours) for one in self.passes),
+            passes=tuple(one.select(picked, neighbours=neighbours) for one in self.passes),
             times=tuple(time - began for time in edges),
             began=self.began + began,
         )

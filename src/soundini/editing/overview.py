@@ -142,6 +142,6 @@ class Overview:
         The result can only count windows and evaluations. It cannot run.
         """
         areas = [box.width * box.height if box else 0 for box in excerpt.region.bounds]
-        held = excerpt.picked([int(np.argmax(areas))] * len(self.frames))
+        held = excerpt.select([int(np.argmax(areas))] * len(self.frames))
         strength = scaled_strength(strength, excerpt.recipe)
         return held.cued(replace(held.cues, frames=np.array(self.frames), strength=strength))

@@ -106,7 +106,7 @@ class Pass:
         return any("ground" in effect.needs for effect in self.cues.effects.values())
 
     @property
-    def look(self) -> str:
+    def label(self) -> str:
         """The material or the kind of sound that is shown, if that has a name."""
         return self.painting.name if self.painting else self.sampler.label if self.sampler else ""
 
@@ -241,7 +241,7 @@ class Pass:
         sampler = self.sampler and self.sampler.planned(recipe, self.region.bounds)
         return replace(self, recipe=recipe, sampler=sampler)
 
-    def picked(self, frames: list[int], *, neighbours: bool = True) -> Pass:
+    def select(self, frames: list[int], *, neighbours: bool = True) -> Pass:
         """Return the pass over some of the frames, with the same sound and effect at each.
 
         Args:
@@ -250,15 +250,15 @@ class Pass:
         """
         cues = self.cues[frames]
         span = np.array([cues.times[0], cues.times[-1] + cues.durations[-1]]) - self.cues.times[0]
-        region = self.region.picked(frames)
-        sampler = self.sampler.picked(frames) if self.sampler and any(region.bounds) else None
+        region = self.region.select(frames)
+        sampler = self.sampler.select(frames) if self.sampler and any(region.bounds) else None
         few = replace(
             self,
-            track=self.track.picked(frames, tuple(span.tolist())),
+            track=self.track.select(frames, tuple(span.tolist())),
             cues=cues,
             region=region,
             sampler=sampler,
-            painting=self.painting and self.painting.picked(frames, neighbours=neighbours),
+            painting=self.painting and self.painting.select(frames, neighbours=neighbours),
         )
         return few.planned(self.recipe) if neighbours else few
 

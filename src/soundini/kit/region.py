@@ -19,7 +19,7 @@ ENOUGH_GROUND = (0.1, 0.25)  # fraction of a mask between which the rest of it b
 
 
 def with_ground(layers: Layers, mask: np.ndarray) -> Layers:
-    """Take all for ground that a mask on the ground covers, except bystanders. The parser takes a car's shadow for the car."""
+    """Relabel the pixels of a mask on the ground as ground, except occluders. The parser takes a car's shadow for the car."""
     inside = shrink(mask, layers.shares.shape[:0:-1])
     is_level = np.isin(PARTS, ("ground", "water"))
     level = float((layers.shares[is_level] * inside).sum() / (inside.sum() + 1e-3))

@@ -243,12 +243,12 @@ def _dry_parts_of_animals(scene: Scene) -> Iterator[np.ndarray]:
             yield find_dry_part(alpha)
 
 
-def pour(scene: Scene, picture: np.ndarray, look: np.ndarray, cover: np.ndarray) -> None:
-    """Composite water over the lowest rows of a picture in place. Its colours, ``look``, are enlarged to its alpha, ``cover``."""
+def pour(scene: Scene, picture: np.ndarray, colors: np.ndarray, cover: np.ndarray) -> None:
+    """Composite water over the lowest rows of a picture in place. Its colours are enlarged to its alpha, ``cover``."""
     decontaminate(picture, scene.layers.front[-len(cover) :], cover)
-    look = cv2.resize(look, cover.shape[::-1])
+    colors = cv2.resize(colors, cover.shape[::-1])
     for box in patches(cover, 0):
-        picture[box] = blend(picture[box], look[box], cover[box])
+        picture[box] = blend(picture[box], colors[box], cover[box])
 
 
 def daylight(scene: Scene) -> np.ndarray:

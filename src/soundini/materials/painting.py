@@ -60,7 +60,7 @@ class Painting:
         """Whether the region is a thing where it is first seen."""
         return self._shades(self.placements.first)
 
-    def picked(self, frames: list[int], *, neighbours: bool) -> Painting:
+    def select(self, frames: list[int], *, neighbours: bool) -> Painting:
         return replace(self, course=self.course[frames], is_continuous=neighbours)
 
     def needs_mattes(self, cues: Cues, is_masked: np.ndarray) -> np.ndarray:

@@ -46,7 +46,7 @@ class Region:
         mattes = self.masks, self.kept, self.added
         return [each for each in mattes if isinstance(each, MaskSpool)]
 
-    def picked(self, frames: list[int]) -> Region:
+    def select(self, frames: list[int]) -> Region:
         kept = None if self.kept is None else Picked(self.kept, frames)
         added = None if self.added is None else Picked(self.added, frames)
         bounds = [self.bounds[row] for row in frames]

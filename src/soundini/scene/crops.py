@@ -135,7 +135,7 @@ def paste_logits(
     logits: Sequence[np.ndarray],
     carried: Sequence[np.ndarray],
 ) -> np.ndarray:
-    """Put the logits of some crops into a front.
+    """Paste the logits of some crops into a foreground matte.
 
     Args:
         carried: the fronts that the flow brings from other frames. Near them, a figure that has collapsed is lifted.

@@ -127,7 +127,7 @@ class SoundTrack:
             shown=self.shown[frames],
         )
 
-    def picked(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
+    def select(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
         """Return the track of some frames, which last from one second of the track to another."""
         sound = self.sound
         if sound is not None:

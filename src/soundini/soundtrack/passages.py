@@ -57,7 +57,9 @@ class Passage:
         if self.effect == SAMPLED and track.summary.get(self.name, 0) < UNSURE_CLASS:
             return False
         is_named = self.effect == SAMPLED and self.name in track.named
-        return is_named or track.mean_heard.get(_unsnowed(self.effect, track.summary), 0) >= UNSURE
+        return (
+            is_named or track.mean_heard.get(_base_class(self.effect, track.summary), 0) >= UNSURE
+        )
 
     @property
     def is_sure(self) -> bool:
@@ -71,7 +73,7 @@ class Passage:
     def guesses(self) -> dict[str, float]:
         """The probability of what it is taken for, and then those of the other kinds, the likeliest first."""
         shares = self.track.summary
-        name = _unsnowed(self.name, shares)
+        name = _base_class(self.name, shares)
         return {name: shares.get(name, 0)} | shares
 
     @property
@@ -90,7 +92,7 @@ class Passage:
         return self.effect == SAMPLED and is_there and self.is_clear
 
 
-def _unsnowed(name: str, heard: Mapping[str, float]) -> str:
+def _base_class(name: str, heard: Mapping[str, float]) -> str:
     """Return the effect that was heard, which is the plain one for a snowy form."""
     forms = (plain for plain, snowy in snowy_forms().items() if snowy == name and heard.get(plain))
     return next(forms, name)

@@ -11,7 +11,7 @@ import numpy as np
 from soundini.base.boxes import Box, bounds
 from soundini.masks.objects import Mark
 
-Look = Callable[[str], tuple[np.ndarray, np.ndarray]]
+Segmenter = Callable[[str], tuple[np.ndarray, np.ndarray]]
 """Returns the frame of some marks, ``uint8 [H, W, 3]``, and what they name in it, ``bool [H, W]``."""
 
 _WHOLE = 0.9
@@ -23,33 +23,33 @@ _REACH = 0.02
 """Distance by which a click may miss its object, as a share of the frame's longer side."""
 
 
-def mark_for(click: Mark, first: Mark | None, look: Look) -> str | None:
+def mark_for(click: Mark, first: Mark | None, segment: Segmenter) -> str | None:
     """Return a mark whose outline is at a click, or None if there is none.
 
     Args:
         first: the mark that named the object, if the click corrects it in another frame. The answer is then a box, because a
             point would add to what is followed.
     """
-    picture, mask = look(click.text)
+    picture, mask = segment(click.text)
     if click.width:
         return click.text if mask.any() else None
     piece = _piece_at(click, mask)
     if first is None and piece.sum() > _WHOLE * mask.sum():
         return click.text
     if first is not None:
-        before, known = look(first.text)
+        before, known = segment(first.text)
         colours = _colours(before, known)
         to_beat = max(_ALIKE, float(colours @ _colours(picture, piece)) + _CLEARLY)
         if to_beat < 1 and (size := bounds(known)):
             x, y = _pixel(click, mask)
             around = Box(x - size.width // 2, y - size.height // 2, size.width, size.height)
-            other = _piece_at(click, look(f"{_written(around, click, mask)};{click.text}")[1])
+            other = _piece_at(click, segment(f"{_written(around, click, mask)};{click.text}")[1])
             if colours @ _colours(picture, other) > to_beat:
                 piece = other
     if (box := bounds(piece)) is None:
         return None
     mark = _written(box, click, mask)
-    return mark if _piece_at(click, look(mark)[1]).any() else None
+    return mark if _piece_at(click, segment(mark)[1]).any() else None
 
 
 def _pixel(click: Mark, mask: np.ndarray) -> tuple[int, int]:

@@ -44,7 +44,7 @@ def edit_request(
         if form.is_described and alone.description is None:
             recipe = recipe.replace(method="drawn")
         mask = _mask_request(alone, recipe, files, folder)
-        mask = mask.model_copy(update=_repairs(alone, files))
+        mask = mask.model_copy(update=_mask_corrections(alone, files))
         effects.append(AddedSound(sound=sound, mask=mask, recipe=recipe))
     first, *others = effects
     request = EditRequest(
@@ -135,7 +135,9 @@ def _mask_request(
     return MaskRequest(paths=tuple(f"{frame}={painted[frame]}" for frame in sorted(painted)))
 
 
-def _repairs(form: EditForm, files: Mapping[str, StoredFile]) -> dict[str, tuple[str, ...]]:
+def _mask_corrections(
+    form: EditForm, files: Mapping[str, StoredFile]
+) -> dict[str, tuple[str, ...]]:
     def written(item: str | PaintedMask) -> str:
         return item if isinstance(item, str) else f"{item.frame}={files[item.file].path}"
 

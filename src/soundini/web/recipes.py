@@ -111,7 +111,7 @@ def _form_of(path: Path, uploads: Uploads, owner: str, models: str, prior: str) 
     sound = str(settings.get("sound", ""))
     sound = sound if sound == SELF else find("sound", sound)
     mask, mask_complete = _mask_fields(settings, find, uploads, owner, video)
-    repairs, repairs_complete = _repairs(settings.get("mask", {}), find)
+    repairs, repairs_complete = _mask_corrections(settings.get("mask", {}), find)
     values = {field: attrgetter(setting)(recipe) for field, setting in FIELD_SETTINGS.items()}
     if "method" not in others:
         values["method"] = "auto"
@@ -172,7 +172,7 @@ def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, 
     masks = [_painted(text, find) for text in effect.mask.paths]
     sound = SELF if effect.sound == SELF else find("sound", effect.sound)
     drawn = effect.mask.model_dump(exclude_defaults=True).keys() & {*_SHAPES, "whole_frame"}
-    repairs, is_complete = _repairs(dict(effect.mask), find)
+    repairs, is_complete = _mask_corrections(dict(effect.mask), find)
     others = [name for name in own if not name.startswith(("sound.", _OF_EFFECT))]
     is_found = is_complete and all(masks) and (sound or not effect.sound)
     if not is_found or drawn or others or effect.driven_by:
@@ -188,7 +188,7 @@ def _further_sound(effect: AddedSound, first: Recipe, find: _Find) -> dict[str, 
     }
 
 
-def _repairs(mask: Mapping[str, Any], find: _Find) -> tuple[dict[str, list[Any]], bool]:
+def _mask_corrections(mask: Mapping[str, Any], find: _Find) -> tuple[dict[str, list[Any]], bool]:
     """Return the fields ``add`` and ``keep`` of a form, and whether all of their masks were found."""
     found = {
         name: [_painted(text, find) if is_mask_file(text) else text for text in mask.get(name, ())]

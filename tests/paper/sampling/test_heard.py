@@ -55,7 +55,7 @@ def test_the_target_has_nothing_of_a_second_guess(planned):
 )
 def test_a_material_is_what_the_sound_is_said_to_be(planned, models, said, look):
     one, warnings = planned(models, sound__heard_as=said)
-    assert one.look == look
+    assert one.label == look
     assert "not clear" not in warnings
 
 

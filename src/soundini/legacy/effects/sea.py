@@ -49,16 +49,16 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     light = water.daylight(scene)
     color = scene.settings.color
     deep = light * recolor(DEEP, WATER, color, glows=False)
-    still = bay(scene, basin, FLOOD, SHORE)
+    rest_depth = bay(scene, basin, FLOOD, SHORE)
     if basin.own:
         own = blur(scene.coarse(scene.picture), 1)
         deep = cv2.resize(
-            lerp(deep, own, 0.75 if color == WATER else 0.25), (still.shape[1], height)
+            lerp(deep, own, 0.75 if color == WATER else 0.25), (rest_depth.shape[1], height)
         )[first:]
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
-    depth, *fields = _roll(scene, basin, still, plane, tile)
-    lift = depth - still if basin.own or basin.in_front else np.maximum(depth, 0)
+    depth, *fields = _roll(scene, basin, rest_depth, plane, tile)
+    lift = depth - rest_depth if basin.own or basin.in_front else np.maximum(depth, 0)
     rows = np.arange(len(lift), dtype=np.float32)[:, None]
     seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
     fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
@@ -76,12 +76,12 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
 
 
 def _roll(
-    scene: Scene, basin: Basin, still: np.ndarray, plane: Plane, tile: np.ndarray
+    scene: Scene, basin: Basin, rest_depth: np.ndarray, plane: Plane, tile: np.ndarray
 ) -> tuple[np.ndarray, ...]:
     """Let waves roll over a plane. They have a steep face towards the camera, and are flat behind the crest.
 
     Args:
-        still: depth of still water, pixels of the lowest row.
+        rest_depth: depth of still water, pixels of the lowest row.
 
     Returns:
         the depth of the water, pixels of the lowest row, the height of the wave in picture heights, how steep its face is, and
@@ -118,9 +118,9 @@ def _roll(
     high *= 0.9
     high += 0.1
     high *= scene.settings.size * WAVE_HEIGHT * height * amount**0.7 * resolved
-    high *= smoothstep(still, -0.1 * flood, 0.7 * flood)
+    high *= smoothstep(rest_depth, -0.1 * flood, 0.7 * flood)
     raised = high * np.maximum(face, smoothstep(behind, 0.65, 0.0))
-    depth = still + raised
+    depth = rest_depth + raised
     depth += high * (0.08 * chop - 0.2)
     # Waves run up the shore and back.
     depth += 0.08 * amount * flood * (1 + np.sin(2 * np.pi * behind) + 1.5 * broad)

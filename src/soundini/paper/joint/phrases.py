@@ -1,4 +1,4 @@
-"""soundini's own place for a sound in the space of CLIP: the phrases of what is heard in it."""
+"""Embed a sound as CLIP's text embedding of its predicted classes."""
 
 from collections.abc import Mapping, Sequence
 
@@ -20,7 +20,7 @@ OTHER_PHRASES = 0.2
 """Weight of each further phrase of a class, beside its first."""
 
 
-def shown_shares(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
+def sharpen_probabilities(shares: np.ndarray, table: Mapping[str, SoundClass]) -> np.ndarray:
     """Sharpen the shares of classes, ``[T, classes]``. Speech and silence only count where nothing else is heard."""
     shown = [1e-2 if row.effect == NO_EFFECT else 1.0 for row in table.values()]
     sharp = (shares * shown / shares.max(1, keepdims=True)) ** SHARPNESS
@@ -51,7 +51,7 @@ class PhraseSpace(ClipSpace):
 
     def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:
         """Mix the phrases of the classes of a table: ``[T, classes]`` -> ``[T, dim]``, on the CPU."""
-        shares = shown_shares(shares, table)
+        shares = sharpen_probabilities(shares, table)
         mixed = torch.zeros(len(shares), self.dim)
         for column, row in zip(shares.T, table.values(), strict=True):
             if column.any():

@@ -139,9 +139,9 @@ class ChainSampler(Sampler):
         has_bolts = "thunderstorm" in self.dynamics.category
         return has_bolts or "frame" in self.kinds or "explosion" in self.kinds
 
-    def picked(self, frames: list[int]) -> Self:
+    def select(self, frames: list[int]) -> Self:
         return replace(
-            super().picked(frames),
+            super().select(frames),
             kinds=[self.kinds[i] for i in frames],
             dynamics=self.dynamics[frames],
             steady=self.steady[frames],

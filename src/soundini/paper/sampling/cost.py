@@ -143,7 +143,7 @@ def _time_steps(
     window = first.window
     keyframes = window.sampled[: min(_TIMED_FRAMES, len(first.rows))]
     timed = range(window.start, window.start + keyframes[-1] + 1)
-    few = sampler.picked(list(timed))
+    few = sampler.select(list(timed))
     fitted = method_of(sampler.recipe).fit_steps
     steps = max(_TIMED_STEPS, sampler.recipe.sampling.steps)
     shorter = f"{fitted}={_TIMED_STEPS}" if fitted else f"sampling.steps={steps}"

@@ -155,7 +155,7 @@ class Sampler(ABC):
         chosen = replace(self, recipe=applied(recipe), bounds=bounds)
         return replace(chosen, windows=chosen.split())
 
-    def picked(self, frames: list[int]) -> Self:
+    def select(self, frames: list[int]) -> Self:
         """Return the sampling of some frames, each by itself, in the box that it has in the whole."""
         boxes = [
             next((w.box for w in self.windows if w.box and w.start <= i < w.stop), None)

@@ -57,8 +57,8 @@ class TextureSampler(Sampler):
         stride = self.pack.denoiser.stride
         return plan_windows(spans, self.bounds, self.frame_size, whole_frame, stride)
 
-    def picked(self, frames: list[int]) -> Self:
-        return replace(super().picked(frames), course=self.course[frames])
+    def select(self, frames: list[int]) -> Self:
+        return replace(super().select(frames), course=self.course[frames])
 
     def at_full_strength(self) -> Self:
         return replace(self, course=replace(self.course, strength=np.ones(len(self.cues))))

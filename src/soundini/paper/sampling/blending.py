@@ -178,6 +178,7 @@ class Overlay(Blend):
 
 def _shrunk(layers: Tensor, mask: Tensor, sizes: Tensor) -> Tensor:
     """Shrink layers towards the middle of the foot of their masks."""
+    mask = mask / mask.amax((2, 3), keepdim=True).clamp_min(1e-6)  # pasting applies a grey weight
     height, width = mask.shape[-2:]
     rows, columns = (torch.linspace(-1, 1, length).to(mask) for length in (height, width))
     middle = (mask * columns).sum((1, 2, 3)) / mask.sum((1, 2, 3)).clamp_min(1e-6)

@@ -1,6 +1,7 @@
 """Layouts of shots, and effects that stay on the ground."""
 
 import json
+import weakref
 from dataclasses import replace
 
 import cv2
@@ -14,6 +15,7 @@ from soundini.effects.fire.fuel import FireSite
 from soundini.effects.river import river
 from soundini.jobs.cues import pack_layouts, unpack_layouts
 from soundini.kit.scene import Moment, Scene
+from soundini.placement.survey import survey_shot
 from soundini.scene.camera import CameraPath
 from soundini.scene.layers import Layers
 from soundini.scene.mattes import ParsedMattes
@@ -206,3 +208,13 @@ def test_anything_else_is_refused(packed, name, value):
     facts["frames"][3][name] = value
     with pytest.raises((LookupError, TypeError, ValueError)):
         unpack_layouts(arrays, facts)
+
+
+def test_the_views_of_earlier_shots_leave_the_memory(ground_below):
+    film = filmed([*pan(1), *pan(2)])
+    first = survey_shot(film, film.camera.shots[0])
+    layouts = first.lay_out([fire], [])
+    view = weakref.ref(first.shot.views[0])
+    survey_shot(film, film.camera.shots[1])
+    assert view() is None
+    assert [x.sites for x in first.lay_out([fire], [])] == [x.sites for x in layouts]

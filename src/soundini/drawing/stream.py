@@ -9,6 +9,7 @@ from functools import reduce
 
 import numpy as np
 
+from soundini.base.memory import return_memory
 from soundini.base.threads import one_thread
 from soundini.events import EditEvent
 from soundini.kit.order import Work
@@ -17,6 +18,8 @@ from soundini.scene.mattes import Mattes
 
 DRAWING_SECONDS = 0.3
 """Processor time to read, draw and write a frame of a million pixels. ``bench/edit.py`` measures it."""
+TIDY_STEP = 16
+"""Frames after which free memory goes back to the system. Each thread has a heap, and their gaps add up."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -103,6 +106,8 @@ def edit_in_threads(
     begun: deque[Future[Frame]] = deque()
     with one_thread(), ThreadPoolExecutor(threads) as pool:
         for row in range(count + threads):
+            if row % TIDY_STEP == 0 and count > TIDY_STEP:
+                return_memory()
             began = time.perf_counter()
             frames = yield from take(stream, int(row < count))
             if frames:

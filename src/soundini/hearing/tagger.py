@@ -53,7 +53,7 @@ _STORM_SHARE = 0.85
 """Most of the rain that becomes a thunderstorm. With the rest, a file that is called rain stays rain."""
 _KEPT_SOUNDS = 8
 """Sounds whose tags are kept: an edit asks once to choose its method, and again for its frames."""
-_CHUNK_COLUMNS = 2048
+_CHUNK_COLUMNS = 1024
 _CONTEXT_COLUMNS = 56
 """Receptive field of a feature on either side, rounded up to whole steps."""
 

@@ -59,8 +59,11 @@ _SURVEYS: WeakKeyDictionary[Footage, dict[ShotFootage, Survey]] = WeakKeyDiction
 
 
 def survey_shot(footage: Footage, shot: ShotFootage) -> Survey:
-    """Return the survey of a shot. Nothing is parsed before it is needed, and nothing twice."""
-    return _SURVEYS.setdefault(footage, {}).setdefault(shot, Survey(shot.level, footage.mattes))
+    """Return the survey of a shot. Nothing is parsed before it is needed, and the views of other shots leave the memory."""
+    surveys = _SURVEYS.setdefault(footage, {})
+    for other in surveys.copy().keys() - {shot}:
+        surveys[other].release()
+    return surveys.setdefault(shot, Survey(shot.level, footage.mattes))
 
 
 def pick_views(shot: ShotFootage) -> list[int]:
@@ -83,6 +86,10 @@ class Survey:
         """The shot as effects see it."""
         ground = _Ground(self._footage, self._mattes)
         return Shot([*ground.views.values()], len(self._footage), ground.motion)
+
+    def release(self) -> None:
+        """Free the views, which take up to 16 MB, until they are needed again. What was found in them stays."""
+        vars(self).pop("shot", None)
 
     def lay_out(self, effects: Sequence[Effect], pointed: Track) -> list[ShotLayout]:
         """Return the layout of each frame, with the sites of some effects. Without a point, they choose their own."""

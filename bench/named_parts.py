@@ -1,6 +1,6 @@
 """Measure the masks that `soundini mask export --region` writes, against published ones, by intersection over union.
 
-    python bench/named_parts.py --mattes quick|fine [--rooms PICTURES LABELS] [--davis DAVIS [--held-out]]
+    python bench/named_parts.py --mattes quick|fine [--rooms PICTURES LABELS] [--davis DAVIS [--held-out | --fresh]]
 
 PICTURES has NYU Depth v2 as 00000.jpg and so on (data/nyu_datasets of github.com/pippy360/depthEstimationNN1), and LABELS its
 test labels in 13 classes (github.com/ankurhanda/nyuv2-meta-data). Of the rooms with 5 % of floor, every twelfth is measured, on
@@ -39,7 +39,14 @@ HELD_OUT = {
     "paragliding-launch": "person",
     "scooter-black": "person,vehicle",
 }
-"""Clips by which no rule of the crops was chosen. Bystanders in them count as errors."""
+"""Harder clips, in which bystanders count as errors. Only drift-chicane has chosen rules."""
+FRESH = {
+    "bear": "animal",
+    "car-turn": "vehicle",
+    "horsejump-low": "person,animal",
+    "rollerblade": "person",
+}
+"""Clips of the training split of DAVIS 2016, by which no rule was chosen."""
 
 
 def exported(video: Path, region: str, mattes: str) -> list[np.ndarray]:
@@ -89,11 +96,13 @@ def main() -> None:
     parser.add_argument("--rooms", type=Path, nargs=2, metavar=("PICTURES", "LABELS"))
     parser.add_argument("--davis", type=Path)
     parser.add_argument("--held-out", action="store_true")
+    parser.add_argument("--fresh", action="store_true")
     given = parser.parse_args()
     if given.rooms:
         floors(*given.rooms, given.mattes)
     if given.davis:
-        figures(given.davis, HELD_OUT if given.held_out else CLIPS, given.mattes)
+        clips = FRESH if given.fresh else HELD_OUT if given.held_out else CLIPS
+        figures(given.davis, clips, given.mattes)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Dim light, jump cuts, scrolling screens and lowered heads."""
+"""Dim light, jump cuts, scrolling screens, legs and blurred outlines."""
 
 import cv2
 import numpy as np
@@ -9,8 +9,10 @@ from cue_factory import path_of
 from lawn import parse_by_colour, view
 from soundini.drawing.flash_guard import FlashGuard
 from soundini.drawing.stream import Frame
+from soundini.materials.body import Body, Follower
 from soundini.placement.wading import bare_feet
 from soundini.scene.footage import Seen
+from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import Mattes, matte_source
 from soundini.scene.parser import SceneParser
 from soundini.scene.parts import PARTS
@@ -92,3 +94,29 @@ def test_what_is_kept_wades_with_its_legs_but_not_with_a_lowered_head(column, ra
     kept = bare_feet(animal, [animal], Mattes(np.zeros((len(PARTS), 12, 20), np.float32)))
     assert kept[head > 0].min() == 1
     assert kept[100:, :100].max() == 0
+
+
+def test_sand_between_legs_is_ground_but_a_sandy_spot_on_the_body_is_not():
+    picture = np.full((144, 256, 3), (200, 180, 130), np.uint8)
+    front = np.zeros((144, 256), np.float32)
+    picture[20:120, 70:180], front[20:120, 70:180] = (90, 60, 40), 1
+    gap, spot = np.s_[95:120, 90:110], np.s_[76:88, 135:150]
+    picture[gap] = picture[spot] = picture[0, 0]
+    opened = open_gaps(front, 1 - front, picture)
+    assert opened[gap][5:, 5:-5].max() < 0.1
+    assert opened[spot].min() == opened[20:120, 70:88].min() == 1
+
+
+def test_a_material_takes_the_dark_rim_of_a_blurred_thing_and_spares_a_sharp_scene():
+    mask = cv2.circle(np.zeros((200, 200), np.float32), (100, 100), 70, 1, -1)
+
+    def around(picture):
+        pose = Follower()(Seen(picture), picture, mask)
+        bodies = (Body.of(pose, picture, mask, spills=each) for each in (False, True))
+        return [body.source[pose.solid == 0].astype(int) for body in bodies]
+
+    plain = np.dstack([200 * (1 - mask)] * 3).astype(np.uint8)
+    before, after = around(cv2.GaussianBlur(plain, (0, 0), 3))
+    assert before.min() < 130 < 185 < after.min()
+    before, after = around(np.where(plain, make.texture(200, 200, 1) // 4 + 150, 0))
+    assert np.abs(after - before).mean() < 0.1

@@ -28,6 +28,8 @@ MAX_ZOOM = 6
 MAX_LIFT = 4.0
 FAINT = 0.65
 """Of the cells whose logits are less than :data:`MAX_LIFT` below 0, a clear figure covers more than this fraction."""
+SURE = 0.95
+"""Probability from which a carried figure may be lifted. A doubtful one would be lifted from frame to frame, and grow."""
 RIDGE = 0.003
 
 
@@ -142,7 +144,7 @@ def paste_logits(
     """
     total, weights = np.zeros_like(front), np.zeros_like(front)
     for crop, own in zip(crops, logits, strict=True):
-        expected = [each[crop.cells] > 0.5 for each in carried]
+        expected = [each[crop.cells] > SURE for each in carried]
         near = surround(surround(np.any(expected, 0).astype(np.float32))) * crop.weight
         lifts = np.sort(-own[(near > 0.5) & (own > -MAX_LIFT)])
         area = int(min(1.1 * np.sum(expected) / len(expected), FAINT * len(lifts)))

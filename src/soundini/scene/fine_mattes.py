@@ -12,9 +12,10 @@ from soundini.scene.crops import AdaptedParser, crop_figures, paste_logits, surr
 from soundini.scene.figures import FigureTracker
 from soundini.scene.footage import Footage
 from soundini.scene.large_parser import LargeParser
+from soundini.scene.legs import open_gaps
 from soundini.scene.mattes import KEYFRAME_STEP, Correct, Mattes, ParsedMattes, SizedFrame
 from soundini.scene.parts import FOREGROUND, total_share, with_front
-from soundini.scene.picture import brighten
+from soundini.scene.picture import brighten, is_dark
 from soundini.scene.propagation import Carried
 from soundini.scene.shot import ShotFootage
 from soundini.scene.store import StoredClip
@@ -23,6 +24,9 @@ GLIMPSES = 3
 """Pictures of a shot by which the large parser decides, at most."""
 LARGE_CROP = 120
 """Side of a crop, in cells, below which the whole frame counts less and less. It shows small figures as blobs."""
+VEHICLE_BIAS = -1.2
+DARK_BIAS = 2.0
+"""Added to the logits of a crop. Vehicles come out too wide, and have no limbs to lose; in the dark, heads come out faint."""
 
 
 class FineMattes:
@@ -63,19 +67,21 @@ class CroppingMattes(ParsedMattes[LargeParser]):
     least_gap = 1
 
     def keyframe(self, frame: SizedFrame, before: Carried | None = None) -> np.ndarray:
-        front = _front(self.parse(frame))
+        front = _front(parsed := self.parse(frame))
         carried = _front(before.matte) if before else front
 
         def refine() -> np.ndarray:
             suspected = front * (1 + 2 * surround(carried))  # faint, but where a figure was
-            crops = crop_figures(suspected, frame.source, self.parser.small)
+            crops = crop_figures(suspected, frame.exposed, self.parser.small)
             crops = [crop for crop in crops if crop.area < front.size / 2]  # others show no more
             logits = [shrink(logit(crop.front, 0.03), crop.size) for crop in crops]
             for number, (crop, own) in enumerate(zip(crops, logits, strict=True)):
                 own += min(1, crop.area**0.5 / LARGE_CROP) * logit(front[crop.cells], 0.005)
+                wheeled = total_share(parsed, "vehicle")[crop.cells].sum() / front[crop.cells].sum()
+                own += DARK_BIAS * is_dark(frame.source) + VEHICLE_BIAS * wheeled
                 if number < 2:
                     own += shrink(self.parser.figure_logits(crop.picture), crop.size)
-            return paste_logits(front, crops, logits, [carried])
+            return _with_gaps(paste_logits(front, crops, logits, [carried]), parsed, frame)
 
         refined = self.once([frame.picture, np.array(frame.source.shape), carried], refine)
         return with_front(super().keyframe(frame, before), refined)
@@ -85,23 +91,29 @@ class CroppingMattes(ParsedMattes[LargeParser]):
         adapted = AdaptedParser(
             (crop, front)
             for (frame, _), front in zip(ends, known, strict=True)
-            for crop in crop_figures(front, frame.source, self.parser.small)
+            for crop in crop_figures(front, frame.exposed, self.parser.small)
         )
 
         def correct(frame: SizedFrame, mixed: np.ndarray, guesses: Sequence[Carried]) -> np.ndarray:
             front = _front(mixed)
 
             def refine() -> np.ndarray:
-                crops = crop_figures(1.2 * front, frame.source, self.parser.small)
+                crops = crop_figures(1.2 * front, frame.exposed, self.parser.small)
                 # The flow loses limbs, so it says nothing against what is beside a figure.
                 prior = 0.8 * logit(np.maximum(front, surround(front) / 2), 0.02)
                 logits = [adapted(crop) + prior[crop.cells] for crop in crops]
-                return paste_logits(front, crops, logits, [_front(x.matte) for x in guesses])
+                pasted = paste_logits(front, crops, logits, [_front(x.matte) for x in guesses])
+                return _with_gaps(pasted, mixed, frame)
 
             inputs = [frame.picture, np.array(frame.source.shape), front, *known]
             return with_front(mixed, self.once(inputs, refine))
 
         return correct
+
+
+def _with_gaps(front: np.ndarray, parts: np.ndarray, frame: SizedFrame) -> np.ndarray:
+    wheeled = np.minimum(front, total_share(parts, "vehicle"))
+    return wheeled + open_gaps(front - wheeled, total_share(parts, "ground"), frame.exposed)
 
 
 def _front(parts: np.ndarray) -> np.ndarray:

@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property
 from itertools import islice, pairwise
 from pathlib import Path
 from threading import Lock
@@ -155,11 +155,15 @@ class MatteSource(Protocol):
 
 @dataclass(frozen=True)
 class SizedFrame:
-    """A well exposed frame, the same as the network's input, and its luminance at the size of the output; ``uint8``."""
+    """A frame as it was read, the network's well exposed input, and its luminance at the size of the output; ``uint8``."""
 
     source: np.ndarray
     picture: np.ndarray
     light: np.ndarray
+
+    @cached_property
+    def exposed(self) -> np.ndarray:
+        return brighten(self.source)
 
 
 Correct = Callable[[SizedFrame, np.ndarray, Sequence[Carried]], np.ndarray]
@@ -231,8 +235,8 @@ class ParsedMattes(Generic[ParserT]):
         return values.astype(np.float32)
 
     def _frame(self, picture: np.ndarray) -> SizedFrame:
-        picture = brighten(picture)
-        small = shrink(picture, self.parser.input_size(picture))
+        size = self.parser.input_size(picture)
+        small = shrink(brighten(shrink(picture, min(size, (picture.shape[1], len(picture))))), size)
         return SizedFrame(picture, small, grey(shrink(small, self.parser.output_size(picture))))
 
     def _along(self, pictures: Iterable[np.ndarray], first: int) -> Iterator[_Found]:

@@ -59,8 +59,10 @@ DIM = (60, 130)
 EXPOSED = (190, 130)
 """Grey levels of the highlights of a dim picture, and those to which they are raised. A brighter one stays as it is."""
 MAX_GAIN = 10.0
-DENOISING = ((1.5, 4.0), (0.1, 1.1))
-"""Gains, and the blur in pixels against the noise that they bring out. DINOv2 loses heads in it."""
+DARK_GAINS = (1.5, 4.0)
+"""Gains between which a picture also comes to lose the tint of its lamps, and its noise."""
+NOISE = (60, 2)
+"""Grey levels of that noise, and the pixels of its coloured blotches. DINOv2 loses heads in it."""
 PLAIN_SIDE = 128
 """Longer side in pixels at which a plain backdrop has no grain."""
 PAGE = 0.3
@@ -293,14 +295,34 @@ def find_backdrop(picture: np.ndarray) -> np.ndarray:
     return labels[1:-1, 1:-1] == labels[0, 0]
 
 
-def brighten(picture: np.ndarray) -> np.ndarray:
-    """Expose a dim ``uint8`` picture as the networks know pictures. A lamp in it does not count, and does not burn out."""
+def _measure_highlights(picture: np.ndarray) -> np.ndarray:
+    """Return the level of the bright parts in each channel. Neither a lamp nor a black backdrop counts."""
     step = 1 + max(picture.shape) // 64
-    light = picture[::step, ::step].max(2)
-    light = np.sort(light[light > BAR_NOISE])  # a black backdrop says nothing of the light
-    if not len(light) or (highlights := float(light[len(light) * 9 // 10])) >= DIM[1]:
+    colors = picture[::step, ::step].reshape(-1, 3)
+    colors = colors[colors.max(1) > BAR_NOISE]
+    return np.sort(colors, 0)[len(colors) * 9 // 10] if len(colors) else np.full(3, 255)
+
+
+def is_dark(picture: np.ndarray) -> bool:
+    """Return whether a picture is so dim that figures stay hard to find after :func:`brighten`."""
+    return bool(_measure_highlights(picture).max() < DIM[0])
+
+
+def brighten(picture: np.ndarray) -> np.ndarray:
+    """Expose a dim ``uint8`` picture as the networks know pictures."""
+    white = _measure_highlights(picture)
+    if (highlights := float(white.max())) >= DIM[1]:
         return picture
     raised = min(float(np.interp(highlights, DIM, EXPOSED)), MAX_GAIN * highlights)
-    curve = np.interp(np.arange(256), (0, 1.25 * highlights, 255), (0, 1.25 * raised, 255))
-    grain = float(np.interp(raised / highlights, *DENOISING))
-    return cv2.GaussianBlur(cv2.LUT(picture, np.rint(curve).astype(np.uint8)), (5, 5), grain)
+    darkness = float(np.interp(raised / highlights, DARK_GAINS, (0, 1)))
+    balanced = highlights + darkness * (np.maximum(white, highlights / 2) - highlights)
+    curves = [np.interp(range(256), (0, 1.25 * x, 255), (0, 1.25 * raised, 255)) for x in balanced]
+    exposed = cv2.LUT(picture, np.rint(np.dstack(curves)).astype(np.uint8))
+    return _denoise(exposed, darkness) if darkness else exposed
+
+
+def _denoise(picture: np.ndarray, amount: float) -> np.ndarray:
+    light, *chroma = cv2.split(cv2.cvtColor(picture, cv2.COLOR_RGB2YCrCb))
+    light = cv2.bilateralFilter(light, 5, amount * NOISE[0], 1.5)
+    chroma = [cv2.GaussianBlur(each, (0, 0), amount * NOISE[1]) for each in chroma]
+    return cv2.cvtColor(cv2.merge([light, *chroma]), cv2.COLOR_YCrCb2RGB)

@@ -27,9 +27,10 @@ def pictures_are_parsed_once(monkeypatch):
 
 
 def test_a_dim_room_is_parsed_like_a_bright_one_in_spite_of_its_lamp():
-    dim = view() // 5
-    dim[:8, -8:] = 255
-    bright, found = (matte_source().parts(x)[PARTS.index("person")] > 0.5 for x in (view(), dim))
+    lit = cv2.resize(view(), (640, 360))
+    dim = lit // 5
+    dim[:60, -60:] = 255
+    bright, found = (matte_source().parts(x)[PARTS.index("person")] > 0.5 for x in (lit, dim))
     assert (bright & found).sum() > 0.8 * (bright | found).sum()
 
 

@@ -151,8 +151,9 @@ def test_parts_change_at_a_cut():
 
 
 def test_a_frame_that_resembles_neither_keyframe_is_parsed_itself():
-    _, between, _ = parse_along([meadow(100), meadow(120) // 4, meadow(140)])
-    assert np.array_equal(between, matte_source().parts(meadow(120) // 4))
+    other = 255 - meadow(120)
+    _, between, _ = parse_along([meadow(100), other, meadow(140)])
+    assert np.array_equal(between, matte_source().parts(other))
 
 
 def test_mattes_read_few_frames_ahead_and_leave_no_thread_when_they_are_given_up():

@@ -9,8 +9,9 @@ import cv2
 import numpy as np
 
 from soundini.base.boxes import Box
-from soundini.base.pixels import blur, box_above, grey, lerp, read, scale, smoothstep
+from soundini.base.pixels import blur, box_above, grey, read, scale, smoothstep
 from soundini.base.resize import shrink
+from soundini.materials.rim import remove_rim
 from soundini.scene.flow import estimate_flow
 from soundini.scene.footage import Seen
 from soundini.scene.parts import FOREGROUND, PARTS
@@ -31,10 +32,6 @@ MOSTLY = 0.55
 """Least share of figures in the mask of a thing, and its largest share of the frame."""
 CONVEX = 0.97
 """Share of its convex hull from which a mask counts as a drawn shape."""
-BLURRED = (2.6, 1.9)
-"""Steepness of an outline over two pixels, relative to that over ten, between which it comes to count as blurred."""
-WIDEST_RIM = 10
-"""Pixels beyond such an outline that lose the colour of the thing, at most."""
 BANDS = (0.006, 0.016, 0.05, 0.2)
 """Blurs that divide a thing's light into bands, in sizes of the thing."""
 FRINGE = 0.035
@@ -302,10 +299,9 @@ class Body:
         slopes = [each for band in cv2.split(pose.light)[:2] for each in _gradient(band)]
         middle, wide = np.split(measured(cv2.merge(slopes)), 2)
         cells = pixels * GRID / pose.square.side
-        rim = min(FRINGE * pixels + 2, WIDEST_RIM)
         return cls(
             pose,
-            _without_rim(source[inside], outside, rim) if spills else source[inside],
+            remove_rim(source[inside], outside, FRINGE * pixels + 2) if spills else source[inside],
             _planes(cv2.resize(shrink(source, (48, 32)), (12, 8), interpolation=cv2.INTER_AREA)),
             points,
             matte=smoothstep(edge, 0.08, 0.55),
@@ -521,43 +517,6 @@ def _light(own: np.ndarray, inside: np.ndarray, unit: float) -> np.ndarray:
     middle, wide, broad = (_within(own, core, band * unit) for band in BANDS[1:])
     contrast = np.sqrt(_within((own - wide) ** 2, core, 2 * BANDS[2] * unit)) + LEAST_CONTRAST
     return np.dstack([middle, wide, broad, contrast])
-
-
-def _without_rim(picture: np.ndarray, outside: np.ndarray, reach: float) -> np.ndarray:
-    """Replace what a blurred thing sheds beyond its outline by the scene a little farther out. It would show as a dark rim.
-
-    Args:
-        outside: distance of each pixel from the thing, and ``reach`` the largest that may change.
-    """
-    rows, columns = np.divmod(np.flatnonzero((outside > 0) & (outside < reach)), outside.shape[1])
-    if not len(rows):
-        return picture
-    distance = outside[rows, columns]
-    way = np.array([each[rows, columns] for each in _gradient(cv2.blur(outside, (5, 5)))])
-    right, down = way / (np.hypot(*way) + 1e-3)
-
-    def at(far: float) -> np.ndarray:
-        """Return the number of the pixel on the same normal that is so far from the outline."""
-        y = np.rint(rows + (far - distance) * down).astype(int).clip(0, len(outside) - 1)
-        x = np.rint(columns + (far - distance) * right).astype(int).clip(0, outside.shape[1] - 1)
-        return y * outside.shape[1] + x
-
-    light = grey(picture)
-    profile = np.array([light.take(at(far)) for far in range(-4, 7, 2)], np.float32)
-    steps = 5 * np.abs(np.diff(profile, axis=0)).max(0), np.abs(profile[-1] - profile[0])
-    grid = len(outside) // 4 + 1, outside.shape[1] // 4 + 1
-    cells = rows // 4 * grid[1] + columns // 4
-    sums = (np.bincount(cells, each, grid[0] * grid[1]).reshape(grid) for each in steps)
-    steepest, whole = (cv2.blur(each, (5, 5)).take(cells) for each in sums)
-    clear = at(reach)
-    share = smoothstep(steepest / (whole + 1e-3), *BLURRED) * (outside.take(clear) > distance)
-    cleaned = picture.copy()
-    cleaned[rows, columns] = np.rint(
-        lerp(
-            picture[rows, columns].astype(np.float32), cleaned.reshape(-1, 3)[clear], share[:, None]
-        )
-    )
-    return cleaned
 
 
 def _inflated(inside: np.ndarray, unit: float) -> np.ndarray:

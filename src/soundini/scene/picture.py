@@ -59,7 +59,7 @@ DIM = (60, 130)
 EXPOSED = (190, 130)
 """Grey levels of the highlights of a dim picture, and those to which they are raised. A brighter one stays as it is."""
 MAX_GAIN = 10.0
-DARK_GAINS = (1.5, 4.0)
+DARK_GAINS = (2.0, 4.0)
 """Gains between which a picture also comes to lose the tint of its lamps, and its noise."""
 NOISE = (60, 2)
 """Grey levels of that noise, and the pixels of its coloured blotches. DINOv2 loses heads in it."""

@@ -156,13 +156,15 @@ def _page(language: str) -> str:
 
 @cache
 def _assets() -> dict[str, bytes]:
-    """Read the files of the page without indentation and line comments. Their lines keep their numbers."""
     files = (_PAGE / "assets").iterdir()
-    return {
-        file.name: re.sub(rb"(?m)^ *(// .*)?|(?<=[;,{]) // .*", b"", file.read_bytes())
-        for file in files
-        if file.is_file()
-    }
+    return {file.name: _minify(file.read_bytes()) for file in files if file.is_file()}
+
+
+def _minify(source: bytes) -> bytes:
+    """Remove indentation, line comments, and spaces that no string of the page holds. Lines keep their numbers."""
+    source = re.sub(rb"(?m)^ *(// .*)?|(?<=[;,{]) // .*", b"", source)
+    source = re.sub(rb"(?m)^([\w-]+:) ", rb"\1", source)
+    return re.sub(rb" (=>|[=!]==|&&|\|\||\?\?) ", rb"\1", source)
 
 
 @cache

@@ -53,8 +53,8 @@ ZONES = (("sky",), ("ground", "water"))
 """Parts of the scene in which some sounds cannot be."""
 MOSTLY = 0.75
 """Fraction of a region from which it lies in a zone, and fraction of the frame from which it is the whole scene."""
-LEAST_BACKDROP = 0.15
-"""Fraction of the frame from which a plain region is a backdrop."""
+BACKDROP_BORDER = 0.3
+"""Fraction of the frame's border that a backdrop covers. A shape that is painted on a wall has a form of its own."""
 SMALL_HOLE = 0.2
 """Fraction of the frame up to which a mask only leaves something out, rather than choosing a place for the effect."""
 PLANE_ROWS = 90
@@ -181,7 +181,8 @@ class Placement:
         frame = next(iter(shot.copies))
         plain = find_backdrop(shot.picture(frame))
         mask = shrink(shot.stage(frame).inside(region.masks[shot.first + frame]), plain.shape[::-1])
-        return bool(mask[plain].sum() > max(mask[~plain].sum(), LEAST_BACKDROP * mask.size))
+        border = np.concatenate([mask[0], mask[-1], mask[:, 0], mask[:, -1]])
+        return bool(border.mean() > BACKDROP_BORDER and mask[plain].sum() > mask[~plain].sum())
 
     @cached_property
     def still_kept(self) -> np.ndarray:

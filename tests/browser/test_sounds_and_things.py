@@ -1,12 +1,13 @@
 """What one drops, hears and clicks is what one gets."""
 
 import numpy as np
+import pytest
 from PIL import Image
 
 import media_factory as make
 from soundini.media.sound import Sound, load_sound, resample
 from soundini.media.synthetic.sounds import crackle, shower
-from web_visitor import DRAFT, LONG
+from web_visitor import DRAFT, LONG, SCREENS
 
 RATE = 44_100
 
@@ -179,4 +180,28 @@ def test_the_preview_is_as_loud_as_the_download(visit, tmp_path):
         visitor.save("film")
     download.value.save_as(tmp_path / "out.mp4")
     assert abs(20 * np.log10(load_sound(tmp_path / "out.mp4").samples.std()) - due) < 0.5
+    assert visitor.trouble == []
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_the_second_guess_is_one_click_away(visit, media, axe, screen):
+    def unsure(route):
+        shares = {"river": 0.54, "rain": 0.23}
+        heard = {"mean": shares | {"none": 0.23}, "guesses": shares, "sure": False, "undrawn": ""}
+        route.fulfill(json=route.fetch().json() | heard)
+
+    visitor = visit(**SCREENS[screen])
+    page = visitor.page
+    page.route("**/heard?*", unsure)
+    visitor.bring(media)
+    page.get_by_text("Use rain instead").wait_for()
+    assert all(map(visitor.in_sight, (".stage-question [value=rain]", ".heard [value=rain]")))
+    question, mute = (page.locator(name).bounding_box() for name in (".stage-question", ".mute"))
+    assert question["x"] + question["width"] <= mute["x"]
+    assert visitor.faults(axe) == []
+    visitor.click("rain", within=".stage-question")
+    visitor.until(f"{DRAFT}.heardAs === 'rain'")
+    visitor.click("Use river instead")
+    visitor.until(f"{DRAFT}.heardAs === 'river'")
+    page.unroute_all(behavior="ignoreErrors")
     assert visitor.trouble == []

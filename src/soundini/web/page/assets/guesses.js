@@ -3,7 +3,7 @@ import { change, draft } from "./draft.js";
 import { make, text } from "./dom.js";
 import { effects, soundName } from "./effects.js";
 
-const LEAST = 0.01; // share of a guess that is offered
+export const LEAST = 0.01; // share of a guess that is offered
 const question = make("span", { class: "field-name" });
 const chips = make("span", { class: "guess-chips" });
 const others = make(

@@ -49,10 +49,17 @@ const [silent, where] = remedy("heard.use_loudest", () => {
 const words = make("input", { type: "text", maxlength: "500", placeholder: text("heard.text_info") });
 words.addEventListener("change", () => change({ words: words.value.trim() }));
 const inWords = make("label", { class: "in-words", hidden: true }, make("span", {}, text("heard.text")), words);
+// A button that takes one of the guesses. It stays the same element, so that it keeps the focus while the page changes.
+const guessButton = () =>
+  make("button", { type: "button", class: "small", onclick: ({ target }) => panel.chooseEffect(target.value) });
+const answers = [guessButton(), guessButton()];
+const instead = guessButton();
+const offer = (button, name, label) => Object.assign(button, { hidden: !name, value: name ?? "", textContent: label });
 export const element = make(
   "section",
   { class: "heard", hidden: true, "aria-label": text("heard.title") },
   make("p", { class: "heard-line", role: "status" }, said, advice),
+  instead,
   marks.element,
   silent,
   short,
@@ -74,9 +81,15 @@ const say = (heard) => {
   const is = name && named("heard.is", heard.undrawn || soundName(name), share) + more;
   const line = meant ? text("heard.now", { name: meant }) : heard ? is : draft.sound?.id ? text("heard.listening") : "";
   if (said.textContent !== line) said.textContent = line;
+  const offered = Object.keys(heard?.mean ?? {}).filter((one) => effectOf(one) && heard.mean[one] >= guesses.LEAST);
+  const next = draft.description === null ? offered.find((one) => one !== (draft.heardAs || name)) : undefined;
+  offer(instead, next, next && text("heard.instead", { name: soundName(next) }));
+  answers.forEach((button, i) => offer(button, offered[i], offered[i] && soundName(offered[i])));
   if (!heard || draft.heardAs || draft.description !== null) ask("");
   else if (heard.undrawn) ask(text("heard.undrawn", { name: heard.undrawn }), toDescribe);
-  else ask(heard.sure ? "" : text("heard.unsure"));
+  else if (heard.sure) ask("");
+  else if (name === "none") ask(text("heard.unsure"));
+  else ask(text("guess.unsure"), make("span", { class: "answers" }, ...answers));
 };
 const warn = (heard) => {
   silent.hidden = short.hidden = true;

@@ -1,8 +1,9 @@
-"""Measure the sound tagger on held-out recordings, beside YAMNet.
+"""Measure the sound tagger and its second ear on held-out recordings, beside YAMNet.
 
-    python bench/hearing.py CACHE --own DATA WEIGHTS... [--split dev|test] [--errors] [--listener CLAP --clones CLONES]
+    python bench/hearing.py CACHE [WEIGHTS...] --own DATA [--ear [HEAD]] [--split dev|test] [--errors] [--listener CLAP]
 
-CACHE, DATA and CLONES are those of `bench/train_tagger.py`. Choose between weights by the development split only.
+CACHE and DATA are those of `bench/train_tagger.py`, or with `--ear` those of `bench/train_ear.py`. WEIGHTS and HEAD are the
+package's by default. Choose between weights by the development split only.
 Each recording is judged whole, by the effect with the largest mean of the shares that an edit gets.
 Labels are those of ESC-50, or come from file names.
 """
@@ -10,42 +11,33 @@ Labels are those of ESC-50, or come from file names.
 from __future__ import annotations
 
 import argparse
-import tempfile
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import cycle
+from itertools import cycle, product
 from pathlib import Path
 
 import numpy as np
 import torch
-from tagger.data import KIND_CLASS, Clip, load_clips, own_name
-from tagger.sources import (
-    MEL,
-    OWN,
-    PATCH_COLUMNS,
-    RATE,
-    SOURCES,
-    Repository,
-    files_of,
-    read_sources,
-)
+from tagger.data import Clip, load_clips
+from tagger.field import as_by_phone, mixed, normalised
+from tagger.sources import FULL_SCALE, MEL, OWN, PATCH_SAMPLES, RATE, SOURCES, read_sources
 
 from soundini.config.recipe import SoundConfig
 from soundini.editing.models import load_listener
 from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import mel_spectrogram
+from soundini.hearing.second_ear import HEAD_FILE, KINDS, SecondEar
 from soundini.hearing.table import SAMPLED, read_table
-from soundini.hearing.tagger import Tagger
-from soundini.media.sound import load_sound
+from soundini.hearing.tagger import TAGGER_FILE, Tagger
+from soundini.hearing.whisper import WhisperEncoder
+from soundini.media.sound import Sound
+from soundini.models.store import WHISPER, ready_weights
 from soundini.paper.joint.embedded import EmbeddedJointSpace
 from soundini.soundtrack.hearing import hear
-from soundini_lab.data import read_manifest
-from soundini_lab.recordings import rains_throughout
 from soundini_lab.report import markdown_table
 
 TABLE = read_table()
-KINDS = tuple(TABLE[name].effect for name in KIND_CLASS.values())
-"""The eight kinds. Wind is `gust` in the table, and a joint space's `snow_wind` counts as that."""
 NEW = (
     *("music", "fireworks", "siren", "shatter", "birds", "night"),
     *("applause", "smoke", "sparks", "quake", "gust", "impact"),
@@ -58,20 +50,14 @@ VOICES = 4
 Judge = Callable[[Clip], str]
 
 
-def power_of(clip: Clip) -> np.ndarray:
-    """Return the mel power without its padding, ``[n_mels, columns]``."""
-    return clip.power(0, 1 + round(clip.seconds * RATE) // MEL.hop_length).T
-
-
 def class_totals(tagger: Tagger, clip: Clip) -> np.ndarray:
     """Sum the shares of each class over a recording. As in an edit, loud moments count more."""
-    tags = tagger.tag(power_of(clip))
+    tags = tagger.tag_waveform(clip.waveform())
     return tags.power**0.25 @ tagger.shares(tags)
 
 
-def tagger_judge(path: Path) -> Judge:
+def tagger_judge(tagger: Tagger) -> Judge:
     """Name effects by a tagger."""
-    tagger = Tagger(path)
     names = sorted(set(tagger.effects))
     members = np.array(tagger.effects)[:, None] == names
     return lambda clip: names[(class_totals(tagger, clip) @ members).argmax()]
@@ -81,31 +67,21 @@ def joint_judge(folder: Path) -> Judge:
     """Name effects by the sound tower of a joint space."""
     joint = EmbeddedJointSpace.from_folder(folder)
     names = ["gust" if name == "snow_wind" else name for name in joint.sound_classes]
-    return lambda clip: names[
-        joint.step_shares(joint.listen(torch.from_numpy(power_of(clip)))).mean(0).argmax()
-    ]
-
-
-def listener_judge(name: str, own: Path, clones: Path, sources: Iterable[Repository]) -> Judge:
-    """Name effects with CLAP. It reads the sound files, because the cache holds only spectrograms."""
-    listener = load_listener("embedded", name)
-    files = {
-        (OWN, own_name(row)): (own / row["path"]).read_bytes()
-        for row in read_manifest(own / "sounds.csv")
-    }
-    for source in sources:
-        files |= {
-            (source.repository, path): content
-            for path, content in files_of(source, clones / source.repository)
-        }
 
     def judge(clip: Clip) -> str:
-        with tempfile.TemporaryDirectory() as folder:
-            path = Path(folder) / "sound"
-            path.write_bytes(files[clip.origin, clip.name])
-            sound = load_sound(path)
-        sound = replace(sound, samples=sound.samples[:, : round(clip.seconds * sound.sample_rate)])
-        return next(iter(hear(sound, listener, SoundConfig(called="")).mean_heard))
+        power = torch.from_numpy(mel_spectrogram(clip.waveform(), MEL))
+        return names[joint.step_shares(joint.listen(power)).mean(0).argmax()]
+
+    return judge
+
+
+def listener_judge(name: str) -> Judge:
+    """Name effects with CLAP."""
+    listener = load_listener("embedded", name)
+
+    def judge(clip: Clip) -> str:
+        track = hear(Sound(clip.waveform()[None], RATE), listener, SoundConfig(called=""))
+        return next(iter(track.mean_heard))
 
     return judge
 
@@ -117,37 +93,33 @@ def teacher_judge(clip: Clip) -> str:
     return list(TABLE.values())[scores.argmax()].effect
 
 
-def effects_of(clip: Clip) -> list[str]:
-    """Return the effects that count as right. The first is the kind of the recording."""
-    effects = [TABLE[name].effect for name in clip.labels]
-    if effects == ["thunderstorm"] and rains_throughout(torch.from_numpy(power_of(clip))):
-        effects.append("rain")
-    return effects
+def with_waveform(clip: Clip, waveform: np.ndarray) -> Clip:
+    """Replace the samples of a recording. What is right for it stays, and so do the teacher's scores."""
+    return replace(clip, samples=np.round(FULL_SCALE * normalised(waveform)).astype(np.int16))
 
 
-def talked_over(clip: Clip, speech: Clip) -> Clip:
-    """Add speech of the same mean power. The teacher's scores are not those of the mixture."""
-    sound = clip.power()
-    voice = np.resize(power_of(speech).T, sound.shape)
-    mixed = (sound + voice * (sound.mean() / voice.mean())) / 2
-    return replace(clip, decibels=10 * np.log10(mixed + 1e-10))
+def talked_over(clips: Sequence[Clip], speech: Sequence[Clip], voices: int) -> Iterator[Clip]:
+    """Add speech of the same mean power to each recording, once with each of several voices."""
+    for (number, clip), turn in product(enumerate(clips), range(voices if speech else 0)):
+        voice = speech[(number + turn * len(speech) // voices) % len(speech)]
+        yield with_waveform(clip, mixed(clip.waveform(), voice.waveform(), 0))
 
 
 def with_clap(rain: Clip, thunder: Clip) -> Clip:
     """Repeat rain for 20 s, and add 4 s of thunder in the middle. Its loudest second is 6 dB above the rain."""
-    sound = np.resize(power_of(rain).T, (20 * PATCH_COLUMNS, MEL.n_mels))
-    first = max(0, int(thunder.levels.argmax()) - 1) * PATCH_COLUMNS
-    clap = thunder.power(first, first + 4 * PATCH_COLUMNS) * 4 * sound.mean() / thunder.levels.max()
-    sound[8 * PATCH_COLUMNS :][: len(clap)] += clap
-    decibels = 10 * np.log10(sound / 5 + 1e-10)
-    return replace(rain, seconds=len(sound) * MEL.hop_length / RATE, decibels=decibels)
+    sound = np.resize(rain.waveform(), 20 * PATCH_SAMPLES)
+    first = max(0, int(thunder.levels.argmax()) - 1) * PATCH_SAMPLES
+    gain = np.sqrt(4 * rain.levels.mean() / thunder.levels.max())
+    clap = gain * thunder.waveform(first, first + 4 * PATCH_SAMPLES)
+    sound[8 * PATCH_SAMPLES :][: len(clap)] += clap
+    return with_waveform(rain, sound)
 
 
 class Figures:
     """Rows of a table with a column for each judge."""
 
     def __init__(self, judges: Mapping[str, Judge], clips: Sequence[Clip]) -> None:
-        self.right = {clip: effects_of(clip) for clip in clips}
+        self.right = {clip: clip.effects for clip in clips}
         self.taken = {name: {c: judge(c) for c in clips} for name, judge in judges.items()}
 
     def of(self, effects: Sequence[str]) -> list[Clip]:
@@ -174,7 +146,7 @@ class Figures:
         return [title, str(len(clips)), str(len({clip.source for clip in clips})), *figures]
 
 
-def report(figures: Figures, mixed: Figures, storms: Figures) -> str:
+def report(figures: Figures, spoken: Figures, rough: Figures, storms: Figures) -> str:
     """Make the table of all figures."""
     new, kinds = figures.of(NEW), figures.of(KINDS)
     unrelated = [
@@ -182,18 +154,22 @@ def report(figures: Figures, mixed: Figures, storms: Figures) -> str:
         for clip in figures.of([SAMPLED])
         if set(figures.right[clip]) == {SAMPLED} and not WATERY & set(clip.labels)
     ]
-    unmixed = ["-"] * (len(figures.taken) - len(mixed.taken))
+    unmixed = ["-"] * (len(figures.taken) - len(spoken.taken))
     rows = [
         ["", "recordings", "origins", *figures.taken],
         figures.recognised("**new effects**", new),
-        figures.recognised("of these, ESC-50", [c for c in new if "ESC-50" in c.origin]),
+        figures.recognised("of these, ESC-50", [c for c in new if c.is_of_esc]),
         figures.false_alarms("**unrelated sounds that get one of the eight**", unrelated, KINDS),
+        figures.false_alarms("of these, ESC-50", [c for c in unrelated if c.is_of_esc], KINDS),
         figures.false_alarms("unrelated sounds that get a new effect", unrelated, NEW),
         figures.false_alarms("unrelated sounds that get nothing", unrelated, [NO_EFFECT]),
         figures.recognised("**the eight kinds**", kinds),
         figures.recognised("of these, the labelled folder", [c for c in kinds if c.origin == OWN]),
         figures.recognised("of these, other origins", [c for c in kinds if c.origin != OWN]),
-        [*mixed.recognised("the eight kinds under speech", mixed.of(KINDS)), *unmixed],
+        figures.recognised("of these, ESC-50", [c for c in kinds if c.is_of_esc]),
+        figures.recognised("of these, all but ESC-50", [c for c in kinds if not c.is_of_esc]),
+        [*spoken.recognised("the eight kinds under speech", spoken.of(KINDS)), *unmixed],
+        [*rough.recognised("the eight kinds with a phone's faults", rough.of(KINDS)), *unmixed],
         [*storms.recognised("rain with a clap of thunder", list(storms.right)), *unmixed],
         figures.recognised("**speech**", figures.of([NO_EFFECT])),
         *(figures.recognised(name, figures.of([name])) for name in dict.fromkeys(NEW + KINDS)),
@@ -201,11 +177,10 @@ def report(figures: Figures, mixed: Figures, storms: Figures) -> str:
     return markdown_table(rows)
 
 
-def errors(figures: Figures, path: Path) -> Iterator[str]:
+def errors(figures: Figures, column: str, tagger: Tagger) -> Iterator[str]:
     """List the recordings that a tagger gets wrong, and count the classes to which each of the eight kinds is lost."""
-    tagger = Tagger(path)
     lost = {kind: Counter[str]() for kind in KINDS}
-    for clip, taken in figures.taken[str(path)].items():
+    for clip, taken in figures.taken[column].items():
         if taken not in figures.right[clip]:
             totals = class_totals(tagger, clip) * (np.array(tagger.effects) == taken)
             kind, name = figures.right[clip][0], tagger.classes[totals.argmax()]
@@ -223,43 +198,38 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter
     )
     parser.add_argument("cache", type=Path)
-    parser.add_argument("weights", type=Path, nargs="+")
+    parser.add_argument("weights", type=Path, nargs="*")
     parser.add_argument("--own", type=Path, required=True)
     parser.add_argument("--sources", type=Path, default=SOURCES)
     parser.add_argument("--split", choices=("dev", "test"), default="dev")
     parser.add_argument("--joint", type=Path, nargs="*", default=[], help="joint spaces to compare")
     parser.add_argument("--errors", action="store_true", help="list those of the last weights")
     parser.add_argument("--listener", help="a CLAP to compare, as for soundini hear")
-    parser.add_argument(
-        "--clones", type=Path, default=Path(), help="folder of the sources, for --listener"
-    )
+    parser.add_argument("--ear", type=Path, nargs="?", const=HEAD_FILE, help="add the second ear")
+    parser.add_argument("--voices", type=int, default=VOICES, help="for each recording")
     args = parser.parse_args()
-    clips = load_clips(args.cache, read_sources(args.sources), args.own, list(TABLE))
+    sources = [source for source in read_sources(args.sources) if source.ear or not args.ear]
+    clips = load_clips(args.cache, sources, args.own, list(TABLE))
     clips = [clip for clip in clips if clip.split == args.split and clip.labels]
-    judges = {str(path): tagger_judge(path) for path in args.weights}
+    taggers = {str(path): Tagger(path) for path in args.weights} or {"tagger": Tagger(TAGGER_FILE)}
+    if args.ear:
+        taggers["second ear"] = SecondEar(WhisperEncoder(ready_weights(WHISPER)), args.ear)
+    judges = {name: tagger_judge(tagger) for name, tagger in taggers.items()}
     judges |= {str(folder): joint_judge(folder) for folder in args.joint}
     others: dict[str, Judge] = {"YAMNet": teacher_judge}
     if args.listener:
-        origins = {clip.origin for clip in clips}
-        sources = [each for each in read_sources(args.sources) if each.repository in origins]
-        others[args.listener] = listener_judge(args.listener, args.own, args.clones, sources)
+        others[args.listener] = listener_judge(args.listener)
     figures = Figures(judges | others, clips)
-    speech = figures.of([NO_EFFECT])
-    kinds = figures.of(KINDS) if speech else []
-    mixtures = {
-        talked_over(clip, speech[(i + turn * len(speech) // VOICES) % len(speech)]): clip
-        for i, clip in enumerate(kinds)
-        for turn in range(VOICES)
-    }
-    mixed = Figures(judges, list(mixtures))
-    mixed.right = {mixture: figures.right[clip] for mixture, clip in mixtures.items()}
+    kinds, rng = figures.of(KINDS), np.random.default_rng(0)
+    spoken = Figures(judges, list(talked_over(kinds, figures.of([NO_EFFECT]), args.voices)))
+    rough = Figures(judges, [with_waveform(c, as_by_phone(c.waveform(), rng)) for c in kinds])
     claps = [clip for clip, right in figures.right.items() if right == ["thunderstorm"]]
     rains = [clip for clip, right in figures.right.items() if right == ["rain"]]
     storms = Figures(judges, list(map(with_clap, rains, cycle(claps))))
     storms.right = {clip: ["thunderstorm"] for clip in storms.right}
-    print(report(figures, mixed, storms))
+    print(report(figures, spoken, rough, storms))
     if args.errors:
-        print(*errors(figures, args.weights[-1]), sep="\n")
+        print(*errors(figures, *taggers.popitem()), sep="\n")
 
 
 if __name__ == "__main__":

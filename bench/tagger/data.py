@@ -9,13 +9,23 @@ from functools import cached_property
 from pathlib import Path, PurePosixPath
 
 import numpy as np
+import torch
 
 from soundini.base.settings_files import read_yaml
 from soundini.errors import MediaError
 from soundini.hearing.table import read_table
 from soundini_lab.data import SOUND_CLASS, SOUND_SHARES, read_manifest, sides
-from soundini_lab.recordings import sound_classes
-from tagger.sources import OWN, PATCH_COLUMNS, SYNTHETIC_ORIGIN, Repository, cache_file
+from soundini_lab.recordings import rains_throughout, sound_classes
+from tagger.sources import (
+    FULL_SCALE,
+    MEL,
+    OWN,
+    PATCH_COLUMNS,
+    RATE,
+    SYNTHETIC_ORIGIN,
+    Repository,
+    cache_file,
+)
 
 NAMES = Path(__file__).with_name("names.yaml")
 KIND_CLASS = {
@@ -31,6 +41,7 @@ KIND_CLASS = {
 """The class that each of the eight kinds of the labelled data folder teaches."""
 
 _ESC_50 = re.compile(r"(?<![\d-])[1-5]-\d+-[A-Z]-(\d+)\b")
+_ESC = re.compile(r"esc[-_]?[15]0|(?<![\d-])[1-5]-\d+-[A-Z]\b", re.IGNORECASE)
 _URBAN_SOUND = re.compile(r"(?<![\d-])\d{3,}-\d-\d+-\d+\.")
 _MEASURING_SET = re.compile(r"esc-?_?50|urban-?_?sound|us8k|AudioCLIP", re.IGNORECASE)
 _COPY_CANDIDATES = 6
@@ -50,7 +61,7 @@ class Clip:
 
     Shape:
         ``decibels``: ``[patches * PATCH_COLUMNS, bands]``; ``scores``: ``uint8 [patches, classes]``; ``embeddings``:
-        ``uint8 [patches, D]``.
+        ``uint8 [patches, D]``; ``samples``: ``int16 [samples]``.
     """
 
     origin: str
@@ -61,6 +72,7 @@ class Clip:
     decibels: np.ndarray
     scores: np.ndarray
     embeddings: np.ndarray
+    samples: np.ndarray
     is_other: bool = False
 
     @property
@@ -68,9 +80,27 @@ class Clip:
         """The repository that it comes from, also if it is in the labelled data folder."""
         return "/".join(self.name.split("/")[:2]) if self.origin == OWN else self.origin
 
+    @property
+    def is_of_esc(self) -> bool:
+        """Whether it is a recording of ESC-50, or of its part ESC-10."""
+        return bool(_ESC.search(f"{self.origin}/{self.name}"))
+
+    def waveform(self, first: int = 0, stop: int | None = None) -> np.ndarray:
+        """Return some samples as ``float32``."""
+        return self.samples[first:stop] / np.float32(FULL_SCALE)
+
     def power(self, first: int = 0, stop: int | None = None) -> np.ndarray:
         """Return the mel power of some columns, ``[columns, bands]``."""
         return np.exp(self.decibels[first:stop].astype(np.float32) * np.float32(np.log(10) / 10))
+
+    @cached_property
+    def effects(self) -> list[str]:
+        """The effects that count as right. The first is the kind of the recording."""
+        effects = [read_table()[name].effect for name in self.labels]
+        if effects == ["thunderstorm"]:
+            power = self.power(0, 1 + len(self.samples) // MEL.hop_length).T
+            effects += ["rain"] * rains_throughout(torch.from_numpy(power))
+        return effects
 
     @cached_property
     def levels(self) -> np.ndarray:
@@ -143,19 +173,21 @@ def _cached(path: Path, origin: str, split: str, classes: Sequence[str]) -> Iter
     try:
         with np.load(path) as file:
             stored = dict(file)
+        samples = np.load(path.with_suffix(".npy"), mmap_mode="r")
     except OSError:
         raise MediaError("{file} is not in the cache; prepare the data first", file=path) from None
     taught = list(stored["classes"])
     stops = np.cumsum(stored["patches"])[:-1]
-    for name, seconds, decibels, scores, embeddings in zip(
+    for name, seconds, *arrays in zip(
         stored["names"].tolist(),
         stored["seconds"].tolist(),
         np.split(stored["decibels"], stops * PATCH_COLUMNS),
         np.split(stored["scores"][:, [taught.index(name) for name in classes]], stops),
         np.split(stored["embeddings"], stops),
+        np.split(samples, np.round(np.cumsum(stored["seconds"])[:-1] * RATE).astype(int)),
         strict=True,
     ):
-        yield Clip(origin, name, split, (), seconds, decibels, scores, embeddings)
+        yield Clip(origin, name, split, (), seconds, *arrays)
 
 
 def own_name(row: Mapping[str, str]) -> str:

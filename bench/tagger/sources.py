@@ -1,4 +1,4 @@
-"""Read the recordings of public repositories, and cache their spectrograms with what the teacher says of them."""
+"""Read the recordings of public repositories, and cache their samples and spectrograms with what the teacher says of them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import re
 import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import product
 from pathlib import Path, PurePosixPath
@@ -29,6 +29,7 @@ from tagger.teacher import Teacher
 SOURCES = Path(__file__).with_name("sources.csv")
 MEL = MelConfig()
 RATE = MEL.sample_rate
+FULL_SCALE = np.iinfo(np.int16).max
 OWN = "own"
 """Name in the cache of the labelled data folder, from which the joint space is trained too."""
 SYNTHETIC_ORIGIN = "synthetic"
@@ -36,6 +37,7 @@ SYNTHETIC_ORIGIN = "synthetic"
 SYNTHETIC_SEEDS = range(100, 106)
 PATCH_COLUMNS = 42
 """Columns of the spectrogram in a patch of the teacher."""
+PATCH_SAMPLES = PATCH_COLUMNS * MEL.hop_length
 MAX_PATCHES = 20
 MIN_SECONDS = 0.15
 FOLDER_FILES = 250
@@ -51,6 +53,7 @@ class Repository:
         repository: ``owner/name`` on GitHub.
         split: ``train``, ``dev`` or ``test``.
         skip: regular expression for paths that are left out, or empty.
+        ear: ``yes`` if the second ear uses it too, or empty.
     """
 
     repository: str
@@ -58,6 +61,11 @@ class Repository:
     licence: str
     split: str
     skip: str = ""
+    ear: str = ""
+
+
+Wanted = Callable[[Repository, str], bool]
+"""Says whether a path of a repository is read."""
 
 
 def read_sources(path: Path = SOURCES) -> list[Repository]:
@@ -67,11 +75,13 @@ def read_sources(path: Path = SOURCES) -> list[Repository]:
 
 
 def cache_file(cache: Path, origin: str) -> Path:
-    """Return the file in which the recordings of an origin are cached."""
+    """Return the file in which the recordings of an origin are cached. Their samples are beside it, in a ``.npy``."""
     return cache / f"{origin.replace('/', '+')}.npz"
 
 
-def files_of(source: Repository, clone: Path) -> Iterator[tuple[str, bytes]]:
+def files_of(
+    source: Repository, clone: Path, wanted: Wanted | None = None
+) -> Iterator[tuple[str, bytes]]:
     """Yield the path and the content of the sound files of a commit. Files that a partial clone lacks are left out."""
     git = ["git", "-C", str(clone)]
     listed = subprocess.run(
@@ -88,6 +98,8 @@ def files_of(source: Repository, clone: Path) -> Iterator[tuple[str, bytes]]:
     taken = Counter[PurePosixPath]()
     for blob, path in sorted(dict(entries).items()):  # by hash: a random choice, without doubles
         if not path.lower().endswith(SUFFIXES) or (source.skip and re.search(source.skip, path)):
+            continue
+        if wanted and not wanted(source, path):
             continue
         taken[PurePosixPath(path).parent] += 1
         if source.split == "test" or taken[PurePosixPath(path).parent] <= FOLDER_FILES:
@@ -144,7 +156,7 @@ def write_cache(files: Iterable[tuple[str, bytes]], teacher: Teacher, path: Path
 
     Spectrograms are stored as decibels, and padded with silence to whole patches.
     """
-    names, seconds, decibels, scores, embeddings = [], [], [], [], []
+    names, samples, decibels, scores, embeddings = [], [], [], [], []
     for name, content in files:
         decoded = decode(content)
         if decoded is None:
@@ -154,19 +166,20 @@ def write_cache(files: Iterable[tuple[str, bytes]], teacher: Teacher, path: Path
         power = mel_spectrogram(decoded[0], MEL).T[:columns]
         power = np.pad(power, ((0, columns - len(power)), (0, 0)))
         names.append(name)
-        seconds.append(len(decoded[0]) / RATE)
+        samples.append(np.round(decoded[0] * FULL_SCALE).astype(np.int16))
         decibels.append((10 * np.log10(power + 1e-10)).astype(np.float16))
         scores.append(score)
         embeddings.append(embedding)
     if not names:
         return 0
     path.parent.mkdir(parents=True, exist_ok=True)
+    np.save(path.with_suffix(".npy"), np.concatenate(samples))
     with PartialFile(path) as file:
         with file.partial.open("wb") as stream:
             np.savez(
                 stream,
                 names=names,
-                seconds=seconds,
+                seconds=[len(each) / RATE for each in samples],
                 patches=[len(score) for score in scores],
                 decibels=np.concatenate(decibels),
                 scores=np.concatenate(scores),
@@ -178,7 +191,12 @@ def write_cache(files: Iterable[tuple[str, bytes]], teacher: Teacher, path: Path
 
 
 def prepare(
-    sources: Iterable[Repository], clones: Path, own: Path, teacher: Teacher, cache: Path
+    sources: Iterable[Repository],
+    clones: Path,
+    own: Path,
+    teacher: Teacher,
+    cache: Path,
+    wanted: Wanted | None = None,
 ) -> Iterator[tuple[str, int]]:
     """Cache the origins that are not cached yet, and yield the name and the number of recordings of each.
 
@@ -187,7 +205,7 @@ def prepare(
         own: labelled data folder, with ``sounds.csv``.
     """
     origins = {OWN: own_files(own), SYNTHETIC_ORIGIN: synthetic_files()}
-    origins |= {s.repository: files_of(s, clones / s.repository) for s in sources}
+    origins |= {s.repository: files_of(s, clones / s.repository, wanted) for s in sources}
     for origin, files in origins.items():
         if not cache_file(cache, origin).exists():
             yield origin, write_cache(files, teacher, cache_file(cache, origin))

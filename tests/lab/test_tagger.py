@@ -10,6 +10,7 @@ import pytest
 import soundfile
 import torch
 from tagger.data import Clip, Names, is_for_measuring, load_clips
+from tagger.ear_windows import OUTPUTS, EarWindows
 from tagger.sources import RATE, Repository, decode, files_of, prepare, read_sources
 from tagger.teacher import FEATURES, PATCH, Teacher
 from tagger.training import (
@@ -21,6 +22,7 @@ from tagger.training import (
     train_tagger,
 )
 from tagger.windows import Targets, Windows
+from train_ear import fit_head
 
 from soundini.errors import ConfigError, MediaError, ModelError
 from soundini.hearing.mel import log_mel
@@ -162,6 +164,29 @@ def test_windows_are_finite_and_follow_the_seed(clips: list[Clip]):
     windows = Windows(clips, Targets(TABLE), recipe.shares, recipe.mixtures)
     one, two = (windows.draw(64, np.random.default_rng(0)) for _ in range(2))
     assert all(np.isfinite(a).all() and (a == b).all() for a, b in zip(one, two, strict=True))
+
+
+def test_the_windows_of_the_second_ear_follow_the_seed(clips: list[Clip]):
+    knock = next(clip for clip in clips if clip.labels == ("Knock",))
+    assert len(knock.waveform()) == round(0.3 * RATE)
+    windows = EarWindows([*clips, *(replace(knock, labels=(n,)) for n in ("Speech", "Thunder"))])
+    for seed in range(12):
+        (one, right), (two, _) = (windows.draw(np.random.default_rng(seed)) for _ in range(2))
+        assert (one == two).all()
+        assert 0 < np.abs(one).max() <= 1
+        assert set(right) <= set(OUTPUTS)
+
+
+def test_the_small_part_of_esc_50_counts_as_that_too(clips: list[Clip]):
+    assert replace(clips[0], name="esc10/010 - Fire crackling/1-17150-A.ogg").is_of_esc
+    assert not clips[0].is_of_esc
+
+
+def test_the_head_of_the_second_ear_reads_inputs_as_they_are():
+    right = np.eye(len(OUTPUTS), dtype=bool)
+    inputs = np.concatenate([50 + 9 * right, 0 * right], 1, dtype=np.float32)
+    head = fit_head(inputs, right)
+    assert ((inputs @ head["weight"].T + head["bias"]).argmax(1) == right.argmax(1)).all()
 
 
 def test_training_and_inference_agree_on_the_effects():

@@ -4,50 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
-from fractions import Fraction
 from typing import Annotated, Any, Literal
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from soundini.base.settings_files import parse_number
 from soundini.config.pointing import (
-    AT_TIMES,
-    DETECTED,
-    during_as_text,
-    parse_during,
     parse_place,
-    parse_times,
     place_as_text,
-    times_as_text,
 )
 from soundini.config.section import Section, Share
+from soundini.config.sound import SoundConfig
 from soundini.config.written import (
-    Followed,
-    parse_band,
     parse_bytes,
-    parse_envelope,
-    parse_heard_as,
-    parse_moment,
-    parse_points,
-    parse_shift,
-    parse_time,
 )
 from soundini.errors import Message
 
-_PARSERS = {
-    "heard_as": parse_heard_as,
-    "begin": parse_time,
-    "end": parse_time,
-    "at": lambda text: text == AT_TIMES or parse_moment(text),
-    "loudest_at": lambda text: text == AT_TIMES or parse_moment(text),
-    "during": parse_during,
-    "envelope": parse_envelope,
-    "band": parse_band,
-    "envelope_points": parse_points,
-    "times": parse_times,
-}
-"""Parsers of the sound settings that people write as text."""
-Written = Annotated[str, Field(max_length=100, coerce_numbers_to_str=True)]
 Method = Literal["auto", "soundini", "drawn", "blended-diffusion", "layered-atlases", "vqgan-clip"]
 Velocity = tuple[
     Annotated[float, Field(ge=-20, le=20)],
@@ -215,116 +187,6 @@ class JointConfig(Section):
     ] = "auto"
     """Models of the paper only: the sound encoder; ``auto`` takes the first of these that is installed. The last
     one always is."""
-
-
-class SoundConfig(Section):
-    """The kind of the sound, its place in the video, and how the effect follows it."""
-
-    heard_as: str = Field(default="", max_length=2000)
-    """What the sound is, if it is misheard: ``rain``. A mixture is ``rain=0.7,thunderstorm=0.3``; a change in the course of the
-    sound is ``0s:fire,4.2s:rain``."""
-    called: str = Field(default="auto", max_length=2000)
-    """Name of the sound, which helps to recognise its kind: ``auto`` for its file name and tags, or your words; empty to ignore
-    names."""
-    table: str = Field(default="", max_length=200_000)
-    """Rows of CSV that replace those of the table of what each class of sound looks like."""
-    track: int = Field(default=0, ge=0, le=999)
-    """Number of the sound track, from 1; 0 for the default track, or the first audible one."""
-    begin: Written = ""
-    """Start of the part of the recording that is used, ``1:10`` or ``70s``; other settings count from there."""
-    end: Written = ""
-    """End of the part that is used."""
-    at: Written = ""
-    """Start of the sound in the video: a time (``0:05``, ``5s``) or a frame (``120``). The word ``times`` starts it at each hit
-    that you give. By default it starts with the edited part, and the video's own sound stays with its pictures."""
-    loudest_at: Written = ""
-    """Move the sound so that its loudest moment falls on a time (``5s``) or a frame (``120``) of the video. The word ``times``
-    puts it on each hit that you give."""
-    during: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
-    """When the effect and its sound are there, in seconds of the video: ``0s-3s``, or ``5s-`` to the end. Commas join several
-    spans. The sound starts with each, unless it is placed or the video's own."""
-    offset: float = Field(default=0.0, ge=-86400, le=86400)
-    """Seconds by which the sound starts later. A negative number skips its beginning."""
-    gain: float = Field(default=1.0, ge=0, le=100)
-    """Factor on the level of the sound. The picture follows it: below 1, the effect is weaker too."""
-    volume: float = Field(default=1.0, ge=0, le=100)
-    """Factor on the level at which the sound is heard in the output, 1 as recorded. It leaves the picture alone."""
-    loop: bool = False
-    """Repeat a sound that is shorter than the video."""
-    window: float = Field(default=0, ge=0, le=60)
-    """Seconds of sound around a frame from which its class is recognised; 0 decides each passage from all of it."""
-    passages: Literal["all", "undrawn"] = "all"
-    """``undrawn`` follows only the passages of the sound that are clear and that no effect draws."""
-    typical: Share = 0.8
-    """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
-    envelope: Followed | Annotated[str, Field(max_length=200_000)] = "loudness"
-    """What the effect's strength follows: ``loudness``, ``onset``, ``beat``, nothing (``off``), or your curve over the seconds of
-    the sound, ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""
-    every: int = Field(default=1, ge=1, le=64)
-    """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first of a bar of four."""
-    times: str = Field(default=DETECTED, max_length=200_000, coerce_numbers_to_str=True)
-    """Seconds of the video at which the effect hits, in place of the hits or beats that are heard: ``1.5,3,1:10``; ``none`` for
-    no hit, ``auto`` for those that are heard."""
-    band: str = Field(default="", max_length=100)
-    """Frequencies that the strength follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
-    attack: float = Field(default=0.05, ge=0, le=10)
-    """Seconds that the strength takes to rise."""
-    release: float = Field(default=0.4, ge=0, le=10)
-    """Seconds that the strength takes to fall."""
-    envelope_range: float = Field(default=30, gt=0, le=120)
-    """Decibels between the full effect and none."""
-    envelope_curve: float = Field(default=1.7, ge=0.2, le=5)
-    """Exponent of the loudness: with 1.7, a sound that is 10 dB quieter has half the effect; with 1, two thirds."""
-    envelope_floor: Share = 0.0
-    """Minimum strength, except in silence."""
-    envelope_points: str = Field(default="", max_length=2000)
-    """Added to the strength, over the seconds of the sound: ``0.5s:0,1s:0.6,1.5s:0`` adds up to 0.6 around the first second.
-    Values between the points are interpolated; nothing is added before the first and after the last."""
-
-    @field_validator("offset", "window", "attack", "release", mode="before")
-    @classmethod
-    def _read_seconds(cls, value: object) -> object:
-        """Read seconds with or without a unit."""
-        return parse_shift(value) if isinstance(value, str) else value
-
-    @field_validator("times", mode="before")
-    @classmethod
-    def _read_list(cls, value: object) -> object:
-        return times_as_text(value)
-
-    @field_validator("during", mode="before")
-    @classmethod
-    def _read_spans(cls, value: object) -> object:
-        return during_as_text(value)
-
-    @field_validator(*_PARSERS)
-    @classmethod
-    def _can_be_read(cls, value: str, info: ValidationInfo) -> str:
-        if value.strip() or info.field_name == "envelope":
-            _PARSERS[info.field_name or ""](value)
-        return value.strip()
-
-    @model_validator(mode="after")
-    def _has_one_place(self) -> SoundConfig:
-        if self.at and self.loudest_at:
-            raise ValueError(
-                Message("sound.at and sound.loudest_at both place the sound; give one of them")
-            )
-        if AT_TIMES in (self.at, self.loudest_at) and not parse_times(self.times):
-            raise ValueError(Message("the sound is to play at each of sound.times; give these too"))
-        if self.part[1] is not None and self.part[1] <= self.part[0]:
-            raise ValueError(
-                Message(
-                    "sound.end ({end}) is before sound.begin ({begin})",
-                    {"end": self.end, "begin": self.begin or 0},
-                )
-            )
-        return self
-
-    @property
-    def part(self) -> tuple[Fraction, Fraction | None]:
-        """The used part of the recording, in seconds. None is its end."""
-        return parse_time(self.begin or "0"), parse_time(self.end) if self.end else None
 
 
 class EffectConfig(Section):

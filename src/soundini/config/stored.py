@@ -50,6 +50,8 @@ ABSENT: tuple[tuple[int, str, Any], ...] = (
     (3, "region.fill", False),
     (3, "mattes", "quick"),
     (3, "region.explicit_feather", False),
+    (3, "sound.second_ear", False),
+    (3, "sound.speech", "followed"),
 )
 """(last format without the setting, name of the setting, value that reproduces edits of that format).
 

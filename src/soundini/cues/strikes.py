@@ -215,7 +215,7 @@ def _onsets(driver: AlignedSound, times: np.ndarray, gap: float) -> np.ndarray:
     when its time in the film begins.
     """
     if not driver.follows_beat or not len(beats := driver.beats()):
-        sound, envelope = driver.strength()
+        sound, envelope = driver.without_speech, driver.strength()[1]
         begins = [begin for begin, _ in driver.during if 0 <= begin < driver.duration]
         onsets = np.array(onset_times(sound) if sound else begins)
         return onsets[strongest(onsets, np.interp(onsets + FULL_AFTER, times, envelope), gap)]

@@ -34,6 +34,7 @@ from soundini.media.video import Video
 from soundini.media.video_info import VideoInfo, kept_format, written_fields
 from soundini.models.config import EMBEDDED
 from soundini.models.pack import Pack
+from soundini.request.ears import with_ears
 from soundini.request.edit import EditRequest, way_of
 from soundini.request.mattes import with_mattes
 from soundini.request.part import FootageKey, key_of
@@ -129,14 +130,14 @@ def planning(
         array: masks in place of those of the request.
 
     Returns:
-        The request with the mattes that were chosen, and the passes.
+        The request with the mattes and the ears that were chosen, and the passes.
     """
     covers_ground = False
     if with_mattes(request, [], covers_ground=True) != with_mattes(request, []):
         footage = yield from clip.reading()
         heard = zip(request.each, sounds, strict=True)
         covers_ground = any(_covers_ground(one, sound, footage, load) for one, (sound, _) in heard)
-    request = with_mattes(request, notes, covers_ground=covers_ground)
+    request = with_ears(with_mattes(request, notes, covers_ground=covers_ground), notes)
     yield from _refining(request, clip)
     passes: list[Pass] = []
     resolved: dict[object, MaskSpool] = {}

@@ -51,7 +51,7 @@ def load_sounds(
 
 
 def driver_config(request: EditRequest) -> SoundConfig:
-    changes: dict[str, object] = {"track": 0}
+    changes: dict[str, object] = {"track": 0, "speech": "followed"}
     if not are_one_recording(request):
         changes |= {"begin": "", "end": ""}
     if request.driven_by == SELF:

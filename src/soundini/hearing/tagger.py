@@ -65,6 +65,7 @@ class Tags:
     Args:
         power: mean mel power of the window of each moment.
         levels: log-mel spectrum of the half second around each moment.
+        thunder: share of thunder that each moment had before its logits were corrected. Such a clap still makes rain a storm.
 
     Shape:
         ``logits``: ``[moments, classes]``; ``power``: ``[moments]``; ``levels``: ``[bands, moments]``.
@@ -73,6 +74,7 @@ class Tags:
     logits: np.ndarray
     power: np.ndarray
     levels: np.ndarray
+    thunder: np.ndarray | float = 0.0
 
     @property
     def times(self) -> np.ndarray:
@@ -121,12 +123,17 @@ class Tagger:
     def __call__(
         self, waveform: np.ndarray, times: np.ndarray, window_seconds: float | None = None
     ) -> np.ndarray:
+        tags = self.cached_tags(waveform)
+        curves = [np.interp(times, tags.times, c) for c in self.shares(tags, window_seconds).T]
+        return np.stack(curves, 1).astype(np.float32)
+
+    def cached_tags(self, waveform: np.ndarray) -> Tags:
+        """Tag a waveform, unless it is one of the last few."""
         key = hashlib.blake2b(np.ascontiguousarray(waveform).data).digest()
         if (tags := dict(self._heard.copy()).get(key)) is None:
             tags = self.tag_waveform(waveform)
             self._heard.append((key, tags))
-        curves = [np.interp(times, tags.times, c) for c in self.shares(tags, window_seconds).T]
-        return np.stack(curves, 1).astype(np.float32)
+        return tags
 
     def tag_waveform(self, waveform: np.ndarray) -> Tags:
         return self.tag(mel_spectrogram(waveform, self.mel))
@@ -160,7 +167,7 @@ class Tagger:
         between two knocks is still heard as knocking.
         """
         effects = EffectShares(self.effects)
-        of_effects = _with_storms(effects.shares(tags.logits), effects.names)
+        of_effects = _with_storms(effects.shares(tags.logits), effects.names, tags.thunder)
         shares = effects.of_classes(of_effects, tags.logits)
         weights = np.sqrt(tags.power, dtype=float) + 1e-6
         if window_seconds is not None:
@@ -216,12 +223,15 @@ def _mean(shares: np.ndarray, weights: np.ndarray, begin: int, end: int) -> np.n
     return np.average(shares[begin:end], 0, weights[begin:end] * np.where(is_blurred, 1e-12, 1))
 
 
-def _with_storms(shares: np.ndarray, names: tuple[str, ...]) -> np.ndarray:
+def _with_storms(
+    shares: np.ndarray, names: tuple[str, ...], thunder: np.ndarray | float
+) -> np.ndarray:
     """Count the rain around a clap of thunder as a thunderstorm. In a mean over time, a few claps would be lost."""
     if not {"rain", "thunderstorm"} <= set(names):
         return shares
     rain, storm = names.index("rain"), names.index("thunderstorm")
-    around = sliding_window_view(np.pad(shares[:, storm], _STORM_MOMENTS), 2 * _STORM_MOMENTS + 1)
+    claps = np.maximum(shares[:, storm], thunder)
+    around = sliding_window_view(np.pad(claps, _STORM_MOMENTS), 2 * _STORM_MOMENTS + 1)
     moved = shares[:, rain] * np.interp(around.max(1), _CLAP_SHARES, (0, _STORM_SHARE))
     shares = shares.copy()
     shares[:, rain] -= moved

@@ -40,6 +40,7 @@ from soundini.jobs.window_files import STATE, WINDOWS, WindowFiles, make_windows
 from soundini.media.containers import read_at
 from soundini.media.layer import drop_unfinished
 from soundini.models.pack import Pack
+from soundini.models.store import WHISPER, ready_weights
 from soundini.request.edit import EditRequest
 from soundini.request.plugins import require_plugins
 from soundini.request.record import Plugin, hash_inputs
@@ -322,6 +323,8 @@ class Job:
         """
         record = self.record
         require_plugins(record.plugins)
+        if record.request.needs_second_ear:
+            ready_weights(WHISPER)  # without it, the rest could be heard as something else
         moves = Moves.search(record.request, record.inputs, self.folder, moved_to)
         request = moves.of_request(record.request)
         inputs = moves.of_hashes(record.inputs)

@@ -49,6 +49,9 @@ OBJECTS = "objects"
 LARGE_PARSER = "dinov2_small"
 """The backbone of the large parser."""
 
+WHISPER = "whisper_tiny"
+"""The backbone of the second ear."""
+
 RECOMMENDED = "recommended"
 """Stands for the checkpoints that improve everyday edits, as far as this installation can run them."""
 
@@ -242,6 +245,10 @@ def converted_file(name: str) -> Path:
         return TAGGER_FILE
     listed = (entry.converted for entry in entries() if entry.name == name)
     return models_folder() / (next(listed, "") or f"{name}/model.safetensors")
+
+
+def has_second_ear() -> bool:
+    return converted_file(WHISPER).is_file()
 
 
 def ready_weights(name: str, pack: str = "") -> Path:

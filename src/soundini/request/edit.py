@@ -17,7 +17,7 @@ from soundini.models.advice import advice
 from soundini.models.config import EMBEDDED, preset_changes
 from soundini.models.hub import is_pinned
 from soundini.models.ready import READY_PACK
-from soundini.models.store import LIGHT_PACK, PACKS, SMALL_PACK
+from soundini.models.store import LIGHT_PACK, PACKS, SMALL_PACK, has_second_ear
 from soundini.request.paths import (
     changed_mask,
     is_mask_file,
@@ -292,6 +292,11 @@ class EditRequest(Section):
         """Return the same request with absolute paths, so that it can be used in any folder."""
         return self.with_paths(lambda name: str(Path(name).absolute()))
 
+    @property
+    def needs_second_ear(self) -> bool:
+        """Whether a recipe says that the second ear listens, and does not leave it open."""
+        return any(recipe.sound.second_ear is True for recipe in self.recipes)
+
     def is_same(self, recorded: EditRequest) -> bool:
         """Return whether a recorded edit has the same paths and settings.
 
@@ -318,7 +323,12 @@ def _as_chosen(ours: Recipe, theirs: Recipe) -> Recipe:
         window = window.model_copy(update={"frames": theirs.window.frames})
     compute = ours.compute.model_copy(update=chosen)
     mattes = theirs.mattes if ours.mattes == "auto" else ours.mattes
-    filled = {"compute": compute, "window": window, "mattes": mattes}
+    sound = ours.sound
+    if sound.second_ear == "auto" or (sound.second_ear and not has_second_ear()):
+        sound = sound.model_copy(update={"second_ear": theirs.sound.second_ear})
+    if sound.speech == "auto":
+        sound = sound.model_copy(update={"speech": theirs.sound.speech})
+    filled = {"compute": compute, "window": window, "mattes": mattes, "sound": sound}
     if not window.chained and min(ours.effect.look, theirs.effect.look) > 1:  # these are alike
         filled["effect"] = ours.effect.model_copy(update={"look": theirs.effect.look})
     return ours.model_copy(update=filled)

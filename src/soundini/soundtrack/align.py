@@ -14,6 +14,7 @@ from soundini.config.pointing import parse_during, parse_times
 from soundini.config.recipe import SoundConfig
 from soundini.config.written import parse_band, parse_envelope, parse_points
 from soundini.errors import UnheardError
+from soundini.hearing.tagger import CONTEXT_SECONDS, Tagger
 from soundini.media.decoding import AUDIBLE_PEAK
 from soundini.media.loudness import (
     MOMENT,
@@ -33,6 +34,7 @@ from soundini.media.sound import (
     resample,
 )
 from soundini.soundtrack.piece import SAMPLE_RATE, Piece
+from soundini.soundtrack.speech import STEP, speech_gains
 from soundini.soundtrack.timeline import CUT, Span, presence, repeated
 
 UNSEEN = 0.01
@@ -193,10 +195,39 @@ class AlignedSound:
         if self.sound is None:
             return None, np.ones(len(self.times), np.float32)
         heard, loudness = self._envelope(self.sound)
-        if self.config.during:
-            times = np.arange(heard.samples.shape[1]) / heard.sample_rate
-            heard = replace(heard, samples=heard.samples * presence(self.during, times, CUT))
-        return heard, loudness
+        return self._within_its_time(heard), loudness
+
+    @property
+    def without_speech(self) -> Sound | None:
+        """The sound along the frames in which hits are found. Words that are spoken over it are turned down."""
+        if self._ducked is None:
+            return self.loudness[0]
+        return self._within_its_time(self._along_frames(self._ducked))
+
+    @cached_property
+    def _ducked(self) -> Sound | None:
+        """The normalised recording around the frames with its words turned down, or None if there is no need."""
+        if self.sound is None or self.config.speech == "followed" or self.config.band:
+            return None
+        once, full = self.played_once(), _normalised(self.sound)
+        around, before = once._around(full, CONTEXT_SECONDS / 2, gain=1.0)
+        waveform = resample(around.mono(), Tagger.sample_rate).samples[0]
+        if (gains := speech_gains(waveform, self.config.second_ear)) is None:
+            return None
+        middles = (np.arange(len(gains) - 1) + 0.5) * STEP * around.sample_rate
+        lengths = np.diff(middles.astype(int), prepend=0, append=around.samples.shape[1])
+        ducked = replace(around, samples=around.samples * np.repeat(gains, lengths))
+        level = full_level(full)
+        left = full_level(ducked).reference / full_level(around).reference
+        level = replace(level, reference=left * level.reference)
+        return replace(ducked, stretch=Stretch(-once.config.offset - before, level))
+
+    def played_once(self) -> AlignedSound:
+        """Move the frames of a sound that repeats into its first play, so that every play is heard alike."""
+        if self.sound is None or not self.config.loop:
+            return self
+        config = self.config.model_copy(update={"offset": 0.0, "loop": False})
+        return replace(self, config=config, times=self.moments, duration=self.sound.duration)
 
     def is_playing(self, times: np.ndarray) -> np.ndarray:
         """Return whether the recording goes on at some seconds, also in its short gaps. Turning it down changes nothing."""
@@ -215,10 +246,10 @@ class AlignedSound:
 
     def with_claps(self, loudness: np.ndarray) -> np.ndarray:
         """Raise a loudness at hits that are too short to count in it, such as claps between words."""
-        heard, config = self.loudness[0], self.config
+        heard, config = self.without_speech, self.config
         if self.sound is None or heard is None or config.band or self.given_times is not None:
             return loudness
-        level, onsets = full_level(self.sound), onset_times(heard)
+        level, onsets = full_level(self._ducked or self.sound), onset_times(heard)
         decibels = hit_levels(heard, onsets, level.reference / level.peak)
         due = np.clip(1 + decibels / config.envelope_range, 0, 1) ** config.envelope_curve
         raised = loudness.copy()
@@ -248,22 +279,32 @@ class AlignedSound:
             strength = np.clip(strength + added, 0, 1).astype(np.float32)
         return strength * presence(self.during, self.times, 0)
 
+    def _along_frames(self, sound: Sound) -> Sound:
+        config, offset = self.config, self._offset(sound)
+        heard = fit_sound(sound, self.duration, offset_s=offset, gain=config.gain, loop=config.loop)
+        if config.loop and 0 < config.offset <= min(self.during)[0] + CUT:
+            # Rounds before its first are never heard, and must not echo into it.
+            heard.samples[:, : round(config.offset * heard.sample_rate)] = 0
+        return heard
+
+    def _within_its_time(self, heard: Sound) -> Sound:
+        if not self.config.during:
+            return heard
+        times = np.arange(heard.samples.shape[1]) / heard.sample_rate
+        return replace(heard, samples=heard.samples * presence(self.during, times, CUT))
+
     def _envelope(self, sound: Sound) -> tuple[Sound, np.ndarray]:
         require_audible(sound)
         config = self.config
         full = _normalised(sound)
-        offset = self._offset(sound)
-        heard = fit_sound(full, self.duration, offset_s=offset, gain=config.gain, loop=config.loop)
+        heard = self._along_frames(full)
         if heard.peak < AUDIBLE_PEAK:
             raise UnheardError(
                 "nothing is heard along the part that is edited: the sound is silent there, or ends before; "
                 "see sound.offset, sound.gain and sound.loop"
             )
-        if config.loop and 0 < config.offset <= min(self.during)[0] + CUT:
-            # Rounds before its first are never heard, and must not echo into it.
-            heard.samples[:, : round(config.offset * heard.sample_rate)] = 0
-        driving = heard
-        reference = full_level(full).reference
+        driving = heard if self._ducked is None else self._along_frames(self._ducked)
+        reference = full_level(self._ducked or full).reference
         if (band := parse_band(config.band)) is not None:
             driving = in_band(heard, *band)
             reference = max(full_level(in_band(full, *band)).reference, FAINT_BAND * reference)
@@ -307,19 +348,21 @@ class AlignedSound:
         """
         assert self.sound is not None
         config = self.config
-        offset = self._offset(self.sound)
-        before = after = half = (config.window or window_seconds) / 2
-        if not config.loop:
-            before = min(before, -offset)
-            after = min(after, offset + self.sound.duration - self.duration)
-        length = max(before + self.duration + after, SHORTEST_PART)
-        full = _normalised(self.sound)
-        around = fit_sound(
-            full, length, offset_s=offset + before, gain=config.gain, loop=config.loop
-        )
-        margin = min(half, length / 2) if inside else 0
-        times = (self.times + before).clip(margin, length - margin)
+        half = (config.window or window_seconds) / 2
+        around, before = self._around(_normalised(self.sound), half, config.gain)
+        margin = min(half, around.duration / 2) if inside else 0
+        times = (self.times + before).clip(margin, around.duration - margin)
         return resample(around.mono(), sample_rate).samples[0], times, config.window or None
+
+    def _around(self, sound: Sound, seconds: float, gain: float) -> tuple[Sound, float]:
+        """Return a sound with up to some seconds on either side of the frames, and how long before them it begins."""
+        offset, loop = self._offset(sound), self.config.loop
+        before = after = seconds
+        if not loop:
+            before = min(before, -offset)
+            after = min(after, offset + sound.duration - self.duration)
+        length = max(before + self.duration + after, SHORTEST_PART)
+        return fit_sound(sound, length, offset_s=offset + before, gain=gain, loop=loop), before
 
     def _offset(self, sound: Sound) -> float:
         """Return the offset of the samples, which may begin later than the recording."""

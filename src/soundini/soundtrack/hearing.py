@@ -15,6 +15,7 @@ from soundini.hearing.listener import NO_EFFECT, Listener
 from soundini.hearing.table import SAMPLED, SoundClass, check_columns, read_table
 from soundini.hearing.tagger import Tagger
 from soundini.media.sound import Sound
+from soundini.models.listeners import with_second_ear
 from soundini.soundtrack.align import AlignedSound, PlacedSound
 from soundini.soundtrack.deciding import decided, meanings, said_shares, with_effects
 from soundini.soundtrack.names import (
@@ -157,9 +158,10 @@ def listen(
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
         if isinstance(listener, Tagger):
+            listener = with_second_ear(listener, aligned.config.second_ear)
             listener = listener.with_table(aligned.config.table, _effect_named)
             table = listener.table
-        once = _played_once(aligned) if table else aligned
+        once = aligned.played_once() if table else aligned
         shares = listener(*once.for_network(listener.sample_rate, listener.window_seconds))
         effects = effects_of(listener)
         called = aligned.config.called
@@ -193,14 +195,6 @@ def listen(
         names = sayable(heard.names)
         meant = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
     return SoundTrack(aligned, sound, strength, heard, tags, meant, shown, named, bool(said), table)
-
-
-def _played_once(aligned: AlignedSound) -> AlignedSound:
-    """Move the frames of a sound that repeats into its first play, so that every play is heard alike."""
-    if aligned.sound is None or not aligned.config.loop:
-        return aligned
-    config = aligned.config.model_copy(update={"offset": 0.0, "loop": False})
-    return replace(aligned, config=config, times=aligned.moments, duration=aligned.sound.duration)
 
 
 def _by_effect(shown: Classes, table: Mapping[str, SoundClass], names: tuple[str, ...]) -> Classes:

@@ -10,6 +10,7 @@ from torch import Tensor
 from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SoundClass
 from soundini.hearing.tagger import Tagger
+from soundini.models.listeners import with_second_ear
 from soundini.paper.joint.paper import ClipSpace, ClipTowers
 from soundini.paper.joint.protocol import EmbedsText
 
@@ -46,7 +47,8 @@ class PhraseSpace(ClipSpace):
     def embed_sound(
         self, waveform: Tensor, times: Tensor, window_seconds: float | None = None
     ) -> Tensor:
-        shares = self.tagger(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
+        listener = with_second_ear(self.tagger)
+        shares = listener(waveform.numpy(force=True), times.numpy(force=True), window_seconds)
         return self.embed_classes(shares, self.tagger.table).to(waveform.device)
 
     def embed_classes(self, shares: np.ndarray, table: Mapping[str, SoundClass]) -> Tensor:

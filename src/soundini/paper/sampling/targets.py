@@ -12,6 +12,7 @@ from soundini.hearing.listener import NO_EFFECT
 from soundini.hearing.table import SAMPLED, SoundClass, read_table
 from soundini.hearing.tagger import MOMENT_SECONDS, Tagger
 from soundini.materials.looks import LOOKS, ShownLooks, class_shares, is_water, steadied
+from soundini.models.listeners import with_second_ear
 from soundini.paper.joint.phrases import PhraseSpace, embed_phrases
 from soundini.paper.joint.protocol import (
     JointSpace,
@@ -67,6 +68,7 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     tagger, aligned = pack.listener, track.aligned
     if track.is_said or not (track.table and isinstance(tagger, Tagger)):
         return track
+    tagger = with_second_ear(tagger, aligned.config.second_ear)
     waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
     # The median drops a guess of one moment, and the mean of three medians smooths the rest.
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)

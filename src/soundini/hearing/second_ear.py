@@ -1,0 +1,94 @@
+"""The second ear: a classifier of fire, water and weather that reads the tagger's logits and Whisper's features.
+
+Its head is trained by ``bench/train_ear.py``.
+"""
+
+from collections import deque
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import soxr
+
+from soundini.base.dnn import reading_weights, softmax
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.table import NONE_LOGIT
+from soundini.hearing.tagger import MOMENT_SECONDS, TAGGER_FILE, Tagger, Tags, embedded_tagger
+from soundini.hearing.whisper import LAYERS, MEL, WIDTH, WhisperEncoder
+
+HEAD_FILE = Path(__file__).parents[1] / "models" / "second_ear.safetensors"
+KINDS = ("fire", "explosion", "thunderstorm", "rain", "sea", "river", "gust", "underwater")
+"""The effects that the head tells apart. Its last output stands for all other sounds."""
+WINDOW_MOMENTS = 6
+"""Moments that Whisper encodes at once, and over which its tokens are pooled: the tagger's 3 s."""
+FEATURES = 2 * (1 + LAYERS) * WIDTH
+MOMENT_SAMPLES = round(MOMENT_SECONDS * Tagger.sample_rate)
+_DOUBT = 0.02
+"""Added to the tagger's shares before the head reads them, so that the tagger rules nothing out."""
+
+
+class SecondEar(Tagger):
+    """A :class:`soundini.hearing.listener.Listener` that corrects the embedded tagger.
+
+    It only moves the logits of the classes of :data:`KINDS`. So other sounds keep their order, and a user's table still applies.
+    """
+
+    def __init__(self, encoder: WhisperEncoder, head: Path = HEAD_FILE) -> None:
+        super().__init__(TAGGER_FILE)
+        self._encoder = encoder
+        with reading_weights(head, "the second ear") as weights:
+            self._weight, self._bias = weights["weight"], weights["bias"]
+
+    def tag_waveform(self, waveform: np.ndarray) -> Tags:
+        tags = embedded_tagger().cached_tags(waveform)
+        of_whisper, of_tagger = np.split(self._weight.T, [FEATURES])
+        windows = np.stack([each @ of_whisper for each in window_features(self._encoder, waveform)])
+        around = (np.arange(len(tags.logits)) - WINDOW_MOMENTS // 2).clip(0, len(windows) - 1)
+        scores = windows[around] + tagger_features(tags.logits) @ of_tagger + self._bias
+        thunder = _kind_shares(tags.logits)[:, KINDS.index("thunderstorm")]
+        return replace(tags, logits=_corrected(tags.logits, scores), thunder=thunder)
+
+
+def tagger_features(logits: np.ndarray) -> np.ndarray:
+    """Return what the head reads of the tagger: its logits, and the log shares of the head's own outputs."""
+    return np.concatenate([logits, np.log(_kind_shares(logits) + _DOUBT)], 1)
+
+
+def _kind_logits(logits: np.ndarray) -> np.ndarray:
+    """Reduce the logits of classes to those of :data:`KINDS` and of all other sounds, as ``EffectShares`` weighs them."""
+    effects = np.array(embedded_tagger().effects)
+    best = {name: logits[:, effects == name].max(1) for name in np.unique(effects)}
+    best[NO_EFFECT] = np.full(len(logits), NONE_LOGIT, np.float32)
+    kinds = [best.pop(name) for name in KINDS]
+    return np.stack([*kinds, np.logaddexp.reduce(list(best.values()))], 1)
+
+
+def _kind_shares(logits: np.ndarray) -> np.ndarray:
+    return softmax(_kind_logits(logits), 1)
+
+
+def _corrected(logits: np.ndarray, scores: np.ndarray) -> np.ndarray:
+    """Shift the classes of each kind, until its odds against all other sounds are those of the head's scores."""
+    shifts = scores - _kind_logits(logits)
+    members = np.array(KINDS)[:, None] == embedded_tagger().effects
+    return logits + (shifts[:, :-1] - shifts[:, -1:]) @ members
+
+
+def window_features(encoder: WhisperEncoder, waveform: np.ndarray) -> Iterator[np.ndarray]:
+    """Yield the mean and the log deviation of the tokens in a window that advances by one moment. A short sound has one.
+
+    Every sample is encoded once, and only one window is kept.
+    """
+    moments = max(1, len(waveform) // MOMENT_SAMPLES)
+    window = deque[np.ndarray](maxlen=min(moments, WINDOW_MOMENTS))
+    for first in range(0, moments, WINDOW_MOMENTS):
+        count = min(WINDOW_MOMENTS, moments - first)
+        block = waveform[first * MOMENT_SAMPLES :][: count * MOMENT_SAMPLES].astype(np.float32)
+        block = np.pad(block, (0, count * MOMENT_SAMPLES - len(block)))
+        tokens = encoder(soxr.resample(block, Tagger.sample_rate, MEL.sample_rate))
+        for moment in np.split(tokens, count):
+            window.append(np.stack([moment.mean(0), (moment**2).mean(0)]))
+            if len(window) == window.maxlen:
+                mean, square = np.mean(window, 0)
+                yield np.concatenate([mean, np.log(np.abs(square - mean**2) + 1e-4) / 2])

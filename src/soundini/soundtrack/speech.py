@@ -1,0 +1,77 @@
+"""Measure a sound between the words of somebody who talks over it."""
+
+from typing import Literal
+
+import cv2
+import numpy as np
+
+from soundini.hearing.listener import NO_EFFECT
+from soundini.hearing.mel import MelConfig, mel_spectrogram
+from soundini.hearing.table import SAMPLED
+from soundini.hearing.tagger import Tagger, Tags, embedded_tagger
+from soundini.models.listeners import with_second_ear
+
+BANDS = MelConfig(n_mels=24, f_min=-100.0, norm=None)
+"""Bands whose powers add up to that of the sound. The first begins below 0 Hz, so that it holds the deepest rumble too."""
+STEP = BANDS.hop_length / BANDS.sample_rate
+"""Seconds from one gain to the next."""
+LASTING = (
+    *("fire", "rain", "thunderstorm", "sea", "river", "gust", "underwater"),
+    *("smoke", "quake", "applause", SAMPLED),
+)
+"""Effects of sounds that go on between words. Hits are as short as words, and a singer is part of the music."""
+LASTING_SHARE = 0.25
+"""Fraction of a recording that must be of such sounds. Otherwise the voice is what was recorded."""
+SPEECH_LOGIT = -0.5
+"""Logit of the tagger from which somebody speaks."""
+PAUSE_STEPS = 3
+"""Steps that a pause between words lasts at least: 70 ms."""
+WORD_STEPS = 53
+"""Steps within which a voice pauses in every band: 1.2 s. What stays loud for longer, such as a wave or thunder, is kept."""
+FAINTEST = 0.005
+"""Power between words, as a fraction of that with them, below which there is only the noise of a room."""
+
+
+def speech_gains(waveform: np.ndarray, second_ear: Literal["auto"] | bool) -> np.ndarray | None:
+    """Compute gains that turn words down to the level of the sound beneath them, one for each :data:`STEP`.
+
+    Args:
+        waveform: mono, at the tagger's rate.
+
+    Returns:
+        None if nobody speaks, or if there is no lasting sound beneath the voice.
+    """
+    tagger = embedded_tagger()
+    tags = tagger.cached_tags(waveform)
+    speaks = tags.logits[:, tagger.classes.index("Speech")] > SPEECH_LOGIT
+    if not speaks.any():
+        return None
+    tagger = with_second_ear(tagger, second_ear)
+    effects = _likeliest_effects(tagger, tagger.cached_tags(waveform))
+    lasts = np.isin(effects, LASTING)
+    if lasts.mean() < LASTING_SHARE or not (speaks & lasts).any():
+        return None
+    power, floor = _power_and_floor(waveform)
+    times = STEP * np.arange(len(power))
+    is_spoken = np.interp(times, tags.times, speaks & (lasts | (effects == NO_EFFECT))) > 0
+    if floor[is_spoken].sum() < FAINTEST * power[is_spoken].sum():
+        return None
+    # A fire crackles far above its floor, and rain hardly. Where nobody speaks, that can be measured.
+    is_free = ~is_spoken & (np.interp(times, tags.times, lasts) > 0)
+    excess = power[is_free].sum() / floor[is_free].sum() if is_free.any() else 1.0
+    return np.sqrt(np.where(is_spoken, excess * floor / power, 1), dtype=np.float32)
+
+
+def _likeliest_effects(tagger: Tagger, tags: Tags) -> np.ndarray:
+    """Name the effect of the passage of each moment."""
+    names, columns = np.unique(tagger.effects, return_inverse=True)
+    return names[(tagger.shares(tags) @ np.eye(len(names))[columns]).argmax(1)]
+
+
+def _power_and_floor(waveform: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Compute the power of each step, and what is left of it when all peaks as short as words are cut off in each band."""
+    bands = cv2.blur(mel_spectrogram(waveform, BANDS), (PAUSE_STEPS, 1)).clip(1e-9)
+    word = np.ones((1, WORD_STEPS), np.uint8)
+    # With silence beyond the ends, the first and the last word are peaks too.
+    floors = cv2.morphologyEx(bands, cv2.MORPH_OPEN, word, borderValue=(0,))
+    return bands.sum(0), floors.sum(0)

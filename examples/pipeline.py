@@ -20,8 +20,8 @@ from soundini.media.video import Video
 from soundini.media.video_info import PictureFormat
 from soundini.media.writer import VideoWriter
 
-FPS, SECONDS, RATE = 8, 2, 44_100
-HEIGHT, WIDTH = 272, 364
+FPS, RATE = 8, 44_100
+HEIGHT, WIDTH = 272, 480
 
 parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
 parser.add_argument("picture", nargs="?", help="where to write the ablation; implies --ablation")
@@ -33,44 +33,43 @@ parser.add_argument(
 options = parser.parse_args()
 
 with Video(demo_clip()) as clip:
-    video = np.stack([f.rgb[:, 180 : 180 + WIDTH] for f in clip.frames(216, 216 + FPS * SECONDS)])
+    video = np.stack([frame.rgb[:, -WIDTH:] for frame in clip.frames(216, 242)])
 
 # 1 is edited, and 0 stays as it is.
 ground, box = np.zeros((2, HEIGHT, WIDTH))
-ground[140:] = 1
-box[50:, 70:300] = 1
+ground[120:] = 1
+box[50:, 130:380] = 1
 everything = np.ones((HEIGHT, WIDTH))
 
-
-def samples_of(synthesise):
-    samples = synthesise(6.0).samples[0, 2 * RATE : (2 + SECONDS) * RATE]
-    return samples / samples.std()
-
-
-fire, sea, bubbles = map(samples_of, (sounds.crackle, sounds.surf, sounds.bubbles))
-time = np.linspace(0, 1, len(fire))
-fade = np.interp(time, (0.45, 0.7), (0, np.pi / 2))
+# Our classifier hears three seconds at a time, so the sounds go on beyond the films.
+time = np.arange(6 * RATE) / RATE
+fire, sea, bubbles = (
+    make(6.0).samples[0] for make in (sounds.crackle, sounds.surf, sounds.bubbles)
+)
+fade = np.interp(time, (1.6, 2.4), (0, np.pi / 2))
+turning = np.cos(fade) * fire / fire.std() + 0.8 * np.sin(fade) * sea / sea.std()
+swell = 10 ** (np.interp(time, (0, 1.25), (-24, 0)) / 20)
 films = {
-    "fire-to-sea": (np.cos(fade) * fire + np.sin(fade) * sea, ground),
-    "swelling-fire": (10 ** (24 * (time - 1) / 20) * fire, box),
-    "under-water": (np.interp(time, (0, 0.6), (0.02, 1)) * bubbles, everything),
+    "fire-to-sea": (video, turning, ground),
+    "swelling-fire": (video[:12], swell * fire, box),
+    "under-water": (video[:12], swell * bubbles, everything),
 }
 
 pipe = SoundiniPipeline.from_pretrained("paper-small")
 pipe.to("cuda" if torch.cuda.is_available() else "cpu")
 
 
-def write_film(path, audio, mask):
+def write_film(path, video, audio, mask):
     sound = Sound(np.float32(0.9 * audio / np.abs(audio).max())[None], RATE)
     frames = pipe(video, sound, mask, fps=FPS).frames
     like = PictureFormat(WIDTH, HEIGHT, Fraction(FPS), Fraction(1, FPS))
-    with VideoWriter(path, like, audio="guide", sound=sound) as film:
+    with VideoWriter(path, like, audio="guide", sound=sound.within(0, len(frames) / FPS)) as film:
         for index, frame in enumerate(frames):
             film.write(frame, Fraction(index, FPS))
 
 
-def write_ablation(path, audio, mask):
-    few = video[::4]
+def write_ablation(path, video, audio, mask):
+    few = video[::5]
     rows = {"source": few}
     for name, weights in {
         "all losses": {},
@@ -79,7 +78,7 @@ def write_ablation(path, audio, mask):
         "without L_flow": {"lambda_flow": 0},
         "without L_back": {"lambda_background": 0},
     }.items():
-        rows[name] = pipe(few, audio, mask, sample_rate=RATE, fps=FPS / 4, **weights).frames
+        rows[name] = pipe(few, audio, mask, sample_rate=RATE, fps=FPS / 5, **weights).frames
     picture = Image.fromarray(np.vstack([np.hstack(frames) for frames in rows.values()]))
     for row, name in enumerate(rows):
         ImageDraw.Draw(picture).text(
@@ -93,7 +92,7 @@ if options.ablation or options.picture:
     write_ablation(path, *films["fire-to-sea"])
     print(f"Wrote {path}.")
 else:
-    for name, (audio, mask) in films.items():
+    for name, inputs in films.items():
         path = Path(f"{name}.mp4")
-        write_film(path, audio, mask)
+        write_film(path, *inputs)
         print(f"Wrote {path}.")

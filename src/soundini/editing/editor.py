@@ -267,10 +267,10 @@ class SoundEditor:
         models = self._pack.models
         settings = _with_arguments(_recipe(models, recipe), given)
         settings = with_names_resolved(settings, models, has_sound=sound is not None)
-        frames, frame_rate = GivenFrames(frames).rgb, as_rate(frame_rate, "frame_rate")
-        clip = array_clip(frames, frame_rate, models)
+        rgb, frame_rate = GivenFrames(frames).rgb, as_rate(frame_rate, "frame_rate")
+        clip = array_clip(rgb, frame_rate, models)
         heard = None if sound is None else as_sound(sound, sample_rate)
-        placed = placed_sound(heard, settings, len(frames), frame_rate)
+        placed = placed_sound(heard, settings, len(rgb), frame_rate)
         pack = (
             self.pack
             if self.terms or settings.guidance.words or is_sampled(settings, models)
@@ -279,8 +279,8 @@ class SoundEditor:
         asked = settings_from({name: given[name] for name in _OF_MASK}, MaskRequest)
         if settings.compute.device == "auto":
             settings = settings.replace(compute__device=self._device)
-        array = None if mask is None else as_mask(mask, frames.shape[:3])
-        request, span = array_request(settings, asked, models), (0, len(frames) / frame_rate)
+        array = None if mask is None else as_mask(mask, rgb.shape[:3])
+        request, span = array_request(settings, asked, models), (0, len(rgb) / frame_rate)
         notes: list[Message] = list(pack.substitutes())
         work = planning(
             request, clip, [(placed, None)], span, lambda: pack, notes, self.terms, array
@@ -288,10 +288,10 @@ class SoundEditor:
         _, (planned,) = yield from map_events(work, lambda e: e if e.is_following else None)
         for note in (*notes, *unused_options(planned, asked)):
             warnings.warn(str(note), EditWarning, stacklevel=2)
-        warp_error = LazyWarpError() if planned.sampler is None and len(frames) > 1 else None
-        for event in run_passes([planned], frames):
+        warp_error = LazyWarpError() if planned.sampler is None and len(rgb) > 1 else None
+        for event in run_passes([planned], rgb):
             if warp_error is not None and isinstance(event, FrameDone):
-                warp_error.add(frames[event.index], event.rgb, planned.region.masks[event.index])
+                warp_error.add(rgb[event.index], event.rgb, planned.region.masks[event.index])
             elif warp_error is not None and isinstance(event, EditDone):
                 event = replace(event, temporal=warp_error)
             yield event

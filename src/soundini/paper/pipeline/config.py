@@ -36,9 +36,7 @@ class PipelineConfig(Section):
     follow_loudness: bool = False
     """Edit only the core of the region while the sound is quiet."""
     round_boxes: bool = False
-    """Give the edit of a rectangular region a round, irregular outline."""
-    whole_frame_strength: float | None = Field(default=None, gt=0, le=1)
-    """The strength if the mask is the whole frame. A small prior cannot draw a scene again that the noise has erased."""
+    """Give the edit of a rectangular region a soft, irregular outline."""
     padding_mask_crop: int | None = Field(default=None, ge=0)
     """Sample only a crop around the masks, with this margin in pixels of the video. None samples the whole frame."""
 
@@ -56,22 +54,21 @@ class PipelineConfig(Section):
 
 
 _SMALL = PipelineConfig(
-    num_inference_steps=24,
+    num_inference_steps=16,
     strength=0.8,
-    lambda_sound=6000,
-    lambda_directional=3000,
-    lambda_flow=15_000,
+    lambda_sound=3200,
+    lambda_directional=1000,
+    lambda_flow=7000,
     lambda_background=1000,
     min_change=0.05,
     perceptual="none",
     views=AugmentConfig(
-        views=8, min_scale=0.3, max_scale=0.8, size=64, noise=0.05, local=True, shared=True
+        views=4, min_scale=0.4, max_scale=1.0, size=96, noise=0.05, local=True, shared=True
     ),
-    size=128,
+    size=160,
     segment_seconds=1,
     colour_start=True,
     follow_loudness=True,
     round_boxes=True,
-    whole_frame_strength=0.42,
     padding_mask_crop=32,
 )

@@ -110,7 +110,6 @@ class SoundiniPipeline(BasePipeline):
         config = self.config.with_given(
             num_inference_steps=num_inference_steps,
             strength=strength,
-            whole_frame_strength=strength,
             lambda_sound=lambda_sound,
             lambda_directional=lambda_directional,
             lambda_flow=lambda_flow,
@@ -133,7 +132,7 @@ class SoundiniPipeline(BasePipeline):
         # 2. Noise the frames, all by the same ε: x_t = √ᾱ_t x_0 + √(1 − ᾱ_t) ε.
         seed = draw_seed(generator)
         noise = FrameNoise(seed, tuple(range(len(m))), clip.size, "shared_start", device=m.device)
-        noisiest = max(1, round(start.strength * T))
+        noisiest = max(1, round(config.strength * T))
         steps = plan_transitions(prior.timesteps(config.num_inference_steps, noisiest))
         eps = noise(0)
         x = schedule.q_sample(start.frames, eps, steps[0].t)
@@ -173,8 +172,7 @@ class SoundiniPipeline(BasePipeline):
                 curves.setdefault(name, []).append(float(part.mean()))
 
         # 4. Paste the region into the video. The grey weights of a mask count here, and nowhere else.
-        edited = torch.lerp(source, x.clamp(-1, 1), start.matte)
-        return SoundiniPipelineOutput(clip.paste(edited, source), curves)
+        return SoundiniPipelineOutput(clip.paste(start.composite(x, source), source), curves)
 
     def prepare_loss(
         self, source: Tensor, m: Tensor, z: Tensor, config: PipelineConfig

@@ -93,7 +93,8 @@ class SamplingConfig(Section):
     cfg_scale: float = Field(default=1.0, ge=0, le=30)
     """Priors that read text: scale of classifier-free guidance. 1 is none, and halves the cost of a step."""
     see: bool = True
-    """``embedded`` and ``paper-small``: show the source and the mask to the prior. In the paper, it only sees noisy frames."""
+    """``embedded`` and ``paper-small``: show the source and the mask to the prior. In the paper, it only sees noisy frames,
+    as it always does on a tile, on a plate and in a fire."""
     drift: DriftConfig = DriftConfig()
     """``embedded``, ``paper-small`` and ``paper-cpu``: motion of the effects themselves."""
 

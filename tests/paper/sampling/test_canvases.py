@@ -10,7 +10,8 @@ from soundini import SoundEditor, load_preset
 from soundini.media.sound import Sound
 from soundini.paper.compositing.tiles import remove_seam
 from soundini.paper.sampling.chain import BOLT, CALM_WATER
-from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE, SHAPE_NOISE
+from soundini.paper.sampling.planner import FLAME_NOISE
+from soundini.paper.sampling.stages import DETAIL_NOISE, FULL_NOISE
 from soundini.scene.layers import Layers
 from soundini.scene.parts import PARTS
 
@@ -68,7 +69,7 @@ def test_a_dip_of_24_db_shows_within_a_third_of_a_second(pack, asked, heard_as, 
     assert loud.min() > 0.75 * loud.mean()
     np.testing.assert_array_equal(frames[:, mask == 0], room(len(frames))[:, mask == 0])
     assert {inputs.renewal for inputs in asked[1:]} == {
-        DETAIL_NOISE if heard_as == "sea" else SHAPE_NOISE
+        DETAIL_NOISE if heard_as == "sea" else FLAME_NOISE
     }
     turned_down = amount(edit(pack, noise(0), heard_as, mask, effect__amount=0.28))
     assert turned_down.mean() == pytest.approx(quiet.mean(), rel=0.4)

@@ -17,7 +17,8 @@ from soundini.jobs.window_files import WindowFiles
 from soundini.materials.looks import LOOKS
 from soundini.media.sound import Sound
 from soundini.media.synthetic.sounds import crackle, surf
-from soundini.paper.diffusion.sampling import SamplingStep
+from soundini.paper.diffusion.sampling import SamplingState, SamplingStep
+from soundini.paper.flow.pairs import FlowPairs
 from soundini.paper.flow.warp import warp
 from soundini.paper.geometry import flow_between_boxes, to_model
 from soundini.paper.sampling.blending import Standing
@@ -30,7 +31,7 @@ from soundini.paper.sampling.stages import (
     stages_of,
 )
 from soundini.paper.sampling.warm_start import match_colours, refill
-from soundini.paper.sampling.window import count_steps
+from soundini.paper.sampling.window import WindowInputs, count_steps, sample_window
 from soundini.paper.surfaces.looks import LAND, OPEN_SKY
 from soundini.request.edit import EditRequest, MaskRequest
 from soundini.scene.store import clear as clear_store
@@ -406,3 +407,13 @@ def test_a_grey_weight_counts_once(fire):
         for weight in (1, 0.5)
     )
     assert np.abs(half).sum() / np.abs(full).sum() == pytest.approx(0.5, abs=0.1)
+
+
+@pytest.mark.parametrize(("index", "side"), [(1, 16), (9, 32)])
+def test_a_state_of_other_stages_starts_its_window_again(index, side):
+    pack, one = SoundEditor.from_pretrained("debug").pack, torch.ones(1, 1, 32, 32)
+    embeds, pairs = torch.eye(1, pack.joint.dim), FlowPairs.still(one[:0])
+    inputs = WindowInputs((0,), torch.zeros(1, 3, 32, 32), one, embeds, torch.ones(1), pairs)
+    recipe = RECIPE.replace(sampling__steps=2, guidance__strength=0)
+    steps = sample_window(pack, inputs, recipe, SamplingState(index, torch.zeros(1, 3, side, side)))
+    assert [step.index for step in steps] == [0, 1]

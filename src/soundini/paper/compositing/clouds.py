@@ -53,7 +53,7 @@ class SampledCloud:
     def layer(self, at: PlateFrame, sprite: Sprite, picture: np.ndarray) -> np.ndarray:
         layer = np.zeros((*at.scene.size, 4), np.float32)
         eddies = Eddies(at.seed, 0.5 * math.sqrt(sprite.age) + 0.1 * sprite.age, 0.05)
-        colours = overexpose(picture[..., :3], 1.08 + math.exp(-sprite.age / 0.15))
+        colours = overexpose(picture[..., :3], 1.02 + math.exp(-sprite.age / 0.08))
         lay_over(layer, np.dstack([colours, picture[..., 3]]), self.extent(at, sprite), eddies)
         return sprite.opacity * layer
 

@@ -19,8 +19,8 @@ from soundini.paper.sampling.window import WindowInputs
 
 HAZE = (0.15, 0.45)
 """Salience of a change, relative to the highest of its frame, below which it is haze and above which it is kept in full."""
-GROUND_GUIDANCE = 0.8
-BACKDROP_GUIDANCE = 0.65
+GROUND_GUIDANCE = 0.55
+BACKDROP_GUIDANCE = 0.4
 """Factors on the guidance of a surface. A plain colour resists it less than a scene does, and a sky should be calm."""
 CALMEST = 0.12
 """Share of its contrast that a surface keeps in silence."""

@@ -174,9 +174,11 @@ def _plain_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
 
 def plate_inputs(chain: ChainSampler, keyframe: Keyframe) -> WindowInputs:
     plain = _plain_inputs(chain, keyframe)
-    focus = plain.mask * _ellipse(plain.mask, *(_FLAMES if keyframe.target == "steady" else _CLOUD))
+    # A brighter start leaves no gaps between flames.
+    shape, brightness = (_FLAMES, 0.6) if keyframe.target == "steady" else (_CLOUD, 1.0)
+    focus = plain.mask * _ellipse(plain.mask, *shape)
     black = torch.full_like(plain.source, _BLACK)
-    drafts = torch.lerp(black, plain.source, (1.3 * focus).clamp(max=1))
+    drafts = torch.lerp(black, plain.source, brightness * (1.3 * focus).clamp(max=1))
     mask = (FULL_MASK * focus).clamp(max=1)
     return replace(plain, source=black, mask=mask, focus=focus, drafts=drafts)
 

@@ -42,7 +42,7 @@ from soundini.placement.sites import Site
 SMALLEST = 0.5
 YOUNGEST = 0.25
 """Least size at which a fire is sampled, and least age in seconds of an explosion. The next frames may enlarge it."""
-RETURN = 0.6
+RETURN = 0.8
 """Share of the draft in what a later keyframe starts from. The rest is the keyframe before."""
 FLAME_RISE = 0.3
 CLOUD_RISE = 0.1

@@ -47,9 +47,16 @@ PLATE_STEPS = 0.64
 """Factors on the side and the steps of the plate. Its detail would be sampled anew in the frame."""
 PLATE_START = 0.82
 """Noise level from which a plate is sampled. It starts as a spot of the target's colour, or the fire would be a small one."""
+UNCONDITIONAL = {"sampling__see": False}
+"""Settings for what replaces its source. Without a source to copy, the prior makes what it has learned from photographs."""
+FLAME_GUIDANCE = 1.7
+FIREBALL_GUIDANCE = 1.33
+"""Factors on the guidance of flames and of an explosion's plate, which would otherwise be a flat orange."""
+FLAME_NOISE = 0.42
+"""Noise level from which flames are sampled. Only the finest stage runs, because a coarser one melts their tongues."""
 EXPLOSION_NOISE = 0.4
 """Noise level from which an explosion is sampled, in one stage. A coarser one scatters blobs around it."""
-EXPLOSION_GUIDANCE = 0.6
+EXPLOSION_GUIDANCE = 0.7
 """Factor on its guidance, which is then as gentle as that of the finest stage."""
 _SURF = tuple(MOTIONS[name] for name in ("surge", "flow", "fall"))
 
@@ -129,7 +136,7 @@ def plan_keyframes(chain: ChainSampler) -> list[Keyframe]:
             if keyframe.predecessor is None:
                 plan.append(_plan_plate(chain.recipe, keyframe))
                 keyframe = replace(keyframe, predecessor=len(plan) - 1, depth=1)
-            plan.append(_plan_in_crop(chain.recipe, keyframe))
+            plan.append(_plan_in_crop(chain, keyframe))
     are_surfaces = not (chain.placements.region.is_object or any(map(stands, dynamics.look)))
     if "tile" in chain.needs and (chain.recipe.region.fill is True or are_surfaces):
         plan = start_finer(chain.recipe, plan)
@@ -179,7 +186,10 @@ def _plan_tile(chain: ChainSampler, keyframe: Keyframe, plan: list[Keyframe]) ->
     recipe, is_first = chain.recipe, keyframe.predecessor is None
     row = (keyframe if is_first else plan[-keyframe.depth]).window.stop - 1
     look, is_storm = chain.dynamics.look[row], chain.dynamics.category[row] == "thunderstorm"
-    settings = {"guidance__strength": surface_guidance(recipe, on_ground=lies(look))}
+    settings = {
+        **UNCONDITIONAL,
+        "guidance__strength": surface_guidance(recipe, on_ground=lies(look)),
+    }
     keyframe = replace(keyframe, target="clouds" if is_storm else "steady")
     if chain.is_warm and not is_first:
         return replace(keyframe, noise_level=DETAIL_NOISE, settings=settings)
@@ -194,7 +204,10 @@ def _plan_tile(chain: ChainSampler, keyframe: Keyframe, plan: list[Keyframe]) ->
 
 def _plan_plate(recipe: Recipe, first: Keyframe) -> Keyframe:
     """Plan the small picture on black from which the keyframes of a fire or an explosion are drafted."""
+    factor = FIREBALL_GUIDANCE if first.kind == "explosion" else FLAME_GUIDANCE
     settings = {
+        **UNCONDITIONAL,
+        "guidance__strength": factor * recipe.guidance.strength,
         "region__size": max(32, round(PLATE_SIZE * recipe.region.size)),
         "sampling__steps": math.ceil(PLATE_STEPS * recipe.sampling.steps),
         "sampling__start": min(recipe.sampling.start, PLATE_START),
@@ -204,13 +217,19 @@ def _plan_plate(recipe: Recipe, first: Keyframe) -> Keyframe:
     return replace(first, kind="plate", target=target, settings=settings, is_draft=True)
 
 
-def _plan_in_crop(recipe: Recipe, keyframe: Keyframe) -> Keyframe:
-    """Plan a keyframe of a fire or an explosion, with enough noise to reshape its draft and too little to move it."""
+def _plan_in_crop(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
+    """Plan a keyframe of a fire or an explosion, with enough noise to resample its draft and too little to move it."""
+    recipe = chain.recipe
     if keyframe.kind == "fire":
-        return replace(keyframe, noise_level=SHAPE_NOISE)
+        noise_level = SHAPE_NOISE if chain.terms else FLAME_NOISE  # a user's loss needs more room
+        settings = {
+            **UNCONDITIONAL,
+            "guidance__strength": FLAME_GUIDANCE * recipe.guidance.strength,
+        }
+        return replace(keyframe, noise_level=noise_level, settings=settings)
     settings = {
         "sampling__coarse": 0,
-        "sampling__see": False,  # a prior that sees the source paints it back into smoke
+        **UNCONDITIONAL,
         "guidance__strength": EXPLOSION_GUIDANCE * recipe.guidance.strength,
     }
     return replace(keyframe, noise_level=EXPLOSION_NOISE, target="cooling", settings=settings)

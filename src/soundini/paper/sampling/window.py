@@ -161,10 +161,15 @@ def _sample_stages(
     pack: ModelPack, inputs: WindowInputs, recipe: Recipe, state: SamplingState | None
 ) -> Iterator[SamplingStep]:
     final = inputs.source.shape[-2], inputs.source.shape[-1]
-    total = count_steps(recipe, pack, inputs.renewal)
-    stop = 0
-    for stage in stages_of(recipe, inputs.renewal):
-        plan = sampling_plan(stage.recipe, pack, stage.last_level)
+    stages = stages_of(recipe, inputs.renewal)
+    plans = [(stage, sampling_plan(stage.recipe, pack, stage.last_level)) for stage in stages]
+    sizes = [stage.size(final, pack.denoiser.stride) for stage, plan in plans for _ in plan]
+    total, stop = len(sizes), 0
+    # An earlier release may have left a state of other stages. That window starts again.
+    if state is not None and state.index and not pack.denoiser.is_latent:
+        fits = state.index <= total and state.x.shape[-2:] == sizes[state.index - 1]
+        state = state if fits else None
+    for stage, plan in plans:
         first, stop = stop, stop + len(plan)
         if state is not None and state.index >= stop:
             continue

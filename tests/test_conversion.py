@@ -58,7 +58,7 @@ def test_output_types_are_those_of_diffusers():
         [Image.fromarray(MASK > 0)] * 2,
         Image.fromarray(np.dstack([RGB[0], 255 * MASK])),
         Image.fromarray(np.dstack([128 * MASK, 0 * MASK, 0 * MASK])).convert("P"),
-        np.dstack([MASK, 0 * MASK, 0 * MASK]) * 1.0,
+        np.dstack([MASK, 0 * MASK, 0 * MASK]) * 1.04 - 0.02,
         torch.from_numpy(MASK).bfloat16().expand(2, 1, 6, 8),
         torch.from_numpy(MASK).float().expand(3, 6, 8),
     ],

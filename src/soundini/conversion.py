@@ -88,7 +88,7 @@ def _value_range(values: np.ndarray) -> tuple[int, int]:
         margin = _OVERSHOOT * (white - black)
         if black - margin <= low and high <= white + margin:
             return black, white
-    if low >= 0 and _OVERSHOOT * 255 < high <= 255:
+    if low / 255 >= -_OVERSHOOT and _OVERSHOOT < high / 255 <= 1 + _OVERSHOOT:
         return 0, 255
     raise MediaError(
         "the video is {dtype} from {low:.3g} to {high:.3g}, so black and white are unclear; give uint8, or floats from 0 to 1",
@@ -139,8 +139,11 @@ def _channels_last(values: np.ndarray, shape: tuple[int, ...]) -> np.ndarray:
 
 def _picture_of(values: np.ndarray) -> Picture:
     is_float = values.dtype.kind in "fb"
+    if not np.isfinite(values).all():
+        raise MaskError("the mask holds NaN or infinite values; correct them")
     if not (values == values[..., :1]).all():
-        levels = (values * (255 if is_float and values.max() <= 1 else 1)).astype(np.uint8)
+        white = 1 if is_float and values.max() < 2 else max(255, values.max())
+        levels = np.rint(values / white * 255).clip(0, 255).astype(np.uint8)
         return of_rgb(levels[..., :3], levels[..., 3] if levels.shape[2] == 4 else None)
     if is_float:
         return Picture(values[..., 0].astype(np.float32), "float")

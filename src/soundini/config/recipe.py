@@ -121,10 +121,13 @@ class AugmentSettings(Section):
     """Standard deviation of the noise that is added to each view, so that guidance cannot rely on faint patterns."""
 
 
+MAX_GUIDANCE = 2
+
+
 class GuidanceConfig(Section):
     """Guidance of the sampler by the sound, with the loss L = sum of lambda times term."""
 
-    strength: float = Field(default=0.003, ge=0, le=2)
+    strength: float = Field(default=0.003, ge=0, le=MAX_GUIDANCE)
     """How far the losses move the picture at each step of sampling. ``guidance.rule=paper`` ignores it. For more of an effect,
     raise ``effect.amount`` instead."""
     rule: Literal["normalised", "tapered", "paper"] = "normalised"

@@ -213,3 +213,9 @@ def test_a_plate_leaves_black_bars_black(pack, asked):
     edited = edit(pack, noise(0), "fire", GROUND, frames)
     assert not edited[:, :, :20].any()
     assert np.abs(edited - 1.0 * frames)[:, 60:, 24:-24].mean() > 10
+
+
+@pytest.mark.parametrize("heard_as", ["fire", "explosion"])
+def test_the_strongest_guidance_is_within_the_limits_of_every_entry(pack, asked, heard_as):
+    edit(pack, noise(0), heard_as, GROUND, guidance__strength=2, sound__times="0s")
+    assert len(asked) > 1

@@ -12,7 +12,7 @@ import numpy as np
 from soundini.base.boxes import MAX_ASPECT
 from soundini.base.resize import shrink
 from soundini.base.seeds import stable_seed
-from soundini.config.recipe import Recipe
+from soundini.config.recipe import MAX_GUIDANCE, Recipe
 from soundini.hearing.table import MOTIONS, Look
 from soundini.materials.looks import is_water
 from soundini.paper.packs.pack import ModelPack
@@ -207,7 +207,7 @@ def _plan_plate(recipe: Recipe, first: Keyframe) -> Keyframe:
     factor = FIREBALL_GUIDANCE if first.kind == "explosion" else FLAME_GUIDANCE
     settings = {
         **UNCONDITIONAL,
-        "guidance__strength": factor * recipe.guidance.strength,
+        "guidance__strength": min(factor * recipe.guidance.strength, MAX_GUIDANCE),
         "region__size": max(32, round(PLATE_SIZE * recipe.region.size)),
         "sampling__steps": math.ceil(PLATE_STEPS * recipe.sampling.steps),
         "sampling__start": min(recipe.sampling.start, PLATE_START),
@@ -224,7 +224,7 @@ def _plan_in_crop(chain: ChainSampler, keyframe: Keyframe) -> Keyframe:
         noise_level = SHAPE_NOISE if chain.terms else FLAME_NOISE  # a user's loss needs more room
         settings = {
             **UNCONDITIONAL,
-            "guidance__strength": FLAME_GUIDANCE * recipe.guidance.strength,
+            "guidance__strength": min(FLAME_GUIDANCE * recipe.guidance.strength, MAX_GUIDANCE),
         }
         return replace(keyframe, noise_level=noise_level, settings=settings)
     settings = {

@@ -33,7 +33,7 @@ class Doctor:
     prior: OwnPrior = None
     """Sample one picture of a fire with this diffusion model instead, and say whether CLIP names it."""
     output: Output = None
-    """The PNG for that picture; by default prior.png."""
+    """The PNG for the picture that --prior samples; by default prior.png."""
     force: Force = False
     """Replace a picture that soundini did not write."""
     device: Device = "auto"

@@ -62,7 +62,7 @@ class Edit(EditOptions):
     preview_file: Annotated[Path | None, option("FILE.png")] = None
     """A PNG that shows the work in progress, rewritten at most twice a second."""
     curve: Annotated[Path | None, option("FILE.csv|FILE.json")] = None
-    """Write how strong the effect is at each frame: time in seconds, and value from 0 to 1."""
+    """Write the effect's level at each frame: time in seconds, and value from 0 to 1."""
 
     job: Annotated[Path | None, option("FOLDER")] = None
     """The job's folder, from which an edit that was stopped can be resumed; by default with the other jobs."""

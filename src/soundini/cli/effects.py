@@ -23,7 +23,7 @@ class Effects:
     json: FlagCreatePairsOff[bool] = False
     """Print one JSON object an effect and line."""
     sounds: Annotated[Path | None, option("FOLDER")] = None
-    """Write a synthetic sound for each effect into a folder, instead of the list. Files that are there stay."""
+    """Write a synthetic sound for each effect into a folder, instead of the list. Existing files are kept."""
 
     def run(self) -> int:
         if self.sounds is not None:

@@ -39,15 +39,15 @@ class Hear:
     sounds: Positional[Annotated[tuple[Path, ...], arg(metavar="SOUND...")]]
     """Audio files, or videos with sound."""
     plot: Annotated[Path | None, option("FILE.png")] = None
-    """A PNG with the waveform, the strength of the effect and the share of each class over time; needs matplotlib."""
+    """A PNG with the waveform, the level of the effect and the share of each class over time; needs matplotlib."""
     json: FlagCreatePairsOff[bool] = False
     """Print one JSON object a file and line: file, mean, times, shares, classes, phrase."""
     models: Annotated[str, arg(metavar="embedded|debug|FOLDER")] = "embedded"
     """The model pack that listens."""
     listener: OwnListener = None
-    """A CLAP that listens in its place, such as laion/clap-htsat-unfused. It has only run with random weights."""
+    """A CLAP model to use instead, such as laion/clap-htsat-unfused. It has only run with random weights."""
     table: Table = None
-    """Your own rows for the table of what each class of sound looks like."""
+    """Your own rows for the table that maps each class of sound to an effect or a material."""
     force: Force = False
     """Replace a picture that soundini did not write."""
 

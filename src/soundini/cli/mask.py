@@ -144,7 +144,7 @@ class MaskExport(_MaskCommand):
 
 @dataclass(frozen=True)
 class MaskClear:
-    """Delete the stored mattes of followed objects, and what was read of clips. An edit makes again what it needs."""
+    """Delete the cached mattes of objects and the cached analysis of clips. Later edits recompute them."""
 
     def run(self) -> int:
         from soundini.scene import store

@@ -142,7 +142,7 @@ class ClipOptions:
     start: Annotated[str | None, option("48|2.0s")] = None
     """First frame of the part to edit, as a number or in seconds."""
     end: Annotated[str | None, option("96|4.0s")] = None
-    """End of that part. This frame is not included."""
+    """End of the part to edit. This frame is not included."""
 
 
 @dataclass(frozen=True)
@@ -166,10 +166,10 @@ class MaskOptions:
     whole_frame: FlagCreatePairsOff[bool] = False
     """Edit everything."""
     keep: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
-    """What stays in front of the edit, and takes only its light: an object as for --object, parts such as animal, or a mask.
-    FRAME=PATH is tracked through its shot. May be repeated; none drops what a recipe keeps."""
+    """Something to protect, which stays in front of the edit and is only lit by it: an object as for --object, parts such as
+    animal, or a mask. FRAME=PATH is tracked through its shot. May be repeated; none removes the recipe's values."""
     add: UseAppendAction[Annotated[tuple[str, ...], option("X,Y|PARTS|PATH")]] = ()
-    """What joins the region, named in the same way."""
+    """Something to add to the region. It takes the same values as --keep."""
 
     def request(self, stored: MaskRequest) -> MaskRequest:
         """Return a stored request with the options. A region replaces its region, and corrections join its own."""
@@ -189,23 +189,23 @@ class RecipeOptions:
     sound: Annotated[str | None, option("SOUND", "-s")] = None
     """An audio file, any video with sound, or "self" for the sound of VIDEO. With --effect or --text it may be left out."""
     driven_by: Annotated[str | None, option("SOUND")] = None
-    """Another sound that sets the strength of the effect, while --sound sets its kind; or "self"."""
+    """Another sound that sets the level of the effect, while --sound sets its kind; or "self"."""
     preset: Annotated[str | None, option("NAME")] = None
-    """fast or quality. The name of a pack chooses that pack and its settings; paper has the published settings, and noise samples
-    without CLIP."""
+    """fast or quality. The name of a pack chooses that pack and its settings; paper follows the research code of the authors'
+    lab, and noise samples without CLIP."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """Any setting of the recipe; "soundini settings" lists them. May be repeated."""
     models: Annotated[str | None, option("PACK")] = None
     """embedded draws effects. materials paints ready materials, and paper-cpu samples new ones. paper-small runs the paper's
-    method, as do paper-256, paper-512, paper-512-uncond or a pack's folder. debug is tiny and random. By default, the sound and
-    the text choose embedded, materials or paper-cpu."""
+    method, as do paper-256, paper-512, paper-512-uncond or a pack's folder; the three large packs have only run with random
+    weights. debug is tiny and random. By default, the sound and the text choose embedded, materials or paper-cpu."""
     prior: OwnPrior = None
     """Run the paper's method with another diffusion model: Stable Diffusion 1 or 2, such as stabilityai/sd-turbo, or a pixel
     model of diffusers. Stable Diffusion has only run with random weights."""
     listener: OwnListener = None
-    """Hear with a CLAP, such as laion/clap-htsat-unfused. It has only run with random weights."""
+    """Classify the sound with a CLAP model, such as laion/clap-htsat-unfused. It has only run with random weights."""
     table: Table = None
-    """Your own rows for the table of what each class of sound looks like."""
+    """Your own rows for the table that maps each class of sound to an effect or a material."""
     recipe: Annotated[Path | None, option("FILE")] = None
     """The .recipe.json of an edit to run again. Other options override it."""
 

@@ -43,7 +43,7 @@ class Web:
     keep_days: Annotated[float | None, option("DAYS")] = None
     """Days after which an upload that nobody used, and no job needs, is deleted; by default it is kept for ever."""
     keep_jobs_days: Annotated[float | None, option("DAYS")] = None
-    """Days after which a job that ended is deleted, with what came of it; by default it is kept for ever."""
+    """Days after which a job that ended is deleted, with its results; by default it is kept for ever."""
     set: UseAppendAction[Annotated[tuple[str, ...], option("KEY=VALUE")]] = ()
     """A limit on visitors, such as video_mib=2000; GET /api/v1/limits lists them. May be repeated."""
     device: Device = "auto"

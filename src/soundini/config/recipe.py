@@ -31,7 +31,8 @@ class DriftConfig(Section):
     """Motion of the effects themselves: right and down, in region heights per second."""
 
     speed: float = Field(default=1.0, ge=0, le=10)
-    """Factor on all velocities. With 0 nothing travels, but effects still flicker. Packs with CLIP use only this one."""
+    """Factor on all velocities. With 0 nothing travels, but effects still flicker. Packs with CLIP ignore the other drift
+    settings."""
     fire: Velocity = (0.0, -0.9)
     """Flames, which rise."""
     explosion: Velocity = (0.0, -0.25)
@@ -189,34 +190,35 @@ class JointConfig(Section):
         "wav2clip_audio",
         "soundini_audio",
     ] = "auto"
-    """Models of the paper only: the sound encoder; ``auto`` takes the first of these that is installed. The last
-    one always is."""
+    """Models of the paper only: the sound encoder; ``auto`` takes the first of these that is installed. The last one ships with
+    soundini."""
 
 
 class EffectConfig(Section):
     """The effect that is drawn."""
 
     name: str = Field(default="", max_length=100)
-    """Effect to draw whatever the sound is, which is then optional; ``soundini effects`` lists them."""
+    """Effect to draw, regardless of the sound. The sound is then optional; ``soundini effects`` lists them."""
     settings: dict[str, bool | int | float | str] = Field(default={}, max_length=100)
     """The effects' own settings, such as ``effect.settings.size=2``; ``soundini effects`` lists them."""
     place: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
     """Where a fire, an explosion or a bolt stands: x,y in fractions of the frame. ``0.3,0.8@2s`` is that point at a time or a
-    frame, and stays with the scene through that shot; semicolons join those of several shots. By default the effect chooses."""
+    frame, and stays with the scene through that shot; separate the points of several shots with semicolons. By default the effect
+    chooses."""
     amount: float = Field(default=1.0, ge=0, le=4)
     """Amount of the effect: 0.5 is half the flames, and 2 twice as many for a quiet sound. A loud sound has the full effect at
     1 already."""
     exposures: int = Field(default=1, ge=1, le=8)
     """Moments that are drawn and averaged for each frame, so that fast drops, flakes and flames have motion blur."""
     figures: Literal["parsed", "followed"] = "parsed"
-    """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main ones closer mattes if
-    ``soundini weights fetch objects`` was run, and takes much longer."""
+    """How the people, animals and vehicles in front of an effect are cut out. ``followed`` gives the main figures more precise
+    mattes if ``soundini weights fetch objects`` was run, and takes much longer."""
     tones: Literal["auto", "footage", "own"] = "auto"
     """Whether effects take the tones of the ``footage`` or keep their ``own`` colours. With ``auto`` they take those of a
     monochrome film, unless a colour is named."""
     look: int = Field(default=5, ge=1, le=5)
-    """Version of the look, by which stored recipes and jobs keep theirs. 1 draws the logs, stones and beach of releases up to
-    0.4. The others differ only with ``window.chained``: 2 samples as releases 0.9 and 0.10, 3 as 0.11 and 0.12, and 4 as 0.13."""
+    """Rendering version, which lets stored recipes and jobs keep their appearance. Leave it unchanged for new edits. 1 draws
+    older effects with logs, stones and a beach. 2 to 4 select older sampling plans, and matter only with ``window.chained``."""
     limit_flashes: bool = True
     """Let the effect flash at most three times a second. Faster flashes can cause seizures (WCAG 2.3.1)."""
 
@@ -250,8 +252,8 @@ class RegionConfig(Section):
     """The region that is edited."""
 
     size: int = Field(default=128, ge=32, le=2048)
-    """Longer side in pixels at which the padded region is sampled. With ``window.chained``, the side of a square of as many
-    pixels."""
+    """Longer side in pixels at which the padded region is sampled. With ``window.chained``, the region gets as many pixels as a
+    square with this side."""
     detail: int = Field(default=1280, ge=32, le=4096)
     """Longer side in pixels at which effects are drawn, if the region is that large."""
     spread: bool = False
@@ -261,7 +263,7 @@ class RegionConfig(Section):
     feather: float = Field(default=0.1, ge=0, le=1)
     """Width of the soft edge, as a share of the region's smaller side."""
     explicit_feather: bool = False
-    """Feather also what has an outline of its own, such as an object. Giving ``feather`` turns this on."""
+    """Also feather regions that have their own outline, such as objects. Giving ``feather`` turns this on."""
     tight: bool = False
     """Parts of the scene that are given by name keep their own outline, unless a feather is given."""
     fill: Literal["auto"] | bool = False
@@ -296,10 +298,11 @@ class WindowConfig(Section):
     """Frames after the overlap over which the remaining difference of two windows fades out."""
     chained: bool = False
     """Windows stay within a shot, have a keyframe at each hit, and go on from the last keyframe of the
-    window before, in place of ``overlap`` and ``fade``. The target follows the loudness, and words replace the sound's."""
+    window before, in place of ``overlap`` and ``fade``. The guidance target follows the loudness, and a text replaces the sound's
+    phrases."""
     warm: bool = False
-    """With ``chained``: a keyframe starts from the one before, and takes steps by what has changed since. Otherwise each starts
-    from noise and takes all steps, as in the paper."""
+    """With ``chained``: a keyframe starts from the one before, and takes more steps the more has changed. Otherwise each keyframe
+    starts from noise and takes all steps, as in the paper."""
 
     @model_validator(mode="after")
     def _overlap_fits(self) -> WindowConfig:
@@ -366,7 +369,7 @@ class ComputeConfig(Section):
     device: str = "auto"
     """``auto`` (CUDA if available), ``cpu``, ``cuda``, ``cuda:1`` or ``mps``."""
     dtype: Literal["auto", "float32", "float16", "bfloat16"] = "auto"
-    """Arithmetic of the diffusion model; ``auto`` is float16 on GPUs that compute it rightly, and bfloat16 on CPUs with fast
+    """Arithmetic of the diffusion model; ``auto`` is float16 on GPUs that compute it correctly, and bfloat16 on CPUs with fast
     instructions for it."""
     chunk: Literal["auto"] | Annotated[int, Field(ge=0)] = 0
     """Batch size of the network, in frames; 0 for a whole window. ``auto``, here and below, is the fastest choice that fits into
@@ -426,14 +429,14 @@ class Recipe(Section):
     """All settings of an edit."""
 
     seed: int = Field(default=0, ge=0, lt=2**63)
-    """Seed of all that is random. Another one gives another picture."""
+    """Random seed. A different seed gives a different picture."""
     method: Method = "soundini"
     """``auto`` lets the sound, the text and the models decide. ``drawn`` only draws effects. ``soundini`` always samples; the
     embedded models then start from a drawn effect. ``blended-diffusion``, ``layered-atlases`` and ``vqgan-clip`` are the paper's
     baselines."""
     mattes: Literal["auto", "quick", "fine"] = "auto"
-    """How figures and surfaces are found. ``fine`` is slower, and needs ``soundini weights fetch recommended``. With that,
-    ``auto`` takes it for materials, sampling, named regions and effects that cover a surface."""
+    """How figures and surfaces are found. ``fine`` is slower, and needs ``soundini weights fetch recommended``. After that
+    download, ``auto`` uses fine mattes for materials, sampling, named regions and effects that cover a surface."""
     effect: EffectConfig = EffectConfig()
     sampling: SamplingConfig = SamplingConfig()
     guidance: GuidanceConfig = GuidanceConfig()

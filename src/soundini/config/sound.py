@@ -56,7 +56,7 @@ class SoundConfig(Section):
     second_ear: Literal["auto"] | bool = "auto"
     """Whether Whisper helps to recognise fire, water and weather. With ``auto`` it does if it is downloaded."""
     table: str = Field(default="", max_length=200_000)
-    """Rows of CSV that replace those of the table of what each class of sound looks like."""
+    """CSV rows that override the built-in table, which maps each class of sound to an effect or a material."""
     track: int = Field(default=0, ge=0, le=999)
     """Number of the sound track, from 1; 0 for the default track, or the first audible one."""
     begin: Written = ""
@@ -70,24 +70,24 @@ class SoundConfig(Section):
     """Move the sound so that its loudest moment falls on a time (``5s``) or a frame (``120``) of the video. The word ``times``
     puts it on each hit that you give."""
     during: str = Field(default="", max_length=20_000, coerce_numbers_to_str=True)
-    """When the effect and its sound are there, in seconds of the video: ``0s-3s``, or ``5s-`` to the end. Commas join several
-    spans. The sound starts with each, unless it is placed or the video's own."""
+    """When the effect and its sound play, in seconds of the video: ``0s-3s``, or ``5s-`` to the end. Commas join several
+    spans. The sound restarts with each span, unless you set its start or it is the video's own."""
     offset: float = Field(default=0.0, ge=-86400, le=86400)
     """Seconds by which the sound starts later. A negative number skips its beginning."""
     gain: float = Field(default=1.0, ge=0, le=100)
-    """Factor on the level of the sound. The picture follows it: below 1, the effect is weaker too."""
+    """Factor on the sound's amplitude. It also affects the picture: below 1, the effect is weaker too."""
     volume: float = Field(default=1.0, ge=0, le=100)
-    """Factor on the level at which the sound is heard in the output, 1 as recorded. It leaves the picture alone."""
+    """Volume of the sound in the output, where 1 is the volume of the recording. It does not affect the picture."""
     loop: bool = False
     """Repeat a sound that is shorter than the video."""
     window: float = Field(default=0, ge=0, le=60)
-    """Seconds of sound around a frame from which its class is recognised; 0 decides each passage from all of it."""
+    """Seconds of sound around a frame from which its class is recognised; 0 classifies each passage as a whole."""
     passages: Literal["all", "undrawn"] = "all"
     """``undrawn`` follows only the passages of the sound that are clear and that no effect draws."""
     typical: Share = 0.8
     """``embedded`` models: how much of a sound's embedding is replaced by the typical one of its class."""
     envelope: Followed | Annotated[str, Field(max_length=200_000)] = "loudness"
-    """What the effect's strength follows: ``loudness``, ``onset``, ``beat``, nothing (``off``), or your curve over the seconds of
+    """What the effect's level follows: ``loudness``, ``onset``, ``beat``, nothing (``off``), or your curve over the seconds of
     the sound, ``0s:0,1.5s:1,3s:0.3``. ``loudness*0s:0,1.5s:1`` multiplies both."""
     every: int = Field(default=1, ge=1, le=64)
     """Follow only every Nth beat, with ``sound.envelope=beat`` or the effect ``music``: 4 is the first of a bar of four."""
@@ -95,22 +95,22 @@ class SoundConfig(Section):
     """Seconds of the video at which the effect hits, in place of the hits or beats that are heard: ``1.5,3,1:10``; ``none`` for
     no hit, ``auto`` for those that are heard."""
     band: str = Field(default="", max_length=100)
-    """Frequencies that the strength follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
+    """Frequencies that the level follows: ``bass``, ``mids``, ``highs`` or ``20-150Hz``; empty for all."""
     speech: Literal["auto", "followed"] = "auto"
-    """With ``auto``, a voice over a lasting sound, such as rain, adds nothing to the strength. With ``followed`` it does."""
+    """With ``auto``, speech over a continuous sound, such as rain, does not raise the level. With ``followed`` it does."""
     attack: float = Field(default=0.05, ge=0, le=10)
-    """Seconds that the strength takes to rise."""
+    """Seconds that the level takes to rise."""
     release: float = Field(default=0.4, ge=0, le=10)
-    """Seconds that the strength takes to fall."""
+    """Seconds that the level takes to fall."""
     envelope_range: float = Field(default=30, gt=0, le=120)
     """Decibels between the full effect and none."""
     envelope_curve: float = Field(default=1.7, ge=0.2, le=5)
     """Exponent of the loudness: with 1.7, a sound that is 10 dB quieter has half the effect; with 1, two thirds."""
     envelope_floor: Share = 0.0
-    """Minimum strength, except in silence."""
+    """Minimum level, except in silence."""
     envelope_points: str = Field(default="", max_length=2000)
-    """Added to the strength, over the seconds of the sound: ``0.5s:0,1s:0.6,1.5s:0`` adds up to 0.6 around the first second.
-    Values between the points are interpolated; nothing is added before the first and after the last."""
+    """A curve that is added to the level, over the seconds of the sound: ``0.5s:0,1s:0.6,1.5s:0`` adds up to 0.6 around the first
+    second. Values between the points are interpolated; nothing is added before the first and after the last."""
 
     @field_validator("offset", "window", "attack", "release", mode="before")
     @classmethod

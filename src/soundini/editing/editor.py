@@ -242,9 +242,9 @@ class SoundEditor:
             mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. The recipe's
                 ``region`` inverts, dilates, feathers and tracks it. Without one, the effect goes where it belongs.
             region: parts of the scene by name instead, such as ``"sky"`` or ``"person,animal"``.
-            object: what is followed instead, as in :func:`soundini.edit_file`.
-            keep: what stays in front, likewise.
-            add: what joins the region, likewise.
+            object: an object to track and edit instead, as in :func:`soundini.edit_file`.
+            keep: something to protect from the edit, as in :func:`soundini.edit_file`.
+            add: something to add to the region, in the same form as ``keep``.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
             recipe: settings, or the name of a preset.
@@ -304,16 +304,16 @@ class SoundEditor:
         sample_rate: int | None = None,
         recipe: Recipe | str = "fast",
     ) -> tuple[dict[str, float], np.ndarray]:
-        """Classify a sound and measure its strength.
+        """Classify a sound and measure its level.
 
         Args:
             sound: as in :meth:`stream`.
             frame_rate: frames a second.
             sample_rate: Hz, when ``sound`` is an array.
-            recipe: settings, or the name of a preset: how the strength follows the sound.
+            recipe: settings, or the name of a preset. They say how the level follows the sound.
 
         Returns:
-            The share of each class, the likeliest first (empty if the models have no classes), and the strength of the effect at
+            The share of each class, the likeliest first (empty if the models have no classes), and the level of the effect at
             each frame, 0 to 1.
 
         Raises:
@@ -403,16 +403,16 @@ def edit_file(
         whole_frame: edit everything.
         region: parts of the scene by name: ``"sky"``, ``"ground"``, ``"water"``, ``"plants"``, ``"building"``, ``"mountain"``,
             ``"person"``, ``"animal"``, ``"vehicle"``; several in a list, or joined by commas.
-        object: what is followed through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
+        object: an object to track through its shot: a point ``(x, y)`` or a box ``(x, y, width, height)`` on the first
             frame, ``"0.4,0.6@2s"`` at a time, ``"not:0.4,0.3"`` to take away, or ``"subject"``; several in a list.
-        keep: what stays in front of the edit and takes only its light: an object as ``object`` takes it, parts of the scene
-            such as ``"animal"``, or a mask file; several in a list.
-        add: what joins the region, named in the same way.
+        keep: something to protect, which stays in front of the edit and is only lit by it: an object as ``object`` takes it,
+            parts of the scene such as ``"animal"``, or a mask file; several in a list.
+        add: something to add to the region, in the same form as ``keep``.
         start: where the edit begins: a frame as an ``int`` (48), seconds as a ``float`` (2.0), or either as text
             (``"48"``, ``"2.0s"``). None: at the first frame.
         end: where it ends, in the same form; that frame is not included. None: at the last frame.
         preset: name of the settings; by default that of the models, or ``"fast"``. A pack's name chooses that pack too.
-        recipe: settings, instead of a preset; see :class:`soundini.Recipe`. A name is a preset's.
+        recipe: settings, instead of a preset; see :class:`soundini.Recipe`. A string names a preset.
         seed: overrides the settings' seed, 0 or more.
         amount: how much of the effect there is: 0.5 is half the flames; overrides ``effect.amount``.
         strength: overrides ``guidance.strength``, by which the sound steers the diffusion model.
@@ -430,11 +430,12 @@ def edit_file(
         models: the name or the folder of a pack. By default, the embedded one draws effects, ``"materials"`` paints ready
             materials, and ``"paper-cpu"`` samples others.
         prior: another diffusion model: a folder, ``"owner/model"`` that was fetched from the Hub, or a :class:`~soundini.Prior`.
-            Like ``encoder`` and ``terms``, it implies the paper's method. A recipe cannot store an object.
-        listener: a CLAP that hears in place of the tagger, by its folder or its name on the Hub.
+            Like ``encoder`` and ``terms``, it implies the paper's method. A recipe cannot store a Python object. Stable Diffusion
+            has only run with random weights.
+        listener: a CLAP model that replaces the tagger, as a folder or a name on the Hub. CLAP has only run with random weights.
         encoder: a :class:`~soundini.paper.joint.protocol.JointSpace` in place of CLIP and its phrases.
         terms: additional guidance terms, as for :class:`SoundEditor`.
-        paths: ``mask`` as release 0.1.0 took it: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
+        paths: an older form of ``mask``: ``("a.png",)`` or ``("0=a.png", "48=b.png")``.
         also: more sounds, each in its place: ``[{"sound": "rain.wav", "region": "ground"}]``. They are applied in
             this order. Each takes its own ``driven_by``, ``amount``, ``heard_as``, ``effect``, ``text``, ``place``,
             ``size``, ``times``, ``during`` and one way to say where.

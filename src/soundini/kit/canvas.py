@@ -26,7 +26,7 @@ class Canvas:
     that is 540 pixels high. A field is a number or an array of any size, which is stretched over the picture.
 
     Attributes:
-        amount: starts as the scene's. Set it to respond to the sound in another way.
+        amount: initially ``scene.amount``. Set it to respond to the sound in another way.
         opacity: of the whole effect.
         dimmed: fraction of the light that other effects have left since this one began.
     """
@@ -63,7 +63,7 @@ class Canvas:
         return volumes.open_sky(self._scene)
 
     def air(self, color: RGB) -> volumes.Air:
-        """Return the air in front of the picture, which ignores the amount. Successive layers of one colour share it."""
+        """Return the haze in front of the picture. The amount does not scale it, and successive layers of a colour share it."""
         if self._air is None or self._lights or not np.array_equal(self._air.color, rgb(color)):
             self._flattened()
             self._air = volumes.Air(rgb(color))
@@ -74,8 +74,8 @@ class Canvas:
 
         Args:
             alpha: a field in [0, 1].
-            row: the row of the ground on which it stands. People, animals and vehicles that are nearer hide it: with 0 all of
-                them, with None none.
+            row: the row of the ground on which it stands. People, animals and vehicles that are nearer hide it. With 0 they all
+                hide it, and with None none does.
         """
         alpha = self._field(self.amount * np.clip(alpha, 0, 1), row)
         color = rgb(color)
@@ -96,11 +96,12 @@ class Canvas:
     ) -> None:
         """Add a field of light in screen mode, so that it never burns out.
 
-        Light with which an effect ends goes into the layer ``light`` by itself, unless the effect uses :attr:`picture`.
+        If an effect draws light last, that light automatically goes into the pass ``light``, unless the effect uses
+        :attr:`picture`.
 
         Args:
             row: see :meth:`paint`.
-            amount: replaces the canvas's.
+            amount: overrides the canvas's amount.
         """
         strength = self.amount if amount is None else amount
         field = self._field(light, row)
@@ -114,7 +115,7 @@ class Canvas:
 
         Args:
             gain: factor on red, green and blue.
-            contrast: between sunlight and shadow. Fine structure keeps its own.
+            contrast: the contrast between sunlight and shadow. Fine detail is not affected.
         """
         gain = 1 + self.amount * (rgb(gain) - 1)
         fade = self.amount * (1 - saturation)
@@ -237,7 +238,7 @@ class Canvas:
     def zoom(
         self, growth: float, at: tuple[float, float] | None = None, *, smear: float = 0.0
     ) -> None:
-        """Enlarge the picture by a fraction, once all else is drawn. Under a mask it stays, as with :meth:`shake`.
+        """Enlarge the picture by a fraction, once all else is drawn. Under a mask nothing zooms, as with :meth:`shake`.
 
         Args:
             at: row and column of the picture that keep their place, by default the middle.

@@ -185,11 +185,12 @@ def effect(
         name: lower-case letters, digits and underscores.
         words: synonyms in file names and in users' input.
         labels: display names by language, such as ``{"ko": "안개"}``. The English one defaults to the name.
-        color: of its curve in plots and on the page, ``#rrggbb``.
+        color: the colour of its curve in plots and in the web app, ``#rrggbb``.
         velocity: its own motion (right, down), in region heights per second.
         sway: amplitude of its sideways swing in region heights, and the period in seconds.
         strikes: whether it starts again with every onset of the sound.
-        strike_gap: seconds between two strikes at least, if each flashes more than once. Flashes are limited in any case.
+        strike_gap: minimum seconds between two strikes, for an effect in which each strike flashes more than once. Flashes are
+            limited in any case.
         spreads: whether ``region.spread`` lets it rise above its region.
         takes_things: whether it gets the whole frame when the user chooses an object, and finds that in ``scene.thing``.
             Otherwise its region is the object's surroundings.
@@ -199,11 +200,11 @@ def effect(
         edge: how it fades out inside a chosen region. ``parts`` fades only where the region cuts through the sky, the ground
             or a thing, which suits weather; ``wide`` and ``narrow`` fade everywhere, unless the region follows the outline of a
             part; ``none`` is for what has an edge of its own.
-        layer: the one in which it begins to draw: ``cover``, ``grade``, ``light`` or ``lens``. The function can yield the name
-            of a later one, and goes on when all effects have drawn what is below that.
+        layer: the pass in which it begins to draw: ``cover``, ``grade``, ``light`` or ``lens``. The function can yield the name
+            of a later one, and resumes when all effects have finished the passes before that one.
         needs: ``{"layout"}`` if it reads ``scene.layout``, which is then chosen once a shot and not in every frame.
-            Parts of the scene, such as ``sky``, make the page advise users whose region shows none of them.
-        lingers: seconds for which it keeps its strength after the sound, so that a night outlasts the pauses of an owl.
+            Parts of the scene, such as ``sky``, make the web app warn users whose region shows none of them.
+        lingers: seconds for which it keeps its level after the sound stops, so that a night lasts between an owl's calls.
         snowy_form_of: the effect that it replaces in a snowy scene, or if the sound's name speaks of this one.
         settings: a class of settings, all with defaults. The effect reads them from ``scene.settings``.
         place: chooses the effect's sites from a whole shot, and returns one JSON value for each frame. The effect reads it from

@@ -34,9 +34,9 @@ class Particles:
 
     Args:
         name: another name gives other positions.
-        spacing: from one to the next.
-        length: of the streak that each leaves, along its way.
-        width: standard deviation across it.
+        spacing: the distance between neighbouring particles.
+        length: the length of each particle's streak, in its direction of motion.
+        width: standard deviation across the streak.
         speed: factor on the effect's movement. Nearer layers are faster.
         opacity: in [0, 1].
         hidden: how far people, animals and vehicles hide them, in [0, 1].

@@ -289,9 +289,9 @@ class Scene(Generic[SettingsT]):
         return self._behind[row]
 
     def depth_of(self, row: float) -> float:
-        """Return the row for :meth:`behind` of something large that stands on a row. It hides only who is clearly beyond it.
+        """Return the row for :meth:`behind` of something large that stands on a row. It hides only figures clearly behind it.
 
-        In a close-up feet say little, so it hides nobody there unless the user has put it there.
+        In a close-up, the position of feet does not indicate depth, so it hides nobody unless the user has placed it.
         """
         is_put = self.has_region or bool(self.shot_layout and self.shot_layout.pointed)
         depth = min(row, self.size[0]) - CLEARLY * self.size[0]

@@ -236,7 +236,7 @@ def _add_effect_routes(router: APIRouter, service: EditService) -> None:
             list[float] | None, Query(max_length=500, description="A second at which it hits.")
         ] = None,
     ) -> FileView:
-        """Add a synthetic sound that suits an effect to your files; music for a plug-in."""
+        """Add a synthetic sound that suits an effect to your files. For a plug-in, the sound is music."""
         return service.effect_sound(owner, name, seconds, hit or ())
 
 
@@ -278,25 +278,25 @@ def _add_model_routes(router: APIRouter, service: EditService) -> None:
 def _add_object_routes(router: APIRouter, service: EditService) -> None:
     @router.post("/picks", tags=["looking first"])
     def pick(owner: Owner, form: EditForm) -> PickView:
-        """Find the object that the last mark of ``object`` means. After other marks, it is one like that of the first."""
+        """Find the object at the last mark of ``object``. With several marks, prefer an object that resembles the first."""
         return PickView(mark=service.pick(owner, form))
 
     @router.post("/parts", tags=["looking first"], response_class=Response)
     def surfaces(owner: Owner, form: EditForm) -> Response:
-        """Show the parts of frame ``at`` as a download that names one finds them, numbered as in ``parts.png``."""
+        """Show the scene parts of frame ``at`` as an export with a named region would find them, numbered as in ``parts.png``."""
         return picture_reply(service.named_parts(owner, form))
 
     @router.post("/outlines", tags=["looking first"], response_class=Response)
     def outline(owner: Owner, form: EditForm, fine: Fine = False) -> Response:
         """Show where the first sound of a form acts in frame ``at``: a small grey picture, white inside.
 
-        An ``object`` needs no sound. It is known at once in the frames of its marks, and in others once it is followed there.
+        An ``object`` needs no sound. Its outline is available at once in marked frames, and in other frames after tracking.
         """
         return picture_reply(service.outline(owner, form, fine=fine))
 
     @router.post("/followings", tags=["looking first"], response_class=StreamingResponse)
     async def follow(request: Request, owner: Owner, form: EditForm) -> StreamingResponse:
-        """Follow the ``object`` of a form through its part, and stream how far that is, as JSON in a line each.
+        """Follow the ``object`` of a form through its part, and stream the progress as JSON lines.
 
         A line has the ``share`` that is done, and the stretches of frames that are ``followed`` and in which it is ``lost``,
         and its ``jumps``. If the object is not found, the last line is that problem. Close the connection to stop; what is done
@@ -340,7 +340,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
         form: EditForm,
         kinds: Annotated[bool, Query(description="Also recognise what it is.")] = True,
     ) -> Heard:
-        """Return the waveform, strength and kinds of a form's sound, and three ``guesses`` for ``heard_as``."""
+        """Return the waveform, level and kinds of a form's sound, and three ``guesses`` for ``heard_as``."""
         return service.hear(owner, form, kinds=kinds)
 
     @router.post("/price", tags=["looking first"])
@@ -352,7 +352,7 @@ def _add_mask_and_sound_routes(router: APIRouter, service: EditService) -> None:
     def regions(owner: Owner, form: EditForm) -> tuple[str, ...]:
         """Name the region that is chosen for a ``description`` in each frame of the part, if none is marked.
 
-        A fire or an explosion that is generated has none, but a handle in ``POST /api/v1/marks``.
+        A fire or an explosion that is generated has no region. Get its position from ``POST /api/v1/marks``.
         """
         return service.regions(owner, form)
 
@@ -423,9 +423,9 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
     async def read(
         request: Request, owner: Owner, form: EditForm, problems: Problems = False
     ) -> StreamingResponse:
-        """Read the part of a form ahead, and stream the share that is done, one number a line.
+        """Analyse the form's part of the video in advance, and stream the share that is done, one number a line.
 
-        The answer is empty if the part is so quick to read that it has no drafts. Close the connection to stop. With
+        The answer is empty if the part is analysed so quickly that it needs no draft preview. Close the connection to stop. With
         ``problems``, an error is the last line, as JSON.
         """
         return await streamed_reply(
@@ -442,7 +442,7 @@ def _add_play_routes(router: APIRouter, service: EditService) -> None:
 
     @router.post("/rough", tags=["looking first"])
     def rough(owner: Owner, form: EditForm) -> bool:
-        """Say whether an edit would take fine mattes and their model is missing. It comes with SAM."""
+        """Say whether an edit would take fine mattes and their model is missing. That model is downloaded with SAM."""
         return service.choose_mattes(owner, form) == "missing"
 
     @router.post("/marks", tags=["looking first"])

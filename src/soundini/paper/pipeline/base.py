@@ -41,7 +41,8 @@ class BasePipeline:
     ) -> Self:
         """Load ``paper-small``, ``paper-256`` or a pack's folder. ``soundini weights fetch NAME`` downloads their networks.
 
-        ``paper-256`` has only been run with random weights. It warns of each network of the paper that it has to replace.
+        ``paper-256`` has only been run with random weights. It warns whenever it uses a substitute for one of the paper's
+        networks.
         """
         pack = load_pack(name, device=_checked_device(device), dtype=_autocast_type(dtype))
         for note in pack.substitutes():

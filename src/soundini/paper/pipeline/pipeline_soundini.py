@@ -86,7 +86,7 @@ class SoundiniPipeline(BasePipeline):
         output_type: OutputType | None = None,
         callback_on_step_end: Callable[..., dict[str, Tensor] | None] | None = None,
     ) -> SoundiniPipelineOutput:
-        """Edit the masked region of a video. What is None is taken from :attr:`config`.
+        """Edit the masked region of a video. Arguments that are None are taken from :attr:`config`.
 
         Args:
             video: RGB frames: a list of PIL images, or an array or a tensor ``[N, H, W, 3]`` or ``[N, 3, H, W]``, of ``uint8`` or
@@ -95,8 +95,9 @@ class SoundiniPipeline(BasePipeline):
                 It starts with the first frame.
             mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. Grey is the
                 opacity of the edit, and where the mask is 0, the frames stay exactly as they are.
-            num_inference_steps: denoising steps. A lower strength takes as many, as long as there are timesteps for them.
-            strength: noise level at which sampling starts, up to 1. The higher, the less of the region survives.
+            num_inference_steps: denoising steps. A lower ``strength`` does not reduce their number, unless too few timesteps
+                remain.
+            strength: noise level at which sampling starts, up to 1. Higher values keep less of the source.
             generator: a generator or a seed, for the noise and the views. Without one, every call on a CPU gives the same frames.
             terms: losses of your own, which are added to the total.
             output_type: as in diffusers, ``pil`` for images, ``np`` for floats ``[N, H, W, 3]`` from 0 to 1, and ``pt`` for such

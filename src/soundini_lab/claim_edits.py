@@ -15,16 +15,21 @@ from soundini import __version__
 from soundini.config.presets import load_preset
 from soundini.config.recipe import Recipe
 from soundini.editing.editor import SoundEditor
-from soundini.media.sound import Sound
-from soundini.models.store import SMALL_PACK
+from soundini.hearing.tagger import embedded_tagger
+from soundini.media.sound import Sound, resample
+from soundini.models.listeners import with_second_ear
+from soundini.models.store import SMALL_PACK, has_second_ear
 from soundini.paper.diffusion.sampling import SamplingStep
 from soundini.paper.flow.pairs import estimate_pairs, warp_error
+from soundini.paper.geometry import binary
+from soundini.paper.joint.phrases import sharpen_probabilities
+from soundini.paper.pipeline.aids import levels_of, prepare_start
 from soundini.paper.pipeline.config import PipelineConfig
-from soundini.paper.pipeline.inputs import MaskedVideo
+from soundini.paper.pipeline.inputs import MaskedVideo, read_audio
 from soundini.paper.pipeline.pipeline_soundini import SoundiniPipeline
 from soundini.paper.sampling.methods import applied, edit_window
 from soundini.paper.sampling.window import WindowInputs
-from soundini_lab.claim_cases import RATE, SECONDS, Case, Course
+from soundini_lab.claim_cases import GAPS, RATE, SECONDS, Case, Course
 from soundini_lab.data import CLASSES
 from soundini_lab.features import region_crops
 from soundini_lab.judge import SENTENCES, Judge
@@ -33,10 +38,9 @@ from soundini_lab.runs import Figures, Task, stored_task
 
 FIRE_CASES = 4
 """Number of cases, from the first, that also get the default fire."""
-_FIRE_RATE = 10
-_EDGE = 6
+_FIRE_FRAMES = 11
+_EDGE = 9
 """Blur of the mask in pixels. Beyond a hard edge no pixel changes, so L_back can only be measured in a soft one."""
-_SHOWN_SIDE = 96
 _GREY_LEVELS = 127.5
 
 
@@ -46,12 +50,15 @@ class Variant:
 
     Args:
         off: the weight that is set to 0, if any.
-        method: ``pipeline`` for the published loop, ``fire`` for a normal edit by the sound of fire, or a baseline.
+        method: ``pipeline`` for the published loop, ``fire`` for a normal edit by the sound of fire, ``source`` for
+            no edit, or a baseline.
+        whole: edit all of the first frame, instead of a box in two frames.
     """
 
     off: Mapping[str, Any] = field(default_factory=dict)
     course: Course = "steady"
     method: str = "pipeline"
+    whole: bool = False
 
 
 WITHOUT = {
@@ -72,6 +79,9 @@ VARIANTS = {
     "changing": Variant(course="changing"),
     "changing without L_DSG": Variant(WITHOUT["L_DSG"], "changing"),
     **{name: Variant(method=method) for name, method in BASELINES.items()},
+    "whole frame": Variant(whole=True),
+    "whole frame without L_SG": Variant(WITHOUT["L_SG"], whole=True),
+    "source": Variant(method="source", whole=True),
 }
 FIRES = {
     "fire": Variant(method="fire"),
@@ -93,6 +103,8 @@ class Examiner:
         made_by = {
             "version": __version__,
             "judge": self.judge.name,
+            "second_ear": has_second_ear(),
+            "pipeline": self.pipe.config.model_dump(mode="json"),
             "case": repr(case),
             "variant": repr(variant),
             "recipe": _recipe(case, variant, self.pipe.config).model_dump(mode="json"),
@@ -100,70 +112,111 @@ class Examiner:
         return stored_task(self.folder, made_by, partial(self._examine, case, variant))
 
     def _examine(self, case: Case, variant: Variant) -> Figures:
-        source, boxes = case.clip.read()
-        recipe = _recipe(case, variant, self.pipe.config)
         if variant.method == "fire":
-            masks, kinds = boxes, ("fire",)
-            sound = Sound(case.loudest("fire", SECONDS)[None].clip(-1, 1), RATE)
-            editor = SoundEditor(self.pipe.pack)
-            edited = editor(source, sound, mask=masks, frame_rate=_FIRE_RATE, recipe=recipe).frames
-        else:
-            source, boxes, kinds = source[: 2 * SECONDS : 2], boxes[: 2 * SECONDS : 2], case.kinds
-            masks = np.stack([cv2.GaussianBlur(box, (0, 0), _EDGE) for box in boxes]).clip(0, 1)
-            edited = self._sample(source, case.sound(variant.course), masks, variant, recipe)
+            return self._examine_fire(case, variant)
+        source, boxes = case.clip.read()
+        gap = min(GAPS[variant.course], len(source) - 1)
+        source, boxes, fps = source[[0, gap]], boxes[[0, gap]], case.clip.fps / gap
+        masks = np.stack([cv2.GaussianBlur(box, (0, 0), _EDGE) for box in boxes]).clip(0, 1)
+        if variant.whole:
+            source = source[:1]
+            masks = boxes = np.ones_like(boxes[:1])
+        audio = case.sound(variant.course, fps)
+        edited = self._edit(case, variant, source, audio, masks, fps)
+        kinds = case.kinds if variant.course == "changing" else case.kinds[:1] * len(source)
         change = np.abs(edited.astype(np.float32) - source).mean(3)
         amounts = np.average(change, (1, 2), boxes)
-        few = [0, len(edited) // 2, -1]
-        crops = region_crops(edited[few], boxes[few], _SHOWN_SIDE).movedim(1, 3).clamp(-1, 1)
         return {
-            "growth": float(amounts[-1] - amounts[0]),
+            "misheard": self._classify(audio, fps, len(source)) != kinds,
+            "first_change": float(amounts[0]),
+            "last_change": float(amounts[-1]),
             "outside": float((change * (1 - masks)).sum() / max((1 - masks).sum(), 1)),
-            **self._meaning(kinds, edited[few], boxes[few]),
-            **self._coherence(source, edited, boxes),
-            "shown": {"edited": ((crops + 1) * _GREY_LEVELS).round().byte().numpy()},
+            **self._meaning(kinds, edited, boxes),
+            **({} if variant.whole else self._coherence(source, edited, boxes)),
+            "shown": {"edited": edited},
         }
 
-    def _sample(
+    def _examine_fire(self, case: Case, variant: Variant) -> Figures:
+        source, boxes = (each[:_FIRE_FRAMES] for each in case.clip.read())
+        # A sound that keeps its level would give L_DSG nothing to follow.
+        audio = case.excerpt("fire", SECONDS, peak_at=0)
+        audio *= np.interp(np.arange(len(audio)) / RATE, (0, len(source) / case.clip.fps), (0.3, 1))
+        edited = SoundEditor(self.pipe.pack)(
+            source,
+            Sound(audio[None] / np.abs(audio).max(), RATE),
+            mask=boxes,
+            frame_rate=case.clip.fps,
+            recipe=_recipe(case, variant, self.pipe.config),
+        ).frames
+        ends = [0, -1]
+        return {
+            **self._meaning(("fire", "fire"), edited[ends], boxes[ends]),
+            **self._coherence(source, edited, boxes),
+            "shown": {"edited": edited[ends], "region": boxes[ends] > 0},
+        }
+
+    def _edit(
         self,
-        source: np.ndarray,
+        case: Case,
+        variant: Variant,
+        video: np.ndarray,
         audio: np.ndarray,
         masks: np.ndarray,
-        variant: Variant,
-        recipe: Recipe,
+        fps: float,
     ) -> np.ndarray:
-        """Edit frames that are a second of sound apart. A baseline gets the pipeline's frames, masks and embeddings."""
+        """Edit by the pipeline, or by a baseline with the pipeline's crop, embeddings and aids."""
+        if variant.method == "source":
+            return video
         pipe, pack = self.pipe, self.pipe.pack
+        sound, times = read_audio(audio, RATE, fps, len(video))
         if variant.method == "pipeline":
-            generator = torch.Generator().manual_seed(recipe.seed)
-            output = pipe(
-                source, audio, masks, sample_rate=RATE, fps=1, generator=generator, **variant.off
-            )
-            return np.asarray(output.frames)
-        clip = MaskedVideo(source, masks, pipe.config, pack.denoiser.stride)
-        frames, mask = clip.tensors(pack.device)
-        embeds = pipe.encode_audio(audio, len(frames), sample_rate=RATE, fps=1)
-        indices, pairs = tuple(range(len(frames))), estimate_pairs(frames, pack.flow)
-        inputs = WindowInputs(indices, frames, mask, embeds, embeds.new_ones(len(frames)), pairs)
-        (last,) = deque(edit_window(pack, inputs, applied(recipe)), maxlen=1)
+            return pipe(video, sound, masks, fps=fps, generator=case.seed, **variant.off).frames
+        clip = MaskedVideo(video, masks, pipe.config, pack.denoiser.stride)
+        source, weights = clip.tensors(pack.device)
+        z = pipe.encode_audio(sound, len(video), fps=fps)
+        start = prepare_start(source, weights, z, levels_of(sound, times), pack, pipe.config)
+        inputs = WindowInputs(
+            indices=tuple(range(len(video))),
+            source=start.frames,
+            mask=binary(start.matte),
+            focus=binary(start.matte),
+            sound_embeds=z,
+            strength=z.new_ones(len(video)),
+            pairs=estimate_pairs(source, pack.flow),
+        )
+        recipe = applied(_recipe(case, variant, pipe.config))
+        (last,) = deque(edit_window(pack, inputs, recipe), maxlen=1)
         assert isinstance(last, SamplingStep)
-        return np.asarray(clip.paste(last.x.clamp(-1, 1), frames))
+        return clip.paste(start.composite(last.x, source), source)
+
+    def _classify(self, audio: np.ndarray, fps: float, frames: int) -> tuple[str, ...]:
+        """Return the kind of sound that the pipeline hears most at each frame."""
+        listener = with_second_ear(embedded_tagger())
+        sound, times = read_audio(audio, RATE, fps, frames)
+        waveform = resample(sound, listener.sample_rate).samples[0]
+        shares = listener(waveform, times, self.pipe.config.segment_seconds)
+        classes = list(listener.table.values())
+        best = sharpen_probabilities(shares, listener.table).argmax(1)
+        return tuple(classes[index].effect for index in best)
 
     @torch.no_grad()
     def _meaning(
         self, kinds: tuple[str, ...], edited: np.ndarray, boxes: np.ndarray
     ) -> dict[str, float]:
-        """Measure what the frames show, by the judge and by the paper's two figures."""
-        probabilities = self.judge.probabilities(self.judge.region(edited, boxes))
-        heard = probabilities[:, [CLASSES.index(kind) for kind in kinds]].numpy()
+        """Measure whether each frame shows its kind of sound, by the judge and by the paper's two figures."""
+        probabilities = self.judge.probabilities(self.judge.region(edited, boxes)).numpy()
+        columns = [CLASSES.index(kind) for kind in kinds]
         clip = self.pipe.pack.text_space
         embeds = clip.embed_images(
-            region_crops(edited, boxes, clip.image_size).to(self.pipe.pack.device)
+            region_crops(edited, boxes, clip.image_size).to(self.pipe.device)
         )
+        sentences = clip.embed_text([SENTENCES[kind][0] for kind in kinds])
         return {
-            "probability": float(heard[:, 0].mean()),
-            "turn": share_that_turns(heard),
-            "clip": float((embeds @ clip.embed_text(SENTENCES[kinds[0]][:1])[0]).mean()),
-            "consistency": float((embeds[1:] * embeds[:-1]).sum(1).mean()),
+            "probability": float(probabilities[:, columns].diagonal().mean()),
+            "swapped": float(probabilities[:, columns[::-1]].diagonal().mean()),
+            "named": float(np.mean(probabilities.argmax(1) == columns)),
+            "clip": float((embeds * sentences).sum(1).mean()),
+            "consistency": float(embeds[0] @ embeds[-1]),
         }
 
     def _coherence(
@@ -178,16 +231,6 @@ class Examiner:
         motion.add(pairs.flow_fwd, flow(after[:-1], after[1:]), mask[:-1] * pairs.visible_fwd)
         warp = _GREY_LEVELS * float(warp_error(after, pairs, mask).mean())
         return {"warp": warp, "motion": motion.mean or 0.0}
-
-
-def share_that_turns(heard: np.ndarray) -> float:
-    """Return the mean share of the probability that moves on to the next kind from one frame to the next, -1 to 1.
-
-    Shape:
-        ``heard``: ``[frames, kinds]``, where kind i sounds at frame i.
-    """
-    moved = np.diff(np.diff(heard, axis=0), axis=1).diagonal() / 2
-    return float(moved.mean()) if moved.size else 0.0
 
 
 def _recipe(case: Case, variant: Variant, config: PipelineConfig) -> Recipe:
@@ -205,10 +248,13 @@ def _recipe(case: Case, variant: Variant, config: PipelineConfig) -> Recipe:
     }
     return paper.replace(
         seed=case.seed,
-        method="soundini" if variant.method == "pipeline" else variant.method,
+        method=variant.method if variant.method in BASELINES.values() else "soundini",
         sampling__steps=config.num_inference_steps,
         sampling__start=config.strength,
         region__size=config.size,
+        # With these, each baseline takes about as long as the pipeline.
         blended__candidates=1,
+        atlases__steps=150,
+        vqgan__iterations=24,
         **{f"guidance__{name}": value for name, value in (guidance | views).items()},
     )

@@ -1,3 +1,4 @@
+import csv
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -17,7 +18,9 @@ from soundini.media.synthetic import sounds
 from soundini.paper.pipeline.config import PipelineConfig
 from soundini_lab import claim_cases, claim_edits, claims
 from soundini_lab.claim_cases import CASES, RATE, davis_cases
-from soundini_lab.claim_edits import FIRES, VARIANTS, Examiner, share_that_turns
+from soundini_lab.claim_edits import FIRES, VARIANTS, Examiner
+
+FIGURES = dict.fromkeys([*claims.METRICS, "swapped", "first_change", "misheard"], 0.0)
 
 
 def test_the_interval_is_students():
@@ -30,17 +33,26 @@ def test_the_interval_is_students():
 def test_a_claim_holds_only_beyond_its_uncertainty_and_in_its_direction():
     def result(case, name):
         noise = (-1) ** case.seed
-        ours = {"probability": 5, "warp": 5, "outside": -5, "turn": 0.1 + noise}
-        return dict.fromkeys(claims.METRICS, 0.0) | (ours if name == "soundini" else {})
+        ours = {"probability": 5, "warp": 5, "outside": -5, "motion": 0.1 + noise}
+        return FIGURES | (ours if name == "soundini" else {})
 
     rows = claims.table({(c, name): result(c, name) for c in CASES for name in VARIANTS})
 
     def holds(words):
-        return next(row for row in rows if words in row[0])[-1]
+        return next(row for row in rows if words in row[0])[claims.HEADER.index("holds")]
 
-    assert holds("the region shows") == holds("keeps the background") == "yes"
+    assert holds("the region show") == holds("keeps the background") == "yes"
     assert holds("lowers the warp error") == "**no**"
-    assert holds("a sound that keeps changing") == "unclear"
+    assert holds("costs motion") == "unclear"
+
+
+def test_misheard_recordings_are_counted_apart():
+    results = {(seed, name): FIGURES for seed in range(5) for name in VARIANTS}
+    for seed in range(5):
+        results[seed, "soundini"] = FIGURES | {"misheard": seed < 2, "probability": int(seed >= 2)}
+    row = dict(zip(*claims.table(results)[:2], strict=True))
+    assert row["ours"] == "0.60"
+    assert (row["heard rightly"], row["misheard"]) == ("+1.00 ± 0.00 (3)", "+0.00 ± 0.00 (2)")
 
 
 def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
@@ -58,9 +70,13 @@ def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
     examiner = Examiner(pipe, small_judge.small_judge(), tmp_path)
     names = "soundini", "without L_SG", "Blended Diffusion", "fire"
     first = [examiner.task(CASES[0], name).finish() for name in names]
-    assert all(figures.keys() >= claims.METRICS.keys() for figures in first)
+    assert all(figures.keys() >= FIGURES.keys() for figures in first[:-1])
     assert len({figures["warp"] for figures in first}) == len(names)
     assert first[0]["outside"] > 0
+    assert not first[0]["misheard"]
+    sounds.write_wav(tmp_path / "sea.wav", sounds.surf(3))
+    mislabelled = replace(CASES[0], recordings=(("fire", tmp_path / "sea.wav"),))
+    assert examiner.task(mislabelled, "source").finish()["misheard"]
     monkeypatch.setattr(SoundEditor, "__call__", None)
     monkeypatch.setattr(SoundiniPipeline, "__call__", None)
     assert [examiner.task(CASES[0], name).finish() for name in names] == first
@@ -68,14 +84,18 @@ def test_each_kind_of_edit_is_measured_once(home, tmp_path, monkeypatch):
 
 def test_no_part_of_a_changing_sound_drowns_another():
     for case in CASES:
-        levels = case.sound("changing").reshape(3, RATE).std(1)
+        levels = case.sound("changing", fps=0.5).reshape(2, 2 * RATE).std(1)
         assert levels == pytest.approx(levels[0], rel=0.01)
 
 
-def test_a_picture_turns_fully_if_each_frame_shows_its_own_sound():
-    assert share_that_turns(np.eye(3)) == 1
-    assert share_that_turns(np.eye(3)[[0, 0, 0]]) == 0
-    assert share_that_turns(np.eye(3)[[0, 1, 1]]) == 0.5
+def test_the_frames_fall_on_the_loudest_moment_of_a_recording(tmp_path):
+    bang = sounds.shower(5)
+    bang.samples[:, : 4 * RATE] *= 0.01
+    sounds.write_wav(tmp_path / "bang.wav", bang)
+    case = replace(CASES[0], recordings=(("fire", tmp_path / "bang.wav"),))
+    quiet, loud = case.sound("swelling", fps=0.5).reshape(2, 5, -1).std(2)
+    assert loud[2] > 10 * loud.min()
+    assert 20 * np.log10(loud / quiet) == pytest.approx(claim_cases.SWELL, abs=0.01)
 
 
 def test_one_loss_is_turned_off_at_a_time():
@@ -121,8 +141,8 @@ def test_clips_of_davis_come_with_a_box_around_the_mask_of_each_frame(davis):
     first, second = davis_cases(davis)
     assert first.kinds[0] != second.kinds[0]
     frames, masks = first.clip.read()
-    assert frames.shape == (6, 213, 320, 3)
-    assert (masks[::2, 100].argmin(1) - claim_cases.MARGIN).tolist() == [107, 113, 120]
+    assert frames.shape == (6, 320, 480, 3)
+    assert (masks[::2, 100].argmin(1) - claim_cases.MARGIN).tolist() == [160, 170, 180]
     assert masks.max() == 1
     Image.new("L", (96, 64), 255).save(davis / "Annotations/480p/a/00002.png")
     assert repr(davis_cases(davis)[0]) != repr(first), "its edits are made again"
@@ -134,9 +154,11 @@ def test_a_recording_in_the_folder_replaces_the_synthetic_sound_of_its_kind(davi
     sounds.write_wav(davis / "sounds/fire/own.wav", sounds.crackle(1.5, seed=9))
     after = davis_cases(davis)[0]
     assert repr(after) != repr(before), "its edits are made again"
-    assert after.sound("steady").shape == before.sound("steady").shape
-    assert not np.allclose(after.loudest("fire", 1), before.loudest("fire", 1))
-    assert np.array_equal(after.loudest("sea", 1), before.loudest("sea", 1))
+    assert after.sound("steady", 8).shape == before.sound("steady", 8).shape
+    assert not np.allclose(
+        after.excerpt("fire", 1, peak_at=0), before.excerpt("fire", 1, peak_at=0)
+    )
+    assert np.array_equal(after.excerpt("sea", 1, peak_at=0), before.excerpt("sea", 1, peak_at=0))
 
 
 @pytest.mark.parametrize(
@@ -156,12 +178,16 @@ def test_a_damaged_folder_is_refused_before_any_work(davis, capsys, damage, word
 
 
 def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
-    figures = dict.fromkeys(claims.METRICS, 0.0)
-    shown = {"edited": np.zeros((3, 8, 8, 3), np.uint8)}
-    pipe = SimpleNamespace(config=PipelineConfig(), to=lambda _: pipe)
+    def examine(self, case, variant):
+        edited = np.full((2, 8, 8, 3), 255 * (variant.method == "pipeline"), np.uint8)
+        return FIGURES | {"shown": {"edited": edited, "region": np.ones((2, 8, 8), bool)}}
+
+    pipe = SimpleNamespace(
+        config=PipelineConfig(), to=lambda _: pipe, set_progress_bar_config=lambda **_: None
+    )
     monkeypatch.setattr(SoundiniPipeline, "from_pretrained", lambda: pipe)
     monkeypatch.setattr("soundini_lab.judge.Judge.from_pretrained", small_judge.small_judge)
-    monkeypatch.setattr(Examiner, "_examine", lambda *_: figures | {"shown": shown})
+    monkeypatch.setattr(Examiner, "_examine", examine)
     command = ["benchmark", "paper", "--data", str(davis), "--run", str(davis)]
     page = davis / "claims.md"
     page.write_text("| claim | measured | with | without | difference | holds |\n")
@@ -169,5 +195,10 @@ def test_the_command_replaces_its_own_table_and_picture(davis, monkeypatch):
     assert page.read_text().count("| unclear |") == len(claims.CLAIMS)
     assert "paper --run FOLDER --data DATA`: 2 cases" in page.read_text()
     assert (davis / "claims.png").is_file()
+    pairs = list(csv.DictReader((davis / "edits/pairs.csv").read_text().splitlines()))
+    ours_above = [pair["above"] == "soundini" for pair in pairs]
+    assert 0 < sum(ours_above) < len(pairs) == 2 * len(claim_edits.BASELINES)
+    pictures = [np.asarray(Image.open(davis / "edits/pairs" / pair["picture"])) for pair in pairs]
+    assert [picture[0].all() for picture in pictures] == ours_above
     page.write_text("my notes")
     assert main(command) == 2

@@ -37,8 +37,8 @@ class Benchmark:
     """Folder for the edits, jobs.csv and report.html."""
     data: Annotated[Path | None, arg(metavar="FOLDER")] = None
     """Folder of the suite's videos and sounds. Default: the folder of the suite. For ``paper``, a folder in the layout of DAVIS,
-    whose clips are edited in their masks, by the recordings in its sounds/fire, sounds/ocean_waves and
-    sounds/underwater_bubbles."""
+    whose clips are edited in their masks, by the recordings in its sounds/fire, sounds/ocean_waves, sounds/explosion,
+    sounds/underwater_bubbles and sounds/thunderstorm."""
     photographs: Annotated[Path | None, arg(metavar="DATA")] = None
     """A folder with images.csv. Also measures how far edits are from its held-out photographs of the sound's class."""
     i3d: Annotated[Path | None, arg(metavar="FILE")] = None
@@ -118,6 +118,7 @@ class Benchmark:
         picture = check_picture(self.run_folder / "claims.png", force=self.force)
         if not self.force and not claims.is_earlier_page(page):
             keep_other_files([page])
+        pipe.set_progress_bar_config(disable=True)
         examiner = Examiner(pipe, Judge.from_pretrained(), self.run_folder / "edits")
         edits = [(case, name) for case in cases for name in VARIANTS]
         edits += [(case, name) for case in cases[:FIRE_CASES] for name in FIRES]

@@ -81,7 +81,7 @@ def listener_judge(name: str) -> Judge:
 
     def judge(clip: Clip) -> str:
         track = hear(Sound(clip.waveform()[None], RATE), listener, SoundConfig(called=""))
-        return next(iter(track.mean_heard))
+        return next(iter(track.mean_predicted))
 
     return judge
 

@@ -302,7 +302,7 @@ def _edit(subject: Subject, inputs: dict[str, Any], clip: EvaluationClip) -> Fig
         "clip": clip.name,
         "sound": sound,
         "recording": inputs["recording"],
-        "heard_as": next(iter(track.heard.mean)),
+        "heard_as": next(iter(track.predicted_effects.mean)),
         "before": before,
         "after": after,
         "taken_for": taken_for,

@@ -183,7 +183,7 @@ def measure_edit(
     with closing(finish(reading_edit(request, load))) as edit:
         track = edit.passes[number].track
         if sound is None:
-            names = track.mean_meant
+            names = track.mean_chosen
             if not names and number == 0:
                 raise ConfigError(
                     "the models {name} cannot name sounds; set the class with {option}",

@@ -27,7 +27,7 @@ def test_wind_brings_snow_only_for_a_reason(hiss, ground, named, setting, effect
     parts = np.zeros((len(PARTS), 9, 16), np.float32)
     parts[PARTS.index("ground")] = 1
     wind = Classes(("gust", "snow_wind"), np.float32([[1, 0]]))
-    track = replace(track_of(hiss, np.array([0.5]), 1.0), meant=wind, named=named)
+    track = replace(track_of(hiss, np.array([0.5]), 1.0), chosen_effects=wind, named=named)
     film = footage(1, pictures=[np.full((36, 64, 3), ground, np.uint8)], parser=Parser(parts))
     chosen = with_wind(track, film, Recipe().replace(effect__wind=setting))
-    assert chosen.mean_meant[effect] == 1
+    assert chosen.mean_chosen[effect] == 1

@@ -49,7 +49,7 @@ def download(monkeypatch):
 
 def heard(edit):
     with closing(edit):
-        return next(iter(edit.track.mean_heard)), edit.request.recipe.sound.second_ear
+        return next(iter(edit.track.mean_predicted)), edit.request.recipe.sound.second_ear
 
 
 def test_the_second_ear_listens_if_it_is_there_and_the_recipe_says_so(ask, download):

@@ -66,7 +66,13 @@ def test_a_part_is_as_loud_as_in_the_whole(ask):
         inside = whole.track.strength[24:48]
         later = slice(14, None)  # what rang before the part has died away
         assert np.abs(part.track.strength[later] - inside[later]).max() < 0.01
-        assert np.abs(part.track.heard.shares[6:-6] - whole.track.heard.shares[30:42]).max() < 0.05
+        assert (
+            np.abs(
+                part.track.predicted_effects.shares[6:-6]
+                - whole.track.predicted_effects.shares[30:42]
+            ).max()
+            < 0.05
+        )
 
 
 @pytest.mark.parametrize("audio", ["guide", "mix", "source"])

@@ -58,7 +58,7 @@ def test_a_text_describes_the_kind_whose_words_it_is_like(text, kind):
 
 def drawn(edit):
     """The effect with the largest share."""
-    return next(iter(edit.track.mean_meant))
+    return next(iter(edit.track.mean_chosen))
 
 
 def test_the_text_chooses_what_is_drawn(prepared):

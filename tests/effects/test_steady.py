@@ -40,7 +40,7 @@ def test_the_horizon_and_a_burst_stay_when_the_ground_is_lost():
 def test_water_in_a_region_keeps_its_place_when_its_bed_is_lost(place, part):
     _, wrong = misread(place, part, 1)
     basin = find_basin(replace(wrong, matte=np.tril(wrong.matte)))
-    assert (basin.own, basin.in_front) == (part == "water", False)
+    assert (basin.has_water, basin.in_front) == (part == "water", False)
 
 
 @pytest.mark.parametrize("name", ["rain", "snow_wind", "gust"])

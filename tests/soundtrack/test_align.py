@@ -21,7 +21,10 @@ def test_a_short_clip_hears_what_a_long_one_hears_at_the_same_moment():
     short = heard(sound, [0.05], 0.1, SoundConfig(offset=-3.0))
     alone = Sound(sound.samples[:, 3 * 44_100 : int(3.1 * 44_100)], 44_100)
     cut = heard(alone, [0.05], 0.1, SoundConfig())
-    apart = [np.linalg.norm(track.heard.shares - long.heard.shares) for track in (short, cut)]
+    apart = [
+        np.linalg.norm(track.predicted_effects.shares - long.predicted_effects.shares)
+        for track in (short, cut)
+    ]
     assert apart[0] < 0.3 * apart[1], apart
     assert short.sound.duration == pytest.approx(0.1)
 
@@ -30,7 +33,7 @@ def test_a_short_clip_hears_what_a_long_one_hears_at_the_same_moment():
 def test_silence_around_a_short_sound_does_not_change_what_is_heard(offset):
     alone = heard(noise(2.0), [1.0], 2.0, SoundConfig())
     within = heard(noise(2.0), [offset + 1.0], 9.0, SoundConfig(offset=offset))
-    assert np.allclose(within.heard.shares, alone.heard.shares, atol=1e-3)
+    assert np.allclose(within.predicted_effects.shares, alone.predicted_effects.shares, atol=1e-3)
 
 
 def noise(seconds):
@@ -48,11 +51,11 @@ def likeliest(classes):
 
 def test_what_the_user_says_replaces_what_is_heard_and_nothing_else():
     as_heard, said = (laid([1.0, 2.0], 4.0, heard_as=text) for text in ("", "one"))
-    np.testing.assert_array_equal(said.heard.shares, as_heard.heard.shares)
+    np.testing.assert_array_equal(said.predicted_effects.shares, as_heard.predicted_effects.shares)
     np.testing.assert_array_equal(said.strength, as_heard.strength)
     np.testing.assert_array_equal(said.sound.samples, as_heard.sound.samples)
-    assert (said.is_said, as_heard.is_said) == (True, False)
-    assert likeliest(said.meant) == ["one", "one"]
+    assert (said.is_labelled, as_heard.is_labelled) == (True, False)
+    assert likeliest(said.chosen_effects) == ["one", "one"]
     joint = debug_pack().joint
     targets = typical_targets(embed_track(said, joint), joint, 0.8)
     assert (targets @ joint.prototypes["one"] > 0.95).all()
@@ -61,12 +64,12 @@ def test_what_the_user_says_replaces_what_is_heard_and_nothing_else():
 def test_a_timeline_is_in_seconds_of_the_sound_wherever_that_is_laid():
     text = "0s:one,2s:two"
     plain = laid([1.0, 2.0, 3.0], 4.0, heard_as=text)
-    assert likeliest(plain.meant)[::2] == ["one", "two"]
-    assert plain.meant[[1]].mean["one"] == pytest.approx(0.5, abs=1e-3)
+    assert likeliest(plain.chosen_effects)[::2] == ["one", "two"]
+    assert plain.chosen_effects[[1]].mean["one"] == pytest.approx(0.5, abs=1e-3)
     late = laid([2.0, 4.0], 5.0, heard_as=text, offset=1.0)
-    assert likeliest(late.meant) == ["one", "two"]
+    assert likeliest(late.chosen_effects) == ["one", "two"]
     looped = laid([3.0, 5.0, 7.0], 8.0, heard_as=text, loop=True)
-    assert likeliest(looped.meant) == ["two", "one", "two"]
+    assert likeliest(looped.chosen_effects) == ["two", "one", "two"]
 
 
 def test_the_end_of_a_repeated_sound_does_not_echo_into_its_beginning():
@@ -81,7 +84,7 @@ def test_the_end_of_a_repeated_sound_does_not_echo_into_its_beginning():
 def test_a_sound_that_is_long_enough_is_not_repeated(hiss):
     times = [(i + 0.5) / 10 for i in range(5)]
     tracks = [heard(hiss, times, 0.5, SoundConfig(loop=loop)) for loop in (False, True)]
-    assert np.array_equal(tracks[0].heard.shares, tracks[1].heard.shares)
+    assert np.array_equal(tracks[0].predicted_effects.shares, tracks[1].predicted_effects.shares)
     assert np.array_equal(tracks[0].strength, tracks[1].strength)
 
 

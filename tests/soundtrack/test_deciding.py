@@ -54,7 +54,7 @@ def track_of(said="", parts=()):
 
 
 def shown(track):
-    return {name: round(share, 2) for name, share in track.shown.mean.items() if share}
+    return {name: round(share, 2) for name, share in track.chosen_classes.mean.items() if share}
 
 
 def tags_of(guesses, tilts):

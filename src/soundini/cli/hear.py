@@ -95,9 +95,9 @@ def _table(path: Path, heard: SoundTrack) -> str:
     lines = [f"{path}: {format_shares(heard.summary)} ({heard.aligned.duration:.1f} s)"]
     for each in passages(heard):
         name = each.effect
-        others = each.track.heard.mean
+        others = each.track.predicted_effects.mean
         share = others.pop(name)
-        also = each.track.tags.mean if heard.table else others
+        also = each.track.predicted_classes.mean if heard.table else others
         span = f"{each.begin:.1f} to {each.end:.1f} s"
         line = f"  {span:>16}  {name:<12} {share:>4.0%}  {format_shares(also, _LEAST_SHOWN)}"
         lines.append(line.rstrip())
@@ -110,10 +110,10 @@ def _json_line(path: Path, heard: SoundTrack) -> str:
     return json.dumps(
         {
             "file": str(path),
-            "mean": {name: round(share, 4) for name, share in heard.mean_heard.items()},
+            "mean": {name: round(share, 4) for name, share in heard.mean_predicted.items()},
             "times": [round(time, 3) for time in heard.aligned.times.tolist()],
-            "shares": _columns(heard.heard, 0.0),
-            "classes": _columns(heard.tags, _LEAST_SHOWN),
+            "shares": _columns(heard.predicted_effects, 0.0),
+            "classes": _columns(heard.predicted_classes, _LEAST_SHOWN),
             "phrase": heard.phrase,
         }
     )
@@ -151,11 +151,18 @@ def write_hearing(path: Path, sounds: Sequence[tuple[str, SoundTrack]]) -> None:
         wave.plot(heard.aligned.times, heard.strength, color="#c2410c", label="effect")
         wave.set(ylim=(-1, 1.05), yticks=[])
         wave.legend(loc="upper left", fontsize="x-small", bbox_to_anchor=(1.0, 1.0))
-        names = [name for name in heard.heard.mean if name in _columns(heard.heard, 0.01)]
+        names = [
+            name
+            for name in heard.predicted_effects.mean
+            if name in _columns(heard.predicted_effects, 0.01)
+        ]
         spare = iter(_OTHERS * len(names))
         shares.stackplot(
             heard.aligned.times,
-            [heard.heard.shares[:, heard.heard.names.index(name)] for name in names],
+            [
+                heard.predicted_effects.shares[:, heard.predicted_effects.names.index(name)]
+                for name in names
+            ],
             labels=names,
             colors=[colours.get(name) or next(spare) for name in names],
         )

@@ -309,7 +309,7 @@ def describe_sound(one: Pass, *, with_end: bool = True) -> str:
     if one.recipe.effect.name:
         is_silent = track.sound is None and not one.is_driven
         follows = "there is no sound" if is_silent else f"the sound is ready{ends}"
-        return f"{follows}; the effect is {track.meant.names[0]}, as you say"
+        return f"{follows}; the effect is {track.chosen_effects.names[0]}, as you say"
     if track.named:
         ends = f" (its name says {' and '.join(map(short_name, track.named))}){ends}"
     if label := one.recipe.sound.heard_as:

@@ -23,7 +23,7 @@ NOTICED = 0.05
 
 def with_wind(track: SoundTrack, footage: Footage, recipe: Recipe) -> SoundTrack:
     """Let wind bring snow if ``effect.wind`` says so, or else if the sound's name or the scene does."""
-    meant, shown = track.meant, track.shown
+    meant, shown = track.chosen_effects, track.chosen_classes
     for plain, snowy in snowy_forms().items():
         names = meant.names
         if not {plain, snowy} <= set(names) or meant.shares[:, names.index(plain)].max() < NOTICED:
@@ -31,14 +31,14 @@ def with_wind(track: SoundTrack, footage: Footage, recipe: Recipe) -> SoundTrack
         if recipe.effect.wind in (plain, snowy):
             snows = recipe.effect.wind == snowy
         else:
-            snows = not track.is_said and (snowy in track.named or _is_snowy(footage))
+            snows = not track.is_labelled and (snowy in track.named or _is_snowy(footage))
         if snows:
             meant = _moved(meant, [plain], snowy)
         if snows and snowy in shown.names:
             shown = _moved(
                 shown, [n for n, row in track.table.items() if row.effect == plain], snowy
             )
-    return replace(track, meant=meant, shown=shown)
+    return replace(track, chosen_effects=meant, chosen_classes=shown)
 
 
 def _moved(classes: Classes, old: list[str], new: str) -> Classes:

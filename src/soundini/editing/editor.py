@@ -324,7 +324,7 @@ class SoundEditor:
         middles = (np.arange(max(1, round(heard.duration * frame_rate))) + 0.5) / frame_rate
         aligned = PlacedSound.alone(heard, settings).along(middles, (0, heard.duration))
         track = hear(heard, self._pack.listener, settings)
-        return track.mean_heard, aligned.strength()[1]
+        return track.mean_predicted, aligned.strength()[1]
 
     def describe(self, sound: SoundLike, *, sample_rate: int | None = None) -> str:
         """Say in words what would suit a sound, such as "a pond with lily pads" for frogs: a prompt for other models.

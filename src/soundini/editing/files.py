@@ -218,7 +218,7 @@ def _record(edit: FileEdit, end: EditDone, seconds: float) -> Record:
         output={"sha256": file_hash(request.output), "frames": end.frames},
         seconds={"total": round(seconds, 2), "sampling": round(end.seconds, 2)},
         sound={
-            "heard": {name: round(share, 4) for name, share in edit.track.mean_heard.items()},
+            "heard": {name: round(share, 4) for name, share in edit.track.mean_predicted.items()},
             "heard_as": request.recipe.sound.heard_as or None,
         },
         losses=dict(end.losses),

@@ -211,7 +211,9 @@ def _covers_ground(
     if request.models == EMBEDDED or way_of(recipe, request.models) == "effect":
         with suppress(SoundiniError):  # planning says what is wrong, and with which sound
             track = track_of(load(), recipe, sound.along(*moments_of(footage.times)))
-            shown = map(all_effects().get, shown_classes(track.meant, recipe.sound.typical)[0])
+            shown = map(
+                all_effects().get, shown_classes(track.chosen_effects, recipe.sound.typical)[0]
+            )
             return any(effect and "ground" in effect.needs for effect in shown)
     return False
 

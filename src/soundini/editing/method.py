@@ -52,7 +52,7 @@ def choose_method(
         if is_tiled and _is_picture(recipe, track):
             return "drawn"
         return "refined" if refines(models, recipe) else "sampled"
-    if not is_asked and all_effects().keys().isdisjoint(track.meant.names):
+    if not is_asked and all_effects().keys().isdisjoint(track.chosen_effects.names):
         raise ConfigError(
             "these models know no effect that can be drawn; use {option}, or another method",
             option=Option("models", "embedded"),
@@ -65,7 +65,7 @@ def _is_picture(recipe: Recipe, track: SoundTrack) -> bool:
     is_own = recipe.method in OWN_METHODS and recipe.sound.passages == "all"
     if not (is_own and recipe.sampling.draft) or recipe.guidance.words:
         return False
-    names, shares = shown_classes(track.meant, recipe.sound.typical)
+    names, shares = shown_classes(track.chosen_effects, recipe.sound.typical)
     weights = dict(zip(names, track.strength @ shares, strict=True))
     weights.pop(NO_EFFECT, None)
     pictures = sum(weights.get(name, 0) for name in PICTURES)
@@ -78,5 +78,5 @@ def _knows(pack: Pack, recipe: Recipe, track: SoundTrack) -> bool:
     joint = with_prior(pack).joint
     if not isinstance(joint, KnowsSoundClasses):
         return not recipe.effect.name
-    shown = shown_classes(track.meant, recipe.sound.typical)[0]
+    shown = shown_classes(track.chosen_effects, recipe.sound.typical)[0]
     return not shown or any(name in joint.sound_classes or not is_drawn(name) for name in shown)

@@ -290,7 +290,7 @@ def plan_pass(
     driving = track.aligned if driver is None else driver.along(*moments)
     method = choose_method(pack, recipe, track, has_terms=bool(terms), is_object=region.is_object)
     is_drawn = method in ("drawn", "refined")
-    classes, is_heard = track.meant, _followed(track)
+    classes, is_heard = track.chosen_effects, _followed(track)
     if not is_drawn and (pack.reads_texts or recipe.window.chained):  # no effect is shown
         classes = Classes((), classes.shares[:, :0])
         if track.table and pack.is_described and not recipe.guidance.words:
@@ -349,7 +349,7 @@ def track_of(
         name = find_effect(recipe.effect.name).name
         track = listen(sound, None)
         meant = Classes((name,), np.ones((len(sound.times), 1), np.float32))
-        return replace(track, meant=meant, is_said=True)
+        return replace(track, chosen_effects=meant, is_labelled=True)
     if sound.sound is None:
         if recipe.guidance.words and pack.is_described:  # words replace what is heard
             return listen(sound, None)

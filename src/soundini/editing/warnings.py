@@ -44,7 +44,7 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
             {"option": Option("effect.tones", "own")},
         )
     track = one.track
-    meant = track.mean_meant
+    meant = track.mean_chosen
     if _shows_no_effect(one):
         if _is_only_speech(one):
             yield Message("the sound is heard as speech or silence, which change nothing")
@@ -56,7 +56,7 @@ def surprises(one: Pass, request: EditRequest, number: int) -> Iterator[Message]
         is_forced = one.recipe.method == "drawn" and request.models == EMBEDDED
         remedy = Option("method", "auto") if is_forced else Option("models", LIGHT_PACK)
         yield from _undrawn(one, remedy)
-    if one.recipe.guidance.words and meant and not track.is_said:
+    if one.recipe.guidance.words and meant and not track.is_labelled:
         yield Message(
             "the text describes no effect that can be drawn, so the sound chooses the effect; "
             "choose it yourself with {option}",

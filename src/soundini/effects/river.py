@@ -133,11 +133,11 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     plane = Plane(scene, basin.near[:count], scene.layers.step)
     course = course_of(scene, basin)
     depth = channel(scene, basin, course, plane) / scene.unit
-    if basin.own:
+    if basin.has_water:
         depth *= OWN_DEPTH
     fields, lift = _surface(scene, plane, course, depth)
     rows = np.arange(count, dtype=np.float32)[:, None]
-    if not basin.own and not basin.in_front:
+    if not basin.has_water and not basin.in_front:
         lift += WADING * scene.unit * np.maximum(depth, 0)
     lift *= np.clip((count - 1 - rows) / (0.1 * scene.size[0]), 0, 1)  # nothing rises from below
     seen = rows + lift * plane.near[:, None]
@@ -161,7 +161,7 @@ def river(scene: Scene[RiverSettings], canvas: Canvas) -> None:
     bubbles = smoothstep(white, 0.05, 1.1)
     murk = (1 - cv2.exp(np.maximum(depth, 0) / -CLEAR)) * (0.8 + 0.18 * scene.amount)
     body = tint(1 + 3 * down, deep) + tint(bubbles, milky)
-    if basin.own and settings.color == WATER:
+    if basin.has_water and settings.color == WATER:
         body += 0.4 * own_light(scene, first, white.shape[1])
     body = through_water(scene, first, (down, right), body, murk)
     surface = Surface(down, right, body, white, lace, rapids, froth(scene, white.shape))
@@ -270,7 +270,7 @@ def _rapids(
 def channel(scene: Scene, basin: Basin, course: Course, plane: Plane) -> np.ndarray:
     """Return how deep the water is over the ground, pixels of the lowest row, ``[r, w]``. Below 0, the ground is dry."""
     height = scene.size[0]
-    if basin.own:
+    if basin.has_water:
         return 0.1 * STEEP * height * water.own_water(scene, basin)[: len(plane.away)]
     if basin.in_front:
         return 3 * basin.below_end[: len(plane.away)] + np.zeros_like(plane.across)

@@ -107,7 +107,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     if scene.size[0] - basin.first < 4:
         return
     look, cover, depth = _surf(scene, basin)
-    if basin.own:
+    if basin.has_water:
         cover *= min(1.0, 2 * scene.amount)
     picture = canvas.picture[basin.first :]
     if basin.is_portrait:
@@ -127,7 +127,7 @@ def _surf(scene: Scene, basin: Basin) -> tuple[np.ndarray, np.ndarray, np.ndarra
     plane = Plane(scene, basin.near, scene.layers.step)
     depth, fields = _roll(scene, basin, still, plane, tile)
     rows = np.arange(len(depth), dtype=np.float32)[:, None]
-    if basin.own or basin.in_front:
+    if basin.has_water or basin.in_front:
         lift = depth - still
     else:  # nothing rises from below the picture
         lift = np.maximum(depth, 0) * np.minimum((count - 1 - rows) / (EBB * height), 1)
@@ -194,7 +194,7 @@ def bay(scene: Scene, basin: Basin, flood: float, reach: float, tongues: float =
     """
     height, width = scene.size
     flood *= height
-    if basin.own:
+    if basin.has_water:
         return flood * water.own_water(scene, basin)
     across = np.arange(0, width, scene.layers.step, dtype=np.float32)[None]
     if basin.in_front:
@@ -341,7 +341,7 @@ def _surface(
     white *= settings.foam
 
     body = tint(np.clip(1.2 - 1.7 * down, 0.25, 2), shining(DEEP))
-    if basin.own:
+    if basin.has_water:
         own = own_light(scene, basin.first, white.shape[1])
         white += settings.foam * smoothstep(own[..., 0], 0.25, 0.65)  # its own spray stays white
         body += (0.7 if settings.color == WATER else 0.25) * (np.minimum(own, 0.3) - body)

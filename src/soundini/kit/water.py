@@ -50,7 +50,7 @@ class Basin:
     Args:
         first: row of the picture where it begins.
         near: size of things at each row from there on, relative to the lowest row of the picture: ``[R]``.
-        own: whether the scene has water there.
+        has_water: whether the scene has water there.
         in_front: whether no ground is seen, so that the water is in front of everything but people.
         end: row where water in front ends, counted from ``first``.
         level: row of the picture at which people stand in water in front.
@@ -59,7 +59,7 @@ class Basin:
 
     first: int
     near: np.ndarray
-    own: bool = False
+    has_water: bool = False
     in_front: bool = False
     end: float = 0.0
     level: float = 0.0
@@ -81,8 +81,8 @@ def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> B
     height = scene.size[0]
     is_portrait = portrait > 0.5 and not scene.has_region
     water, ground = (0, 0) if is_portrait else _water_and_ground(scene)
-    own = water > HAS_WATER
-    in_front = not own and ground <= HAS_GROUND
+    has_water = water > HAS_WATER
+    in_front = not has_water and ground <= HAS_GROUND
     end = 0.0
     if in_front:
         rows = scene.box[0]
@@ -100,13 +100,13 @@ def find_basin(scene: Scene, eye_level: float = 0.3, portrait: float = 0.0) -> B
         near = nearness(scene)
         first = max(0, int(np.argmax(near > FARTHEST)) - round(0.02 * height))
     # A shore or a bank is in front of other water.
-    below = np.arange(1, (own or in_front) * round(BELOW * height) + 1)
+    below = np.arange(1, (has_water or in_front) * round(BELOW * height) + 1)
     near = np.append(near, near[-1] + (near[-1] - near[-2]) * below).astype(np.float32)
     # In a chosen region, people get wet like everything else.
     level = 0.0 if scene.has_region else CLOSE_UP_LEVEL * height
     if is_portrait:  # in an upright picture, the face is higher up
         level -= 0.35 * max(0, height - scene.size[1])
-    return Basin(first, near[first:], own, in_front, end, level, is_portrait)
+    return Basin(first, near[first:], has_water, in_front, end, level, is_portrait)
 
 
 def _water_and_ground(scene: Scene) -> tuple[float, float]:

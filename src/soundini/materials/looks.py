@@ -111,7 +111,7 @@ class ShownLooks:
 
 def class_shares(track: SoundTrack) -> np.ndarray:
     """Return how much each frame of a material is to show each class of the table, ``[T, classes]``."""
-    return _normalised(steadied(track.shown.shares, track))
+    return _normalised(steadied(track.chosen_classes.shares, track))
 
 
 def steadied(rows: np.ndarray, track: SoundTrack) -> np.ndarray:

@@ -65,12 +65,12 @@ class SoundTrack:
     Args:
         sound: the sound as it is heard along the frames, or None if the effect has none.
         strength: envelope in [0, 1], ``[T]``.
-        heard: the effects that the sound calls for, weighted by those in its name.
-        tags: the same by the listener's own classes.
-        meant: what the frames are edited by: what the user says, otherwise ``heard``.
-        shown: the same by the classes of the table: one for each passage, unless the user mixes them.
-        named: effects that the sound's name mentions, or else tags without one.
-        is_said: whether the user or a text says what the sound is.
+        predicted_effects: the effects that the sound calls for, weighted by those in its name.
+        predicted_classes: the probabilities of the listener's own classes.
+        chosen_effects: the effects that are applied: those that the user names, otherwise ``predicted_effects``.
+        chosen_classes: the classes of the table that are applied: one for each passage, unless the user mixes them.
+        named: effects that the sound's name mentions, or else classes without one.
+        is_labelled: whether the user or a text says what the sound is.
         table: what each class looks like; empty if the listener has no table.
         described: class that the edit's text describes, if any.
     """
@@ -78,37 +78,41 @@ class SoundTrack:
     aligned: AlignedSound
     sound: Sound | None
     strength: np.ndarray
-    heard: Classes
-    tags: Classes
-    meant: Classes
-    shown: Classes
+    predicted_effects: Classes
+    predicted_classes: Classes
+    chosen_effects: Classes
+    chosen_classes: Classes
     named: tuple[str, ...] = ()
-    is_said: bool = False
+    is_labelled: bool = False
     table: Mapping[str, SoundClass] = field(default_factory=dict)
     described: str = ""
 
     @property
-    def mean_heard(self) -> dict[str, float]:
-        """The mean of :attr:`heard`, in which each frame counts by its strength."""
-        return self.heard.weighted(self.strength)
+    def mean_predicted(self) -> dict[str, float]:
+        """The mean of :attr:`predicted_effects`, in which each frame counts by its strength."""
+        return self.predicted_effects.weighted(self.strength)
 
     @property
-    def mean_meant(self) -> dict[str, float]:
-        return self.meant.weighted(self.strength)
+    def mean_chosen(self) -> dict[str, float]:
+        return self.chosen_effects.weighted(self.strength)
 
     @property
     def summary(self) -> dict[str, float]:
-        """:attr:`mean_heard`, with the classes that no effect draws by their own names."""
-        shares = self.mean_heard
+        """:attr:`mean_predicted`, with the classes that no effect draws by their own names."""
+        shares = self.mean_predicted
         if shares.pop(SAMPLED, 0):
-            tags = self.tags.weighted(self.strength)
-            shares |= {n: share for n, share in tags.items() if self.table[n].effect == SAMPLED}
+            predicted_classes = self.predicted_classes.weighted(self.strength)
+            shares |= {
+                n: share
+                for n, share in predicted_classes.items()
+                if self.table[n].effect == SAMPLED
+            }
         return dict(sorted(shares.items(), key=lambda item: -item[1]))
 
     @property
     def main_class(self) -> SoundClass | None:
-        """The class that is shown most, if the listener has a table."""
-        return next(map(self.table.get, self.shown.weighted(self.strength + 1e-6)), None)
+        """The class that is chosen most, if the listener has a table."""
+        return next(map(self.table.get, self.chosen_classes.weighted(self.strength + 1e-6)), None)
 
     @property
     def phrase(self) -> str:
@@ -122,10 +126,10 @@ class SoundTrack:
             self,
             aligned=replace(self.aligned, times=self.aligned.times[frames]),
             strength=self.strength[frames],
-            heard=self.heard[frames],
-            tags=self.tags[frames],
-            meant=self.meant[frames],
-            shown=self.shown[frames],
+            predicted_effects=self.predicted_effects[frames],
+            predicted_classes=self.predicted_classes[frames],
+            chosen_effects=self.chosen_effects[frames],
+            chosen_classes=self.chosen_classes[frames],
         )
 
     def select(self, frames: list[int], span: tuple[float, float]) -> SoundTrack:
@@ -153,7 +157,9 @@ def listen(
         ConfigError: ``said`` names an unknown class.
     """
     sound, strength = aligned.strength()
-    heard = tags = shown = Classes((), np.zeros((len(strength), 0), np.float32))
+    predicted_effects = predicted_classes = chosen_classes = Classes(
+        (), np.zeros((len(strength), 0), np.float32)
+    )
     named: tuple[str, ...] = ()
     table: Mapping[str, SoundClass] = {}
     if listener is not None and aligned.sound is not None:
@@ -171,35 +177,62 @@ def listen(
         elif named := named_tags(called, (tag for tag in table if table[tag].effect == SAMPLED)):
             kinds = tuple(tag if tag in named else table[tag].effect for tag in listener.classes)
             shares = _weighted_by_name(shares, kinds, named)
-        tags = Classes(listener.classes, shares)
-        heard = Classes(effects, shares @ (np.array(listener.effects)[:, None] == effects))
-    meant = heard
-    if table and said:
-        table = with_effects(table, (*heard.names, *meanings(said, table).values()))
-        shares = said_shares(said, aligned.moments.tolist(), table, list(tags.mean), parts)
-        shown = Classes(tuple(table), shares)
-        meant = _by_effect(shown, table, sayable(heard.names))
-    elif table:
-        meant = _without_guesses(heard, tags, table) if SAMPLED in heard.names else heard
-        likeliest = np.array(meant.names)[meant.shares.argmax(1)]
-        rows = decided(
-            tags.shares, likeliest.tolist(), aligned.times, table, () if named else parts
+        predicted_classes = Classes(listener.classes, shares)
+        predicted_effects = Classes(
+            effects, shares @ (np.array(listener.effects)[:, None] == effects)
         )
-        table = with_effects(table, heard.names)
+    chosen_effects = predicted_effects
+    if table and said:
+        table = with_effects(table, (*predicted_effects.names, *meanings(said, table).values()))
+        shares = said_shares(
+            said, aligned.moments.tolist(), table, list(predicted_classes.mean), parts
+        )
+        chosen_classes = Classes(tuple(table), shares)
+        chosen_effects = _by_effect(chosen_classes, table, sayable(predicted_effects.names))
+    elif table:
+        chosen_effects = (
+            _without_guesses(predicted_effects, predicted_classes, table)
+            if SAMPLED in predicted_effects.names
+            else predicted_effects
+        )
+        likeliest = np.array(chosen_effects.names)[chosen_effects.shares.argmax(1)]
+        rows = decided(
+            predicted_classes.shares,
+            likeliest.tolist(),
+            aligned.times,
+            table,
+            () if named else parts,
+        )
+        table = with_effects(table, predicted_effects.names)
         is_shown = np.array([row.name for row in rows])[:, None] == list(table)
-        shown = Classes(tuple(table), is_shown.astype(np.float32))
+        chosen_classes = Classes(tuple(table), is_shown.astype(np.float32))
         is_overruled = likeliest != [row.effect for row in rows]
-        chosen = _by_effect(shown, table, meant.names).shares
-        meant = Classes(meant.names, np.where(is_overruled[:, None], chosen, meant.shares))
+        chosen = _by_effect(chosen_classes, table, chosen_effects.names).shares
+        chosen_effects = Classes(
+            chosen_effects.names, np.where(is_overruled[:, None], chosen, chosen_effects.shares)
+        )
     elif said:
-        names = sayable(heard.names)
-        meant = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
-    return SoundTrack(aligned, sound, strength, heard, tags, meant, shown, named, bool(said), table)
+        names = sayable(predicted_effects.names)
+        chosen_effects = Classes(names, labelled_shares(said, aligned.moments.tolist(), names))
+    return SoundTrack(
+        aligned,
+        sound,
+        strength,
+        predicted_effects,
+        predicted_classes,
+        chosen_effects,
+        chosen_classes,
+        named,
+        bool(said),
+        table,
+    )
 
 
-def _by_effect(shown: Classes, table: Mapping[str, SoundClass], names: tuple[str, ...]) -> Classes:
-    effects = np.array([table[name].effect for name in shown.names])
-    return Classes(names, shown.shares @ (effects[:, None] == names))
+def _by_effect(
+    chosen_classes: Classes, table: Mapping[str, SoundClass], names: tuple[str, ...]
+) -> Classes:
+    effects = np.array([table[name].effect for name in chosen_classes.names])
+    return Classes(names, chosen_classes.shares @ (effects[:, None] == names))
 
 
 def says_undrawn(config: SoundConfig) -> bool:
@@ -213,14 +246,18 @@ def says_undrawn(config: SoundConfig) -> bool:
     return any((table[name].effect if name in table else name) == SAMPLED for name in names)
 
 
-def _without_guesses(heard: Classes, tags: Classes, table: Mapping[str, SoundClass]) -> Classes:
+def _without_guesses(
+    predicted_effects: Classes, predicted_classes: Classes, table: Mapping[str, SoundClass]
+) -> Classes:
     """Take out the classes that no effect draws where an effect is likelier than each of them. Many guesses add up to none."""
-    undrawn = tags.shares[:, [table[name].effect == SAMPLED for name in tags.names]].max(1)
-    drawn = heard.shares[:, [*map(is_drawn, heard.names)]].max(1, initial=0)
-    shares = heard.shares.copy()
-    column = heard.names.index(SAMPLED)
+    undrawn = predicted_classes.shares[
+        :, [table[name].effect == SAMPLED for name in predicted_classes.names]
+    ].max(1)
+    drawn = predicted_effects.shares[:, [*map(is_drawn, predicted_effects.names)]].max(1, initial=0)
+    shares = predicted_effects.shares.copy()
+    column = predicted_effects.names.index(SAMPLED)
     shares[(drawn > undrawn) & (shares.argmax(1) == column), column] = 0
-    return Classes(heard.names, shares / shares.sum(1, keepdims=True))
+    return Classes(predicted_effects.names, shares / shares.sum(1, keepdims=True))
 
 
 def _effect_named(word: str) -> str:

@@ -41,7 +41,7 @@ class Passage:
 
     @property
     def effect(self) -> str:
-        return next(iter(self.track.meant.mean))
+        return next(iter(self.track.chosen_effects.mean))
 
     @property
     def name(self) -> str:
@@ -52,19 +52,20 @@ class Passage:
     @property
     def is_clear(self) -> bool:
         track = self.track
-        if track.is_said or not self.weight:
+        if track.is_labelled or not self.weight:
             return True
         if self.effect == SAMPLED and track.summary.get(self.name, 0) < UNSURE_CLASS:
             return False
         is_named = self.effect == SAMPLED and self.name in track.named
         return (
-            is_named or track.mean_heard.get(_base_class(self.effect, track.summary), 0) >= UNSURE
+            is_named
+            or track.mean_predicted.get(_base_class(self.effect, track.summary), 0) >= UNSURE
         )
 
     @property
     def is_sure(self) -> bool:
         """Whether it is clear, and no other class is nearly as likely."""
-        if self.track.is_said or not self.weight or self.name in self.track.named:
+        if self.track.is_labelled or not self.weight or self.name in self.track.named:
             return self.is_clear
         (_, share), *others = self.guesses.items()
         return self.is_clear and (share >= UNSURE or all(s < RIVAL * share for _, s in others))
@@ -79,7 +80,7 @@ class Passage:
     @property
     def is_sampled(self) -> bool:
         """Whether it is to be sampled although nobody asked for that."""
-        if self.track.is_said:
+        if self.track.is_labelled:
             return self.effect == SAMPLED and self.weight > 0
         aligned = self.track.aligned
         lasts = self.end - self.begin >= min(SHORTEST_SAMPLED, aligned.duration)
@@ -100,13 +101,16 @@ def _base_class(name: str, heard: Mapping[str, float]) -> str:
 
 def passages(track: SoundTrack) -> list[Passage]:
     """Divide a sound, or return nothing if its kinds are unknown."""
-    if not track.meant.names:
+    if not track.chosen_effects.names:
         return []
     times = track.aligned.times
     borders = [0.0, *((times[1:] + times[:-1]) / 2).tolist(), track.aligned.duration]
-    kinds = track.meant.shares.argmax(1).tolist()
+    kinds = track.chosen_effects.shares.argmax(1).tolist()
     if track.table:
-        kinds = [track.table[track.shown.names[i]].kind for i in track.shown.shares.argmax(1)]
+        kinds = [
+            track.table[track.chosen_classes.names[i]].kind
+            for i in track.chosen_classes.shares.argmax(1)
+        ]
     total = max(float(track.strength.sum()), 1e-9)
     return [
         Passage(
@@ -151,9 +155,9 @@ def timed(message: Message, passage: Passage, among: list[Passage]) -> Message:
 
 
 def _no_effect(track: SoundTrack) -> Message:
-    if track.is_said:
+    if track.is_labelled:
         return Message("the sound is said to have no effect, so nothing will change")
-    share = round(100 * track.mean_meant.get(NO_EFFECT, 1.0))
+    share = round(100 * track.mean_chosen.get(NO_EFFECT, 1.0))
     values = {"share": share, "option": Option("sound.heard_as", "rain")}
     if track.table:
         return Message(

@@ -67,9 +67,9 @@ def analyse_sound(
     stretches: tuple[tuple[float, float, str], ...] = ()
     if aligned is not None and listener is not None:
         track = listen(placed.along(part[0] + moments, part), listener)
-        rows = (_drawable(track.heard[[i]].mean) for i in range(len(moments)))
+        rows = (_drawable(track.predicted_effects[[i]].mean) for i in range(len(moments)))
         classes = [{name: round(share, 4) for name, share in row.items()} for row in rows]
-        mean = _drawable(track.mean_heard)
+        mean = _drawable(track.mean_predicted)
         likely = [(short_name(n), share) for n, share in track.summary.items() if n != NO_EFFECT]
         guesses = dict(likely[:_GUESSES])
         if (heard := track.main_class) is not None and heard.effect == SAMPLED:

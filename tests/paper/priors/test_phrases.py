@@ -31,9 +31,9 @@ def heard():
 )
 def test_a_prompt_names_the_subject(heard, name, part, rows, wording):
     """The region is the upper half of the frame, and the part fills some of its ten rows."""
-    shares = np.zeros_like(heard.shown.shares)
-    shares[:, heard.shown.names.index(name)] = 1
-    track = replace(heard, shown=replace(heard.shown, shares=shares))
+    shares = np.zeros_like(heard.chosen_classes.shares)
+    shares[:, heard.chosen_classes.names.index(name)] = 1
+    track = replace(heard, chosen_classes=replace(heard.chosen_classes, shares=shares))
     parts = np.zeros((len(PARTS), 20, 8), np.float32)
     parts[PARTS.index(part), :rows] = parts[PARTS.index("ground"), rows:] = 1
     mask = np.zeros((40, 16), np.float32)

@@ -87,7 +87,7 @@ def _seen_rows(scene: Scene, basin: Basin, lift: np.ndarray, depth: np.ndarray) 
     """Return the row of the surface that each pixel shows when waves lift it. All fields are ``[r, w]``."""
     count = len(lift)
     lift = lift * smoothstep(depth / scene.unit, -10, 30)
-    if not basin.own and not basin.in_front:
+    if not basin.has_water and not basin.in_front:
         lift += 0.3 * np.maximum(depth, 0)
     rows = np.arange(count, dtype=np.float32)[:, None]
     lift *= np.clip((count - 1 - rows) / (0.2 * scene.size[0]), 0, 1)  # nothing rises from below
@@ -127,7 +127,7 @@ def _stones(scene: Scene, basin: Basin, course: Course, plane: Plane) -> list[St
     radii = height * near * lerp(*STONE_RADIUS, np.where(on_bank, random[2] ** 4, random[2]))
     shown = (radii > SMALLEST_STONE * height) & (rows - radii < height) & (near < 1.3)
     shown &= (near > 0.1) & (np.abs(columns - width / 2) < width / 2 + 2 * radii)
-    shown &= ~(on_bank & basin.own)
+    shown &= ~(on_bank & basin.has_water)
     stones = np.stack([rows, columns, radii, SHAPES * random[3]], 1)[shown].tolist()
     return [Stone(row, column, radius, int(shape)) for row, column, radius, shape in sorted(stones)]
 

@@ -50,7 +50,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     color = scene.settings.color
     deep = light * recolor(DEEP, WATER, color, glows=False)
     rest_depth = bay(scene, basin, FLOOD, SHORE)
-    if basin.own:
+    if basin.has_water:
         own = blur(scene.coarse(scene.picture), 1)
         deep = cv2.resize(
             lerp(deep, own, 0.75 if color == WATER else 0.25), (rest_depth.shape[1], height)
@@ -58,7 +58,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     tile = waves(scene.seed, scene.moment.time)
     plane = Plane(scene, basin.near, scene.layers.step)
     depth, *fields = _roll(scene, basin, rest_depth, plane, tile)
-    lift = depth - rest_depth if basin.own or basin.in_front else np.maximum(depth, 0)
+    lift = depth - rest_depth if basin.has_water or basin.in_front else np.maximum(depth, 0)
     rows = np.arange(len(lift), dtype=np.float32)[:, None]
     seen = water.nearest_points(rows - lift * basin.near[:, None])[:count]
     fields = water.as_seen(cv2.merge([depth / (FLOOD * height), *fields]), seen)
@@ -67,7 +67,7 @@ def sea(scene: Scene[SeaSettings], canvas: Canvas) -> None:
     depth = fields[..., 0]
     cover = water.covered(scene, basin, seen, smoothstep(depth, 0, 0.06), wade=0.35)
     look = _shaded(scene, plane.seen_at(seen), tile, light, deep, fields, cover)
-    if basin.own:
+    if basin.has_water:
         cover *= min(1.0, 2 * scene.amount)
     filled = canvas.picture
     wet = WET * min(1, 3 * scene.amount) * smoothstep(depth, -0.4, 0)

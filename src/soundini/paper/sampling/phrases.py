@@ -21,7 +21,7 @@ def phrases_of(
     if not track.table:
         return {}
     wording = _wording(track, place) if place else "{}"
-    texts = [wording.format(track.table[name].phrases[0]) for name in track.shown.names]
+    texts = [wording.format(track.table[name].phrases[0]) for name in track.chosen_classes.names]
     shares = class_shares(track)
     shares = shares * (shares >= SMALLEST_SHARE * shares.max(1, keepdims=True))
     phrases: dict[int, Phrases] = {}

@@ -40,14 +40,16 @@ def embed_track(track: SoundTrack, joint: JointSpace, *, inside: bool = False) -
     Args:
         inside: see :meth:`soundini.soundtrack.align.AlignedSound.for_network`.
     """
-    if isinstance(joint, KnowsSoundClasses) and (track.is_said or track.named or track.table):
-        return joint.embed_shares(torch.from_numpy(_shares_of(track.meant, joint.sound_classes)))
+    if isinstance(joint, KnowsSoundClasses) and (track.is_labelled or track.named or track.table):
+        return joint.embed_shares(
+            torch.from_numpy(_shares_of(track.chosen_effects, joint.sound_classes))
+        )
     if isinstance(joint, PhraseSpace) and track.table:
-        shares = track.shown.shares
+        shares = track.chosen_classes.shares
         used = shares.any(0)
         embeds = joint.embed_classes(np.eye(len(track.table), dtype=np.float32)[used], track.table)
         return F.normalize(torch.from_numpy(shares[:, used]) @ embeds, dim=-1)
-    if track.is_said and not track.table:
+    if track.is_labelled and not track.table:
         raise no_classes()
     around = track.aligned.for_network(joint.sample_rate, joint.window_seconds, inside=inside)
     waveform, times, window = around
@@ -66,7 +68,7 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     Only kinds of water mix, and kinds of fire, so a wrong guess puts no flames into a river. A user's own rows never mix.
     """
     tagger, aligned = pack.listener, track.aligned
-    if track.is_said or not (track.table and isinstance(tagger, Tagger)):
+    if track.is_labelled or not (track.table and isinstance(tagger, Tagger)):
         return track
     tagger = with_second_ear(tagger, aligned.config.second_ear)
     waveform, times, window = aligned.for_network(tagger.sample_rate, tagger.window_seconds)
@@ -74,7 +76,7 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     times, rows = np.unique(np.round(4 * times) / 4, return_inverse=True)
     around = (times + MOMENT_SECONDS * np.arange(-2, 3)[:, None]).ravel()
     heard = tagger(waveform, around, window or MOMENT_SECONDS).reshape(5, len(times), -1)
-    local = np.zeros_like(track.shown.shares)
+    local = np.zeros_like(track.chosen_classes.shares)
     local[:, : heard.shape[2]] = np.mean([np.median(heard[i : i + 3], 0) for i in range(3)], 0)[
         rows
     ]
@@ -82,10 +84,13 @@ def follow_moments(track: SoundTrack, pack: ModelPack) -> SoundTrack:
     families = np.array(
         [_family_of(row) if row == shipped.get(name) else name for name, row in track.table.items()]
     )
-    local *= families == families[track.shown.shares.argmax(1), None]
-    local += PASSAGE_SHARE * track.shown.shares
+    local *= families == families[track.chosen_classes.shares.argmax(1), None]
+    local += PASSAGE_SHARE * track.chosen_classes.shares
     shares = np.round(SHARE_STEPS * local / local.max(1, keepdims=True))
-    return replace(track, shown=Classes(track.shown.names, shares / shares.sum(1, keepdims=True)))
+    return replace(
+        track,
+        chosen_classes=Classes(track.chosen_classes.names, shares / shares.sum(1, keepdims=True)),
+    )
 
 
 def _family_of(row: SoundClass) -> str:
@@ -118,7 +123,7 @@ def embed_looks(track: SoundTrack, pack: ModelPack, words: str) -> tuple[Tensor,
         track = replace(track, aligned=replace(track.aligned, config=config))
     embeds = embed_track(track, pack.joint, inside=True)
     if track.table and not paints(pack):  # keyframes morph, and show nothing of the sound before
-        return embeds, ShownLooks(track.table, track.shown.shares)
+        return embeds, ShownLooks(track.table, track.chosen_classes.shares)
     embeds = F.normalize(torch.from_numpy(steadied(embeds.numpy(), track)), dim=-1)
     if not track.table:
         return embeds, pack.looks.shown(embeds)

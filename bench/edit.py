@@ -2,7 +2,7 @@
 
     python bench/edit.py [--only effect material] [--clip clip.mp4] [--scale 1] [--output docs/measured.md]
 
-It needs an idle machine for about a quarter of an hour on two cores, and: soundini weights fetch paper-small objects
+It needs an idle machine for up to ten minutes on two cores, and: soundini weights fetch paper-small objects
 With --only, it measures the rows whose way begins with one of these words, and only prints them.
 """
 
@@ -47,21 +47,15 @@ class Case:
 
 
 HALF_HD = 960, 540
-WAYS = (
-    Case("effect", HALF_HD, 4),
-    Case("material", HALF_HD, 4, "--text gold", sound=""),
-    Case("the paper's method", HALF_HD, 4, "--models paper-small --region ground", sound="sea"),
-)
+SAMPLED = "--models paper-small --mattes quick"
 CASES = (
-    *(
-        replace(way, options=f"{way.options} --mattes {mattes}".strip())
-        for way in WAYS
-        for mattes in ("quick", "fine")
-    ),
-    Case("material, followed by SAM", HALF_HD, 4, "--text gold --object subject", sound=""),
-    Case("material, newly sampled", HALF_HD, 4, "--models paper-cpu --mattes quick", sound="sea"),
+    Case("effect", HALF_HD, 4, "--mattes quick"),
+    Case("effect", HALF_HD, 4, "--mattes fine"),
+    Case("material", HALF_HD, 4, "--text gold --mattes fine", sound=""),
+    Case("the paper's method", HALF_HD, 2, f"{SAMPLED} --region ground", sound="sea"),
+    Case("the paper's method", HALF_HD, 2, SAMPLED, sound="fire"),
+    Case("material, followed by SAM", HALF_HD, 1, "--text gold --object subject", sound=""),
     Case("effect", (1920, 1080), 4, "--mattes quick"),
-    Case("effect", (3840, 2160), 1, "--mattes quick"),
 )
 
 
@@ -108,20 +102,19 @@ def measure(case: Case, clip: Path, environment: dict[str, str] | None = None) -
 def row(case: Case, usage: Usage) -> str:
     video = f"{case.seconds:g} s of {case.size[1]}p"
     figures = f"{usage.seconds:.0f} | {usage.cpu_seconds:.0f} | {usage.peak_gb:.1f}"
-    return f"| {case.label} | `{case.options}` | {video} | {figures} |"
+    return f"| {case.label} | {case.sound or 'none'} | `{case.options}` | {video} | {figures} |"
 
 
 def report(rows: list[str]) -> str:
     table = "\n".join(rows)
     return f"""## Whole edits
 
-| way | options | video | seconds on the clock | processor seconds | peak memory, GiB |
-|---|---|---|---:|---:|---:|
+| way | sound | options | video | seconds on the clock | processor seconds | peak memory, GiB |
+|---|---|---|---|---:|---:|---:|
 {table}
 
 *By `python bench/edit.py` with release {__version__}, on {machine()}.
-Each row is one run of `soundini edit` with an empty store, on one enlarged shot at {FRAME_RATE} frames a second.
-The effect is rain, and what is sampled is a sea.*
+Each row is one run of `soundini edit` with an empty store, on one enlarged shot at {FRAME_RATE} frames a second.*
 """
 
 

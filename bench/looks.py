@@ -3,7 +3,7 @@
     python bench/looks.py CLIPS [--only region amount ...] [-o docs/images]
 
 CLIPS is a folder with the clips that THIRD_PARTY.md lists. Every effect is named, and follows its synthetic sound; only
-`turning` and the sampled pictures leave the choice to hearing. Only `worst` is chosen. `sampled`, `canvases` and `losses` need
+`turning` and the sampled pictures leave the choice to hearing. Only `worst` is chosen. `sampled` and `canvases` need
 CLIP, and take most of the time.
 """
 
@@ -16,14 +16,13 @@ from pathlib import Path
 from typing import Annotated
 from unittest.mock import patch
 
-import cv2
 import numpy as np
 import tyro
 from PIL import Image, ImageDraw, ImageOps
 from tyro.conf import Positional, arg
 
 import soundini
-from soundini import Sound, SoundEditor, SoundiniPipeline, load_preset
+from soundini import Sound, SoundEditor, load_preset
 from soundini.base.resize import fit_within
 from soundini.config.presets import override
 from soundini.hearing.listener import NO_EFFECT
@@ -261,33 +260,6 @@ def canvases(looks: Looks) -> None:
     looks.save("canvases", tiles, (384, 216), 3)
 
 
-def losses(looks: Looks) -> None:
-    """Show the published loop with all losses, and without each. The sound turns from fire to water."""
-    frames, _ = read_clip(looks.clips / STREET, 4, side=342)
-    video = np.ascontiguousarray(frames[:, :96, 186:314])
-    oval = cv2.ellipse(
-        np.zeros((96, 128), np.float32), (68, 64), (54, 54), 0, 0, 360, 1, cv2.FILLED
-    )
-    mask = cv2.GaussianBlur(oval, (0, 0), 3)
-    fire, water = (
-        SYNTHETIC[name](SOUND_SECONDS).samples[0, : 2 * RATE] for name in ("fire", "river")
-    )
-    sound = np.concatenate([fire, 0.3 * water])
-    ways = {
-        "all four losses": {},
-        "without L_SG": {"lambda_sound": 0},
-        "without L_DSG": {"lambda_directional": 0},
-        "without L_flow": {"lambda_flow": 0},
-        "without L_back": {"lambda_background": 0},
-    }
-    pipe = SoundiniPipeline.from_pretrained("paper-small")
-    tiles = [("the source; the sound is fire, fire, water, water", np.hstack(list(video)))]
-    for name, weights in ways.items():
-        edited = pipe(video, sound, mask, sample_rate=RATE, fps=1, **weights).frames
-        tiles.append((name, np.hstack(list(edited))))
-    looks.save("losses", tiles, (512, 96), 2)
-
-
 PICTURES: dict[str, Callable[[Looks], None]] = {
     draw.__name__: draw
     for draw in (
@@ -303,7 +275,6 @@ PICTURES: dict[str, Callable[[Looks], None]] = {
         layer,
         sampled,
         canvases,
-        losses,
     )
 }
 

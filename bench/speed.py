@@ -54,7 +54,7 @@ def trivial(scene, canvas):
 }
 """The files of a package with that effect."""
 UPRIGHT = Case("upright", (1080, 1920), 1)
-COMPARED = CASES[0], CASES[1], CASES[3]
+COMPARED = CASES[:3]
 """An effect with quick and with fine mattes, and a material with fine ones."""
 ROOT = Path(__file__).resolve().parents[1]
 SOUNDINI = """

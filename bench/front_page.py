@@ -179,7 +179,7 @@ def main() -> None:
                 pictures.append(with_waveform(picture, sounds[-1], shot.caption, done))
     track = np.concatenate([sound.samples for sound in sounds], 1)
     write_film(pictures, track, arguments.output / "front.mp4", crf=28)
-    first, *others = pictures[::2]
+    first, *others = (ImageOps.scale(picture, 0.85) for picture in pictures[::2])
     how = {"duration": 2000 // FRAME_RATE, "loop": 0, "quality": 22, "method": 5, "kmax": 1}
     first.save(arguments.output / "front.webp", save_all=True, append_images=others, **how)
 

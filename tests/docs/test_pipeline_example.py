@@ -1,0 +1,30 @@
+import shutil
+
+import numpy as np
+import pytest
+from PIL import Image
+
+import paper_factory
+from soundini.media.synthetic import demo_clip, sounds
+from soundini.paper.pipeline import config
+
+from .pages import ROOT, blocks_of
+
+
+@pytest.mark.long
+def test_the_examples_of_the_pipeline_run_on_the_demos_files(home, tmp_path, monkeypatch):
+    paper_factory.import_tiny_clip(home)
+    monkeypatch.setattr(config, "_SMALL", config._SMALL.replace(num_inference_steps=1, size=48))
+    monkeypatch.chdir(tmp_path)
+    shutil.copyfile(demo_clip(), "street.mp4")
+    sounds.write_wav(tmp_path / "fire.wav", sounds.crackle(10.0))
+    names = {}
+    for page in ("README.md", "docs/method.md"):
+        (block,) = (one for one in blocks_of(ROOT / page) if "SoundiniPipeline" in one.text)
+        exec(block.text, names)
+    changed = (np.stack(names["frames"]) != np.stack(names["video"])).any((0, 3))
+    assert changed[names["mask"] == 1].mean() > 0.3
+    assert not changed[names["mask"] == 0].any()
+    assert "dark" in names["result"].losses
+    with Image.open("fire.gif") as film:
+        assert film.n_frames == len(names["video"])

@@ -63,7 +63,7 @@ SHOTS = (
         "01_dog.mp4",
         "waves.ogg",
         2,
-        "Waves swell and die\n(sampled, then composited)",
+        "Waves swell and die\n(diffusion and compositing)",
         "--region ground --keep 0.35,0.52,0.2,0.25 --models paper-small",
         shown=4,
         swells=True,

@@ -146,7 +146,7 @@ class GuidanceConfig(Section):
     lambda_directional: float = Field(default=0.01, ge=0)
     """L_DSG: the region changes as the sound changes."""
     min_change: float = Field(default=1e-2, ge=0, le=2)
-    """L_DSG: ignore pairs of frames whose sounds are closer than this in the joint space (the paper: 0)."""
+    """L_DSG: ignore pairs of frames whose sounds are closer than this in the joint space."""
     text: str = ""
     """A material that ``soundini effects`` lists, or a description of what the region should look like. A description needs
     CLIP: ``soundini weights fetch clip_vit_b32``."""

@@ -93,8 +93,8 @@ class SoundiniPipeline(BasePipeline):
                 floats. Frames larger than ``config.size`` are sampled at that size.
             audio: a file, a :class:`~soundini.Sound`, what soundfile, scipy or torchaudio read, or samples with ``sample_rate``.
                 It starts with the first frame.
-            mask: one image or array for all frames, or one for each. White, 1, and every label or colour are edited. Grey is the
-                opacity of the edit, and where the mask is 0, the frames stay exactly as they are.
+            mask: one image or array for all frames, or one for each. White or 1 is edited, 0 stays exactly as it is, and grey
+                is the opacity of the edit. In a segmentation map with colours or small object numbers, all objects are edited.
             num_inference_steps: denoising steps. A lower ``strength`` does not reduce their number, unless too few timesteps
                 remain.
             strength: noise level at which sampling starts, up to 1. Higher values keep less of the source.

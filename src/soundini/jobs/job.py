@@ -426,8 +426,11 @@ class Job:
     def as_stored(self, edit: FileEdit) -> FileEdit:
         """Return an edit with the cue sheets and the plans with which the job began. A new job stores them."""
         folder = make_windows_folder(self.folder)
+        release = self.record.versions.get("soundini", "")
         passes = (
-            with_stored_plan(one.cued(stored_cues(one.cues, folder, number)), folder, number)
+            with_stored_plan(
+                one.cued(stored_cues(one.cues, folder, number)), folder, number, release
+            )
             for number, one in enumerate(edit.passes)
         )
         return replace(edit, passes=tuple(passes))

@@ -20,6 +20,7 @@ from soundini.editing.files import prepare_edit, run_edit
 from soundini.events import FrameDone
 from soundini.jobs.job import Job
 from soundini.paper.sampling.planner import PLANNER
+from soundini.paper.sampling.stages import SHAPE_NOISE
 from soundini.placement.placement import Placement
 from soundini.placement.survey import Survey
 from soundini.request.edit import EditRequest
@@ -139,3 +140,14 @@ def test_a_job_without_a_plan_and_tracks_keeps_its_windows_and_its_height(
         write_sealed(path, arrays, facts)
     monkeypatch.setattr(Placement, "find_headroom", lambda *_: 0.5)
     np.testing.assert_array_equal(resume(), whole)
+
+
+def test_a_fire_of_a_release_without_plans_keeps_its_noise_and_guidance(fire, tmp_path):
+    def flames(release):
+        with closing(fire(7)) as edit, Job.create(edit, tmp_path / release) as job:
+            job.update(versions=job.record.versions | {"soundini": release})
+            sampler = job.as_stored(edit).passes[0].sampler
+            last = sampler.plan[-1]
+            return last.noise_level, sampler.recipe_of(last).guidance.strength
+
+    assert flames("0.15.0") == (SHAPE_NOISE, PRESET.guidance.strength) != flames("0.16.0")

@@ -68,7 +68,10 @@ def test_one_plate_is_the_draft_of_keyframes_in_the_frame(pack, asked, heard_as)
     edit(pack, FIRE, 5, sound__heard_as=heard_as)
     assert list(map(shows_the_video, asked)) == [False, True, True, True]
     assert [inputs.indices for inputs in asked[1:]] == [(0,), (2,), (4,)]
-    assert all(inputs.drafts[:, 0].max() > 0.5 for inputs in asked)
+    plate, *keyframes = (inputs.drafts[:, 0].max() for inputs in asked)
+    assert min(keyframes) > 0.5
+    brightness = 0.6 if heard_as == "fire" else 1  # flames start dimmed, so that they get gaps
+    assert 0.75 < (plate + 1) / 2 / brightness < 1.05
     asked.clear()
     frames, sampled, _ = edit(pack, FIRE, 5, sound__heard_as=heard_as, effect__look=3)
     assert list(sampled) == ["plate"], "a stored job goes on as it began"

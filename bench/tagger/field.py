@@ -25,7 +25,7 @@ def mixed(waveform: np.ndarray, added: np.ndarray, decibels: float) -> np.ndarra
 
 
 def coloured(waveform: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Filter like some microphone. Half of them lack the bass."""
+    """Apply the frequency response of a random microphone, which cuts the bass half of the time."""
     size = -(-len(waveform) // (RATE // 2)) * (RATE // 2)  # a length that is quick to transform
     octaves = np.log2(np.fft.rfftfreq(size, 1 / RATE).clip(20) / 20)
     decibels = np.interp(octaves, np.linspace(0, 10, 8), rng.normal(0, 3.5, 8))

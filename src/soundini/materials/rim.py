@@ -12,7 +12,7 @@ WIDEST_RIM = 10
 
 
 def remove_rim(picture: np.ndarray, outside: np.ndarray, reach: float) -> np.ndarray:
-    """Replace what a blurred thing sheds beyond its outline by the scene a little farther out. It would show as a dark rim.
+    """Replace the fringe of a blurred object with the background just beyond it, so that no dark rim remains.
 
     Args:
         outside: distance of each pixel from the thing, and ``reach`` the largest that may change.

@@ -1,4 +1,4 @@
-"""The legs of figures: tell them from a lowered head, and from the ground between them."""
+"""Distinguish the legs of a figure from its lowered head, and from the ground between them."""
 
 import cv2
 import numpy as np

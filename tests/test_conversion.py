@@ -1,5 +1,6 @@
 """Frames, masks and sounds in the forms of other libraries."""
 
+import cv2
 import numpy as np
 import pytest
 import soundfile
@@ -41,6 +42,34 @@ def test_floats_that_no_edit_touched_are_not_rounded():
     np.testing.assert_array_equal(given.restore(given.rgb), floats)
 
 
+@pytest.mark.parametrize(("black", "white"), [(0, 1), (-1, 1), (0, 255)])
+@pytest.mark.parametrize(("ground", "ink"), [(1, 0), (0, 1), (0.5, 1), (0.6, 0)])
+def test_the_ringing_around_a_subtitle_does_not_change_the_range(black, white, ground, ink):
+    frame = np.full((90, 160, 3), ground, np.float32)
+    frame[70:78, 20:140] = np.where(np.arange(120)[:, None] % 12 < 2, ink, ground)
+    frame = cv2.resize(frame, None, fx=3, fy=3, interpolation=cv2.INTER_CUBIC)
+    frame[:20] = 0
+    given = GivenFrames(black + (white - black) * frame[None])
+    np.testing.assert_allclose(given.rgb[0], 255 * frame.clip(0, 1), atol=0.51)
+
+
+def test_one_dark_object_shows_that_bright_frames_are_signed():
+    frames = np.full((1, 200, 300, 3), 0.6)
+    frames[:, 20:40, 20:40] = -0.2
+    assert np.unique(GivenFrames(frames).rgb).tolist() == [102, 204]
+
+
+def test_deep_grey_images_are_scaled():
+    grey = RGB[0, ..., 0]
+    for deep in (grey * np.uint16(257), grey * np.int32(257), grey / np.float32(255)):
+        assert (GivenFrames([Image.fromarray(deep)]).rgb == grey[..., None]).all()
+
+
+def test_a_faint_mask_is_warned_of():
+    with pytest.warns(UserWarning, match="at most 4%"):
+        as_mask(0.04 * MASK, RGB.shape[:3])
+
+
 def test_output_types_are_those_of_diffusers():
     given = GivenFrames(list(PLANES))
     assert torch.equal(given.restore(RGB, "pt"), PLANES / 255)
@@ -52,6 +81,8 @@ def test_output_types_are_those_of_diffusers():
     "mask",
     [
         MASK > 0,
+        24.5 * MASK - 12,
+        np.where(MASK, 0.7, -1024),
         LABELS,
         LABELS.astype(int) * 100,
         Image.fromarray(255 * MASK).convert("RGB"),

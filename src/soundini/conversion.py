@@ -5,10 +5,12 @@ from __future__ import annotations
 import math
 import os
 import sys
+import warnings
 from collections.abc import Sequence
 from numbers import Real
 from typing import TYPE_CHECKING, Any, Literal, SupportsFloat, TypeAlias
 
+import cv2
 import numpy as np
 from PIL import Image
 
@@ -29,7 +31,11 @@ SoundLike: TypeAlias = (
 OutputType = Literal["np", "pt", "pil"]
 
 _OVERSHOOT = 0.1
-"""Share of their range by which floats may leave it, as they do after a bicubic resize."""
+_RINGING = 0.45
+"""Shares of their range by which floats may leave it after a resize: in whole areas, and beside sharp edges."""
+_BLOCK = 8
+"""Side in pixels of such an area."""
+_FAINT = 0.15
 _MAX_CHANNELS = 32
 
 
@@ -44,7 +50,7 @@ class GivenFrames:
         self._given: Any = frames
         self._are_images = _are_images(frames)
         values = _to_numpy(
-            [image.convert("RGB") for image in self._given] if self._are_images else frames, "video"
+            [_rgb_of(image) for image in self._given] if self._are_images else frames, "video"
         )
         self._shape = values.shape
         if values.ndim == 5 and len(values) == 1:  # a batch of one video, as diffusers returns it
@@ -57,7 +63,7 @@ class GivenFrames:
         self._channel_axis = 3 if values.shape[3] == 3 else 1
         self._values = self.rgb = np.moveaxis(values, self._channel_axis, 3)
         if values.dtype != np.uint8:
-            self._black, white = _value_range(values)
+            self._black, white = _value_range(self._values)
             self._step = (white - self._black) / 255
             levels = np.rint((self._values.astype(np.float32) - self._black) / self._step)
             self.rgb = levels.clip(0, 255).astype(np.uint8)
@@ -81,14 +87,38 @@ class GivenFrames:
         return self._given[0].new_tensor(edited) if _is_tensor(self._given[0]) else edited
 
 
+def _rgb_of(image: Image.Image) -> np.ndarray:
+    """Read an image. Pillow's own conversion would clip grey of more than eight bits, and round floats."""
+    if image.mode[0] not in "IF":
+        return np.asarray(image.convert("RGB"))
+    grey = np.asarray(image)
+    if image.mode.startswith("I;16") or (image.mode == "I" and grey.max() > 255):
+        grey = np.rint(grey / 257)
+    return np.dstack([grey if image.mode == "F" else grey.clip(0, 255).astype(np.uint8)] * 3)
+
+
 def _value_range(values: np.ndarray) -> tuple[int, int]:
-    """Return the values of black and white."""
+    """Return the values of black and white in frames ``[N, H, W, 3]``."""
     low, high = float(values.min()), float(values.max())
-    for black, white in ((0, 1), (-1, 1)) if values.dtype.kind == "f" else ():
-        margin = _OVERSHOOT * (white - black)
-        if black - margin <= low and high <= white + margin:
-            return black, white
-    if low / 255 >= -_OVERSHOOT and _OVERSHOOT < high / 255 <= 1 + _OVERSHOOT:
+
+    def fits(black: int, white: int) -> bool:
+        near, far = (share * (white - black) for share in (_OVERSHOOT, _RINGING))
+        if not black - far <= low <= high <= white + far:
+            return False
+        if black - near <= low and high <= white + near:
+            return True
+        size = max(1, values.shape[2] // _BLOCK), max(1, values.shape[1] // _BLOCK)
+        blocks = (
+            cv2.resize(x.astype(np.float32), size, interpolation=cv2.INTER_AREA) for x in values
+        )
+        return all(black - near <= each.min() and each.max() <= white + near for each in blocks)
+
+    if values.dtype.kind == "f":
+        if fits(0, 1):
+            return 0, 1
+        if low < -_OVERSHOOT and fits(-1, 1):
+            return -1, 1
+    if high / 255 > _OVERSHOOT and fits(0, 255):
         return 0, 255
     raise MediaError(
         "the video is {dtype} from {low:.3g} to {high:.3g}, so black and white are unclear; give uint8, or floats from 0 to 1",
@@ -99,7 +129,9 @@ def _value_range(values: np.ndarray) -> tuple[int, int]:
 
 
 def as_mask(mask: MaskLike, shape: tuple[int, ...]) -> np.ndarray:
-    """Convert a mask by the same rules as mask files: every label or colour is edited, and grey is a weight.
+    """Convert a mask by the same rules as mask files.
+
+    Every label or colour is edited, grey is a weight, and logits are thresholded at 0.
 
     Args:
         shape: number, height and width of the frames.
@@ -112,6 +144,9 @@ def as_mask(mask: MaskLike, shape: tuple[int, ...]) -> np.ndarray:
         mask = _weights([of_image(image) for image in images])
     values = _channels_last(_to_numpy(mask, "mask"), shape)
     weights = _weights([_picture_of(one) for one in values])
+    if 0 < (most := max(float(each.max()) for each in weights)) < _FAINT:
+        message = f"the mask's opacity is at most {most:.0%}, so the edit will be faint; give 1 or 255 where to edit"
+        warnings.warn(message, stacklevel=2)
     return weights[0] if len(weights) == 1 else np.stack(weights)
 
 

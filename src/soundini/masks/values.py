@@ -25,6 +25,7 @@ times a class, are recognised if there are no more than ``_MAX_DEEP_LABELS``.
 """
 _OVERSHOOT = 1.5
 """Highest float that counts as white, because scaling a mask takes some values beyond 1."""
+_LARGEST_LOGIT = 127
 _SATURATED = 32
 """Levels between the largest and the smallest channel of a coloured pixel."""
 _BLACK = 32
@@ -57,6 +58,12 @@ class _Seen:
     brightest_colour: int = 0
     has_black: bool = False
     exact: set[int] = field(default_factory=set)
+
+    @property
+    def are_logits(self) -> bool:
+        """Whether the values are further below 0 than scaling a mask takes them."""
+        white = 255 if self.largest > _LARGEST_LOGIT else 1
+        return self.least < (1 - _OVERSHOOT) * white
 
 
 class Meaning:
@@ -147,7 +154,7 @@ class Meaning:
             return values.astype(np.float32) / 255
         if picture.form == "colour":
             return self._colours(seen, values)
-        if picture.form == "index" or self._are_labels(picture.form):
+        if picture.form == "index" or self._are_labels(picture.form) or seen.are_logits:
             return (values > 0).astype(np.float32)
         if picture.form == "float" and seen.largest <= _OVERSHOOT:
             return np.clip(values, 0, 1).astype(np.float32)
@@ -186,7 +193,11 @@ class Meaning:
                     "the mask {file} is in colour and has no black; its brightness is taken for the mask",
                     {"file": self._name},
                 )
-            elif form not in ("colour", "index") and self._is_unlike_grey(form):
+            elif (
+                form not in ("colour", "index")
+                and not seen.are_logits
+                and self._is_unlike_grey(form)
+            ):
                 yield Message(
                     "the mask {file} holds the values {values}; they are taken for shades of grey, {option} picks one",
                     {"file": self._name, "values": named, "option": Option("region.label")},
